@@ -3,14 +3,23 @@
 In BSS every broadcast carries its sender's vector clock. Example: a message of P2 with the timestamp (1, 1, 0) is the
 first of P2, and waits until its receiver has delivered one broadcast of P1.
 
-It is safe and live, its clocks are exact, and weaker delivery tests violate causal order.
+For any number of processes, Z3 proves that deliveries are in causal order (safety), that a message can be delivered
+once its predecessors are (liveness), and that the clocks count exactly the causal past. The last is the inductive
+invariant (`facts`), from which the others follow. Two short runs show that causal order needs both halves of the
+delivery test.
 
-The transition system covers any number of processes, with the model's default readings (interpretations of ambiguous
-steps) BSS-1a, BSS-2a and BSS-5a. Step d2 is the delivery itself, and the sender's own copy takes no separate step.
-Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`).
-`S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state. A copy is a message on its way to one
-destination. It is *due* once its causal predecessors are delivered there. Ghost state exists only in the proof. The
-argument `steps` lets mutation tests disable a labelled step.
+A *copy* is a message on its way to one destination. The sender's own copy is delivered within the send. Ids such as
+BSS-1a name our readings of steps that the sources leave unclear; the proofs follow the defaults of models/bss.py.
+
+Notation:
+
+- p, a, d, i and j are processes; m, x, M and M1 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- number(m): the position of m among its sender's messages.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past. takes(i, M): M gets the next number.
+- is_due(pasts, j, M): j has not delivered M, but has delivered all causal predecessors of M that go to j.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -32,16 +41,18 @@ from ...framework.symbols import M1, M, Message, Process, d, i, j, m, p, x
 from ...framework.theorem import Theorem
 
 LABELS = ("s1", "s2", "d1 sender", "d1 others", "d3")
+"""The steps of models/pseudocode.md: s1 increments the sender's clock, s2 attaches it, d1 is the delivery test, and d3
+advances the receiver's clock. `steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 
 @dataclass(frozen=True)
 class BSS:
-    """The state: ghost `pasts` and `senders`, the vector clock V(p, a) of p, and the timestamp T(x, a) of x."""
+    """The state of all processes and messages, as Z3 functions."""
 
-    pasts: Pasts
-    senders: SenderCounts
-    V: Number
-    T: Number
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    senders: SenderCounts  # ghost: count(a) is the number of messages sent by a, and nth(a, v) the v-th of them
+    V: Number  # (p, a): component a of the vector clock of p
+    T: Number  # (x, a): component a of the timestamp that message x carries
 
 
 def some_state() -> BSS:
@@ -183,7 +194,9 @@ def deliver_step(process: z3.ExprRef, message: z3.ExprRef, without: str) -> Step
 
 
 SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/pseudocode.md"
-"""The citation. Of the refuted readings below, BSS-5b tests only the sender's component, and BSS-5c only the others."""
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it.
+# Of the two weaker delivery tests, BSS-5b tests only the sender's component, and BSS-5c only the others. Each is
+# refuted by a run of 4 or 3 steps, whose messages are given as name=(sender, destinations).
 THEOREMS = (
     Theorem("C-B-1-BSS", SOURCE, "BSS, one group: safety and liveness", (INDUCTION,), safety_and_liveness,
             assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,

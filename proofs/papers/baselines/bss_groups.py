@@ -4,15 +4,23 @@ A process keeps one vector clock per group, and a message carries all of them. T
 counted in its own groups. It must also pass on the clocks of other groups, because a causal chain may leave a group and
 come back to it.
 
-It is safe and live, its clocks are exact, and a receiver must merge the vectors of all groups.
+For any number of processes and groups, Z3 proves that deliveries are in causal order (safety), that a message can be
+delivered once its predecessors are (liveness), and that the clocks count exactly the causal past. The last is the
+inductive invariant (`facts`), from which the others follow. A short run shows that a receiver must merge the vectors of
+all groups: our reading BSS-3c of the sources, in which it merges only those of its own groups, is wrong.
 
-The transition system covers any number of processes and groups, with the default readings BSS-1a and BSS-3a. A message
-goes to the other members of its group; `place(m)` is its index among its sender's messages there. Step d2 is the
-delivery itself, and the sender's own copy takes no separate step. Labels such as d1 are steps of the pseudo-code in
-pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the
-invariant in that state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are
-delivered there. A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets
-mutation tests disable a labelled step.
+A message goes to the other members of its group; a *copy* is a message on its way to one of them. The sender's own copy
+is delivered within the send.
+
+Notation:
+
+- p, a, d, i and j are processes; m, n, x, M and M1 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- is_due(pasts, j, M): j has not delivered M, but has delivered all causal predecessors of M that go to j.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -34,12 +42,14 @@ from ...framework.symbols import M1, Bool, M, Message, Process, d, i, j, m, n, p
 from ...framework.theorem import Refutation, Theorem
 
 LABELS = ("s1", "s2", "d1 (1)", "d1 (2)", "d1 (3)", "d3")
+"""The steps of models/pseudocode.md: s1 increments the sender's clock, s2 attaches all clocks, d1 is the delivery test
+in three parts, and d3 merges the clocks. `steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 Group = z3.DeclareSort("Group")
 g = z3.Const("g", Group)
-member = Function("member", Group, Process, Bool)
-group = Function("group", Message, Group)
-place = Function("place", Message, Int)
+member = Function("member", Group, Process, Bool)  # (g, p): process p belongs to group g
+group = Function("group", Message, Group)  # (m): the group to which m is sent
+place = Function("place", Message, Int)  # (m): the position of m among its sender's messages in that group, from 1
 
 GROUP_AXIOMS = (
     ("a message goes to the other members of its group",
@@ -53,14 +63,13 @@ GROUP_AXIOMS = (
 
 @dataclass(frozen=True)
 class BSSGroups:
-    """The state. Ghosts: pasts; count(a, g), the number of messages of a in g; nth(a, g, v), the v-th of them. V(p, g,
-    a): the vector clock of p for group g. T(x, g, a): the timestamps that x carries."""
+    """The state of all processes and messages, as Z3 functions."""
 
-    pasts: Pasts
-    count: Number
-    nth: Callable[..., z3.ExprRef]
-    V: Number
-    T: Number
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    count: Number  # ghost, (a, g): the number of messages that a has sent in group g
+    nth: Callable[..., z3.ExprRef]  # ghost, (a, g, v): the v-th of them
+    V: Number  # (p, g, a): component a of the vector clock that p keeps for group g
+    T: Number  # (x, g, a): the same component of the timestamps that message x carries
 
 
 def some_state() -> BSSGroups:
@@ -161,6 +170,7 @@ INDUCTION = WitnessedInduction(
     initial,
     with_pasts(facts),
     send_or_deliver(snd, rcv),
+    # The size limit within which Z3 shows that each action is possible, so that the proof is not vacuous.
     small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j)), ForAll([g], g == group(M))),
 )
 HYPOTHESES = INDUCTION.hypotheses
@@ -210,6 +220,7 @@ def clocks_exact(steps: Steps) -> Iterable[Condition]:
 
 
 G12, G13, G23 = Consts("G12 G13 G23", Group)
+"""The groups of the refuting run, named after their members: G12 has P1 and P2."""
 
 
 def members(name: z3.ExprRef, inside: list[z3.ExprRef], outside: z3.ExprRef) -> z3.BoolRef:
@@ -233,6 +244,9 @@ def refute_partial_merge() -> list[Condition]:
 
 SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/pseudocode.md"
 CHECK_ARGS = ("bss-groups", "--reading", "BSS-3c", *SMALL_BOUND, "--dests", "unicast")
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it. A
+# `Refutation` has the conditions that Z3 must refute, the arguments of `precede check` that find the same run in the
+# Python model, and the length of that run.
 THEOREMS = (
     Theorem("C-B-1-BSS-groups", SOURCE, "BSS, overlapping groups: safety and liveness", (INDUCTION,),
             safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,

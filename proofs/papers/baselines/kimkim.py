@@ -1,16 +1,25 @@
-"""Proofs that the algorithm of Kim and Kim (ICOIN 1996; reading KK-1a) is safe and live, and its set DP is exact.
+"""Proofs for the causal broadcast of Kim and Kim (ICOIN 1996), for any number of processes.
 
-A broadcast names only its *direct predecessors*: the messages of its past that no other message of that past follows.
-Example: P1 broadcasts a; P2 delivers it and broadcasts b; P3 delivers both and broadcasts c. Then c names only b, since
-b itself waits for a. A *ghost* is state that exists only in the proof.
+A broadcast names only its *direct predecessors*: the messages of its causal past that no other message of that past
+follows. Example: P1 broadcasts a; P2 delivers it and broadcasts b; P3 delivers both and broadcasts c. Then c names only
+b, since b itself waits for a. A process keeps the direct predecessors of its next message in the set DP.
 
-The number of processes is arbitrary. DP is the set of direct predecessors of a process's next message. The ghost `top`
-maps each message of the past to a message of DP that equals or follows it. Step d2 is the delivery with its count, and
-the sender's own copy takes no separate step. Labels such as d1 are steps of the pseudo-code in models/pseudocode.md.
-`pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
-state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered there.
-A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
-disable a labelled step.
+Z3 proves that deliveries are in causal order (safety), that a message can be delivered once its predecessors are
+(liveness), that DP is exactly as described, and that one half of the delivery test is redundant. The idea: every
+message of the past is in DP or precedes a member of DP, its `top`. A receiver that has delivered the direct
+predecessors has therefore delivered the whole past.
+
+A *copy* is a message on its way to one destination. The sender's own copy is delivered within the send.
+
+Notation:
+
+- p, a, d, i and j are processes; m, n, x, M and M1 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- number(m): the position of m among its sender's messages.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past. takes(i, M): M gets the next number.
+- is_due(pasts, j, M): j has not delivered M, but has delivered all causal predecessors of M that go to j.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -31,6 +40,9 @@ from ...framework.symbols import M1, Bool, M, Message, Process, Relation, d, i, 
 from ...framework.theorem import Theorem
 
 LABELS = ("s1 attach", "s2", "s2 DP", "d1 sender", "d1 others", "d2 count", "d3 remove", "d3 add")
+"""The steps of models/pseudocode.md: s1 attaches DP, s2 updates the sender's V and DP, d1 is the delivery test, d2
+counts the delivery, and d3 updates the receiver's DP. `steps(label, x, y)` is x, or y if a mutation test has left that
+step out."""
 
 
 top_before = Function("top_before", Message, Message, Message)
@@ -39,15 +51,14 @@ top_before = Function("top_before", Message, Message, Message)
 
 @dataclass(frozen=True)
 class KimKim:
-    """The state: the ghosts `pasts`, `senders` and `top`; the vector clock V(p, a) and direct predecessors DP(p, m) of
-    p; and the direct predecessors DPM(x, m) that x carries."""
+    """The state of all processes and messages, as Z3 functions."""
 
-    pasts: Pasts
-    senders: SenderCounts
-    top: Callable[..., z3.ExprRef]
-    V: Number
-    DP: Relation
-    DPM: Relation
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    senders: SenderCounts  # ghost: count(a) is the number of messages sent by a, and nth(a, v) the v-th of them
+    top: Callable[..., z3.ExprRef]  # ghost, (p, m): a message in DP of p that is m or follows m
+    V: Number  # (p, a): the vector clock, which counts the broadcasts of a that p has sent or delivered
+    DP: Relation  # (p, m): m is a direct predecessor of p's next message
+    DPM: Relation  # (x, m): message x carries m as a direct predecessor
 
 
 def some_state() -> KimKim:
@@ -158,6 +169,7 @@ INDUCTION = WitnessedInduction(
     initial,
     invariant,
     send_or_deliver(snd, rcv),
+    # Intermediate steps for Z3, each proved from the guard of a delivery and then used as a hypothesis.
     lemmas=lambda s, action: [
         ("the messages of DPM above what happened before the send are known",
          ForAll([m], Implies(hb(m, M), s.pasts.past(j, top_before(M, m))))),
@@ -224,6 +236,7 @@ def predecessors_exact(steps: Steps) -> Iterable[Condition]:
 
 
 SOURCE = "Kim, Kim 1996, in the form of models/pseudocode.md"
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it.
 THEOREMS = (
     Theorem("C-B-1-KimKim", SOURCE, "Kim-Kim: safety and liveness", (INDUCTION,), safety_and_liveness,
             assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"),

@@ -4,15 +4,28 @@ A process remembers, per destination d, the messages that its next message to d 
 Example: P1 delivers a multicast a of P2 that also goes to P3, so its barrier for P3 has a. P1 then sends b to P3, which
 waits for a, and from now on b alone is the barrier.
 
-It is safe and live, and direct dependencies suffice, but its causal barrier CB is not optimal for broadcasts.
+Z3 proves that deliveries are in causal order (safety) and that a message can be delivered once its predecessors are
+(liveness). The idea is the inductive invariant (`facts`): the barrier has every known message to d whose delivery is
+not known and that no later known message to d follows. A short run shows that it can also keep others, so it is not
+optimal even for broadcasts.
 
-The transition system uses the default readings PRS-1a to PRS-4a and X-5a. The causal barrier CB[d] holds at most one
-(sender, number) pair per process, so it is modelled as a vector with 0 for no pair. Step d2 has two parts: the delivery
-and its count. Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts` defines the shared symbols
-(`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state. A copy is a message on its
-way to one destination. It is *due* once its causal predecessors are delivered there. A reading is one interpretation of
-an ambiguous step (see models/papers/). A fact "m must still reach d" is required until the delivery is known or a later
-send to d covers m. The argument `steps` lets mutation tests disable a labelled step.
+The barrier CB[d] is a set of (sender, number) *pairs* with at most one per sender, so it is modelled as a vector, with
+0 for no pair. A *copy* is a message on its way to one destination. The algorithm is our reconstruction; ids such as
+PRS-1a name our readings of steps that the sources leave unclear, and the proofs follow the defaults of models/prs.py.
+
+Notation:
+
+- p, q, a, d, i and j are processes; m, n, x, M and M1 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- number(m): the position of m among its sender's messages.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- required(p, m, d): p knows of m, which goes to d, but neither of its delivery there nor of a later send to d.
+- delivered_before(x, m, d): d delivered m in the causal past of the send of x.
+- required_before(x, m, d): `required` at the sender of x, just before it sent x.
+- latest_before(x, m, d): a latest message to d in the past of x that is m or follows m.
+- may_send(i, M): M is the next message of i, and has its causal past. takes(i, M): M gets the next number.
+- is_due(pasts, j, M): j has not delivered M, but has delivered all causal predecessors of M that go to j.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -46,14 +59,16 @@ from ...framework.symbols import M1, M, Message, Process, d, i, j, m, n, p, q, x
 from ...framework.theorem import Refutation, Theorem
 
 LABELS = ("s1", "s2", "s3", "d1", "d2 count", "d3", "d4", "d5", "d6")
+"""The steps of models/pseudocode.md: s1 numbers the message, s2 attaches the barrier, s3 updates it, and d1 is the
+delivery test; `rcv` explains d2 to d6. `steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 
 @dataclass(frozen=True)
 class PRS:
     """The state. A message is identified by its number at its sender."""
 
-    pasts: Pasts
-    senders: SenderCounts  # count(p) is the paper's variable `sent` of p
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    senders: SenderCounts  # ghost: count(a) is the number of messages sent by a, and nth(a, v) the v-th of them
     DELIV: Number  # (p, k, l): the last message of k that p knows to be delivered at l
     CB: Number  # (p, d, k): the causal barrier: the message of k that p's next message to d must wait for
     CBM: Number  # (x, d, k): the barrier that message x carries
@@ -192,6 +207,7 @@ INDUCTION = WitnessedInduction(
     initial,
     with_pasts(facts),
     send_or_deliver(snd, rcv),
+    # Intermediate steps for Z3, each proved from the guard of a delivery and then used as a hypothesis.
     lemmas=lambda s, action: [
         ("of what went to j before the send of a copy that passes d1, the latest is delivered",
          ForAll([m], Implies(And(hb(m, M), dest(m, j)), s.pasts.delivered(j, latest_before(M, m, j), j)))),
@@ -274,6 +290,9 @@ def refute_optimality() -> list[Condition]:
 
 SOURCE = "Prakash, Raynal, Singhal 1996, in the form of models/pseudocode.md"
 BROADCAST_ARGS = ("prs", "--reading", "PRS-4b", *SMALL_BOUND, "--dests", "broadcast", "--property", "Minimality")
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it. A
+# `Refutation` has the conditions that Z3 must refute, the arguments of `precede check` that find the same run in the
+# Python model, and the length of that run.
 THEOREMS = (
     Theorem("C-B-1-PRS", SOURCE, "PRS: safety and liveness", (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS,
             on_paper=("minimal", "fairness"), steps=tuple(label for label in LABELS if label not in ("d3", "d6")),

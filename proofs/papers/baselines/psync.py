@@ -3,12 +3,21 @@
 Every message is a broadcast that names the latest messages known to its sender, and waits for them. Example: a and b
 are concurrent, and P1 has both. Its next message c names a and b, and the one after that names only c.
 
-With reading PS-1a and reliable channels it preserves causal order, and a copy names at most one message per
-participant. A view is a process's graph of known messages. The ghost `above`, which the steps compute, gives a leaf at
-or after each message, so no reasoning about finite sets is needed. Labels such as d1 are steps of the pseudo-code in
-models/pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). A leaf is a message that no other in the view
-follows. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered
-there. The argument `steps` lets mutation tests disable a labelled step.
+A process's *view* is its graph of known messages, in which each has an edge to those that it names. A *leaf* is a
+message of the view that no other names. A *copy* is a message on its way to one destination.
+
+On reliable channels, Z3 proves that deliveries are in causal order (safety), that a copy can be delivered once its
+predecessors are (liveness), and that a copy names at most one message per participant. The idea: the view is the causal
+past, and each of its messages is a leaf or precedes one. So a receiver that has the sender's leaves has the whole past
+of the message.
+
+Notation:
+
+- p, d and j are processes; m, n, x and M are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -30,6 +39,8 @@ from ...framework.theorem import Theorem
 from .bss import is_broadcast
 
 LABELS = ("s1", "s2", "d1", "d2")
+"""The steps of models/pseudocode.md: s1 attaches the leaves, d1 is the delivery test, and s2 and d2 add the message to
+the view. `steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 above_before = Function("above_before", Message, Message, Message)
 """above_before(x, m): the value of `above` at the sender of x just before it sends x."""
@@ -39,13 +50,13 @@ ln_ = Const("ln_", Message)
 
 @dataclass(frozen=True)
 class Psync:
-    """The state."""
+    """The state of all processes and messages, as Z3 functions; each comment starts with the function's arguments."""
 
-    pasts: Pasts
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
     G: Relation  # (p, m): m is in the view of p
     edge: Relation  # (p, n, m): in that view, n names m as a predecessor
     names: Relation  # (x, m): x carries the id of m
-    above: Relation  # (p, m): a leaf of p's view that equals or follows m
+    above: Relation  # ghost, (p, m): a leaf of p's view that equals or follows m
 
 
 def some_state() -> Psync:
@@ -180,6 +191,8 @@ def bound_is_tight() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
 
 SOURCE = "Peterson, Buchholz, Schlichting 1989, in the form of models/pseudocode.md"
 ASSUMPTIONS = (RELIABLE, "every message goes to all participants (PS-1a)")
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it; and
+# messages with different senders are no more than the participants ("injection").
 THEOREMS = (
     Theorem("C-B-1-PSYNC", SOURCE, "Psync: safety and liveness", (INDUCTION,), safety_and_liveness,
             assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,

@@ -3,14 +3,23 @@
 In RST each process counts the messages that it knows of on every channel, and attaches this matrix to each message.
 Example: if a message to P3 carries 2 in the cell (P1, P3), it waits until P3 has delivered two messages of P1.
 
-It is safe and live, and its counters are exact. Three other readings of its steps violate causal order.
+Z3 proves that deliveries are in causal order (safety), that a message can be delivered once its predecessors are
+(liveness), and that the matrices count exactly the causal past. The last is the inductive invariant (`facts`), from
+which the others follow.
 
-The transition system uses the default readings RST-1a to RST-6a, GK-19b and X-5a; `rcv` takes other readings of RST-1
-and RST-2 as arguments. Step d2 is the delivery itself. Labels such as d1 are steps of the pseudo-code in
-pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the
-invariant in that state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are
-delivered there. A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets
-mutation tests disable a labelled step.
+The sources leave open how a receiver counts the message itself. Ids such as RST-1b name the possible *readings*, which
+`rcv` takes as arguments; short runs show that three of them violate causal order. The proofs follow the defaults of
+models/rst.py. A *copy* is a message on its way to one destination.
+
+Notation:
+
+- p, a, d, i and j are processes; m, x, M, M1 and M2 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- index(m, d): the position of m among its sender's messages to d.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past. takes(i, M): M gets the next number.
+- is_due(pasts, j, M): j has not delivered M, but has delivered all causal predecessors of M that go to j.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -32,18 +41,20 @@ from ...framework.symbols import M1, M2, M, Message, Process, d, i, j, m, p, x
 from ...framework.theorem import Theorem
 
 LABELS = ("s1", "s2", "d1", "d3", "d4", "d5")
+"""The steps of models/pseudocode.md: s1 attaches the matrix, s2 counts the send, d1 is the delivery test, d3 counts the
+delivery, d4 counts the message in the carried matrix, and d5 merges that. `steps(label, x, y)` is x, or y if a mutation
+test has left that step out."""
 
 
 @dataclass(frozen=True)
 class RST:
-    """The state. SENT(p, a, d): the messages from a to d that p knows of. DELIV(p, a): the messages of a that p has
-    delivered. ST(x, a, d): the matrix that x carries. `pasts` and `channels` are ghosts."""
+    """The state of all processes and messages, as Z3 functions."""
 
-    pasts: Pasts
-    channels: ChannelCounts
-    SENT: Number
-    DELIV: Number
-    ST: Number
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    channels: ChannelCounts  # ghost: count(a, d) is the number of messages from a to d, and nth(a, d, v) the v-th
+    SENT: Number  # (p, a, d): the number of messages from a to d that p knows of
+    DELIV: Number  # (p, a): the number of messages of a that p has delivered
+    ST: Number  # (x, a, d): the matrix SENT as message x carries it
 
 
 def some_state() -> RST:
@@ -235,12 +246,15 @@ def theorem(id: str, statement: str, conditions: Callable[[Steps], Iterable[Cond
     return Theorem(id, source, statement, (INDUCTION,), conditions, assumptions=ASSUMPTIONS, **more)  # type: ignore[arg-type]
 
 
+# The messages of the refuting runs, as name=(sender, destinations).
 TO_ALL = interpretation_of(A=(3, {1, 2}), B=(1, {2}))
 """P3 broadcasts A. P1 delivers it and sends B, which overtakes A at P2."""
 TWO = interpretation_of(A=(3, {1}), B=(3, {1, 2}), C=(2, {1}))
 """P3 sends A and B to P1, and B also to P2. Under RST-2b, P2 counts B before it learns of A from B's matrix, and so
 knows of one message from P3 to P1 instead of two. Its message C then waits only for A, and overtakes B at P1."""
 
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it. The
+# number after an unsafe reading is the length of its refuting run. RST-1c leaves out step d4.
 THEOREMS = (
     theorem("C-B-1-RST", "RST: safety and liveness; each channel is FIFO", safety_and_liveness,
             witness=waiting_copy("RST", INDUCTION, rcv),

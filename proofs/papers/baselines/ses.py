@@ -4,15 +4,25 @@ In SES a process remembers, per destination, the vector time of the latest known
 vectors, and waits until its receiver's clock has reached the one for that receiver. Example: P1 sends a to P3 at time
 (1, 0, 0) and then b to P2. P2 learns the pair (P3, (1, 0, 0)), so its messages to P3 wait for a.
 
-It is safe and live, but violates causal order without step d4.
+Z3 proves that deliveries are in causal order (safety) and that a message can be delivered once its predecessors are
+(liveness). The idea is the inductive invariant (`facts`): a clock counts the sends of the causal past, and the vector
+for d counts every known message that d has not delivered. A short run shows that multicasts violate causal order
+without step d4, in which a receiver notes the message's other destinations (our reading SES-1b of the sources).
 
-The transition system uses the default readings SES-1a to SES-3a. V is a set of (destination, vector time) pairs,
-modelled as a relation and a function. A clock counts sends, so it has reached `number(m)` for m's sender exactly if m
-is in the past. Step d2 is the delivery itself. Labels such as d1 are steps of the pseudo-code in models/pseudocode.md.
-`pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
-state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered there.
-A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
-disable a labelled step.
+The set V of (destination, vector time) *pairs* is modelled as a relation `has` and a function `V`. A *copy* is a
+message on its way to one destination. The proofs follow the default readings of models/ses.py.
+
+Notation:
+
+- p, a, d, i and j are processes; m, n, x, M and M1 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- number(m): the position of m among its sender's messages.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- covered(p, m, d): p knows of a send to d that follows m.
+- covered_before(x, m, d): the causal past of the send of x has a send to d that follows m.
+- may_send(i, M): M is the next message of i, and has its causal past. takes(i, M): M gets the next number.
+- is_due(pasts, j, M): j has not delivered M, but has delivered all causal predecessors of M that go to j.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -34,14 +44,17 @@ from ...framework.symbols import M1, Bool, M, Message, Process, Relation, d, i, 
 from ...framework.theorem import Theorem
 
 LABELS = ("s1", "s2", "s3", "d1", "d3", "d4", "d5")
+"""The steps of models/pseudocode.md: s1 increments the clock, s2 attaches it and the pairs, s3 records the send, d1 is
+the delivery test, d3 and d4 merge pairs, and d5 clocks. `steps(label, x, y)` is x, or y if a mutation test has left
+that step out."""
 
 
 @dataclass(frozen=True)
 class SES:
     """The state. A process keeps, per destination d, the vector time that d must reach before its next message."""
 
-    pasts: Pasts
-    senders: SenderCounts
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    senders: SenderCounts  # ghost: count(a) is the number of messages sent by a, and nth(a, v) the v-th of them
     T: Number  # (p, a): the vector clock of p
     has: Relation  # (p, d): p has such a vector for d
     V: Number  # (p, d, a): that vector
@@ -242,6 +255,7 @@ refute_without_d4 = order_refutation(
 )
 
 
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it.
 THEOREMS = (
     Theorem("C-B-1-SES", "Schiper, Eggli, Sandoz 1989, in the form of models/pseudocode.md", "SES: safety and liveness",
             (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,

@@ -10,8 +10,15 @@ E1 to E7 (send) and R1 to R8 (receive) are the figure's steps. Ids such as GK-1d
 an ambiguous step (see models/papers/); `Variant` selects them. The number of processes is arbitrary. A multicast counts
 for all its destinations, a delivery may depend on any event of its process, and no process sends to itself.
 
-A step is written as the new value of each function, in terms of the old state `s`. `steps(label, x, y)` is x in the
-real algorithm, and y if a mutation test disables the step with that label.
+A message is named by its send event. In formulas, e, f, g, x, y and F are events, and p, k, d, i and j processes:
+
+- proc(e) is the process of e, and num(e) its position there. of(f) is the send of the message that f delivers.
+- to(x, d): x sends to d. index(x, d): the position of that message among its sender's messages to d.
+- sem(x, f): f depends on x. latest_number(f): the position of the last event of its own process on which f depends.
+- ecv(f, p) and mcv(f, p): component p of the two clocks just after f. MC is the set of events that MCV counts.
+
+An action is a guard and the new value of each function, in terms of the old state `s`. `gk_theorems` proves the
+invariants at the end of this file.
 """
 
 from __future__ import annotations
@@ -52,6 +59,9 @@ from .semantic_pasts import (
 from .semantic_pasts import initially as nothing_happened
 
 LABELS = ("E1", "E4", "E5", "E6", "E7", "R1", "R3", "R4", "R7", "R8")
+"""The figure's steps. A send tests (E1), adds CONC to PREV (E4), clears CONC (E5), attaches both (E6) and counts the
+message (E7). A receipt waits (R1), counts the message (R3) and its delivery (R4), and merges CONC (R7) and PREV (R8).
+`steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 k = z3.Const("k", Process)
 y = z3.Const("y", Event)
@@ -71,12 +81,14 @@ class Variant:
 
 FIGURE_3 = Variant()
 REPAIRED = Variant(own_message="d", vectors="c", internal="b")
+"""The algorithm as printed, and with the readings under which the paper's Lemmas 3 and 4 hold."""
 
 
 @dataclass(frozen=True)
 class GK:
     """The state of all processes and messages. A message is identified by its send event."""
 
+    # The events so far, who knows of them, and the clocks ECV(p, q) and MCV(p, q) of each process p.
     pasts: SemanticPasts
     PREV: Number  # (p, k, d): the number of messages from k to d that p's next message must wait for
     CONC: Number  # (p, k, d): the number of further messages from k to d in the past of p

@@ -1,14 +1,22 @@
-"""Proofs about the vector clocks of Gambhire-Kshemkalyani (GK): Definitions 3 to 5, Proposition 1, Lemma 1, Property 1.
+"""Proofs about the vector clocks of Gambhire and Kshemkalyani (GK, HiPC 2000), for any channel and delivery order.
 
-Example: P1 sends a and then b, so its component of ECV is 2 at b. If b depends on a, MCV advances to 2 as well, and b
-must wait for a. If b depends on nothing, MCV stays 0.
+In GK a message waits only for the messages on which its send *depends*, as the application declares (written ->s). To
+track that, an event has two vector clocks. ECV is the usual one, and counts its causal past. MCV counts a prefix of
+that past, called MC. Example: P1 sends a and then b, so its component of ECV is 2 at b. If b depends on a, MCV advances
+to 2 as well, and b must wait for a. If b depends on nothing, MCV stays 0.
 
-An event has two vector clocks (see `semantic_pasts`). ECV covers its causal past. MCV covers a prefix MC of that past
-with all events that it semantically depends on (written ->s), as Definition 3 demands. Definitions 4 and 5 say how to
-compute it; 5.2 is the second rule of Definition 5. The test E1 decides whether MCV must advance to ECV. It looks at the
-*latest local dependency*: the last event of the same process on which the new event depends. The proofs do not concern
-the paper's algorithm (Figure 3), and hold for any channel and delivery order. A reading is one interpretation of an
-ambiguous step; models/papers/ lists the readings and claims by id.
+- Definition 3 demands that MCV <= ECV, and that MC has all events on which the event depends.
+- Definition 5 computes MCV. It advances to ECV at an event that depends on an event of its own process beyond MCV (rule
+  5.2), and takes the maximum with the message's MCV at a delivery (rule 5.3).
+- Definition 4 is the same, but looks at dependencies on the events of all processes.
+
+Each function below states one claim of the paper about them, as conditions for Z3. Two claims are refuted as printed,
+and proved in a repaired form. Ids such as GK-5b name our readings of unclear passages (see models/papers/).
+
+Notation (`semantic_pasts`): proc(e) is the process of event e, and num(e) its position there. to(x, d): x sends to d.
+of(f) is the send that f delivers. sem(e, f): f depends on e. latest(f) is the *latest local dependency*, the last event
+of its own process on which f depends. ecv(f, q) and mcv(f, q) are the clocks of an event, and S.ECV(p, q) and
+S.MCV(p, q) those of process p in the arbitrary state `S`.
 """
 
 from __future__ import annotations
@@ -80,6 +88,7 @@ def actions(s: SemanticPasts, steps: Steps) -> Sequence[Action]:
 
 PASTS = PastsInduction("GK events", S, (), initially, pasts_invariant, actions)
 HYPOTHESES = PASTS.hypotheses
+"""The inductive invariant about events and clocks, in the state `S`. Every proof about GK assumes it."""
 
 
 def local_events(steps: Steps) -> Iterable[tuple[Action, tuple[z3.BoolRef, ...]]]:
@@ -164,6 +173,7 @@ def closed_prefix(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the prefix MC has the sends of its deliveries, and MCV is a maximum of ECVs."""
     known = (*HYPOTHESES, S.happened(F), is_delivery(F), num(F) <= S.MCV(p, proc(F)))
     yield Condition("GK DS: sends of deliveries", known, num(of(F)) <= S.MCV(p, proc(of(F))))
+    # An event of p's past whose ECV has the same component q as the MCV of p, and is nowhere larger.
     source = S.source(p, q)
     r = z3.Const("r", Process)
     is_maximum = And(S.past(p, source), ecv(source, q) == S.MCV(p, q), ForAll([r], ecv(source, r) <= S.MCV(p, r)))
@@ -173,6 +183,8 @@ def closed_prefix(steps: Steps) -> Iterable[Condition]:
 PAPER = "Gambhire, Kshemkalyani 2000, "
 NO_SELF = "no process sends to itself (GK-13a)"
 theorem = Paper("Gambhire, Kshemkalyani 2000", (PASTS,), (NO_SELF,)).claim
+# `steps` are the rules without which the proof must fail. A `Refutation` has the conditions that Z3 must refute, the
+# arguments of `precede check` that find the same run in the Python model, and the length of that run.
 THEOREMS = (
     theorem("C-GK-P1", "Proposition 1",
             "if the messages of the first MCV(e)[j] events of each j are delivered in happens-before order with "

@@ -8,10 +8,20 @@ depends on a (the test g1), PREV becomes LOG, and b tells its receiver that a mu
 The second theorem says what a copy (a message to one destination) must wait for under semantic order in any protocol.
 Both theorems are ours; they answer a suggestion in Section 3.2 of Gambhire and Kshemkalyani.
 
-The number of processes and the outcome of g1 are arbitrary. Each channel delivers in order, so a comparison with the
-model's delivery counter becomes a test whether a message is delivered. Labels such as g1 are steps in pseudocode.md,
-and MCV is the last send at which g1 was true. `pasts` defines `hb` and `dest`. `S` is an arbitrary state, and
-`HYPOTHESES` is the invariant in that state.
+The number of processes and the outcome of g1 are arbitrary. MCV is the last send of a process at which g1 was true.
+Each channel delivers in order, so a comparison with the model's delivery counter becomes a test whether a message is
+delivered.
+
+Notation:
+
+- p, d, i and j are processes; m, n, x, M, M1 and M2 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- delivered_before(x, m, d): d delivered m in the causal past of the send of x.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- is_due(pasts, j, M): j has not delivered M, but has delivered all causal predecessors of M that go to j.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -32,6 +42,8 @@ from ...framework.symbols import M1, M2, Bool, M, Message, Process, Relation, d,
 from ...framework.theorem import NamedFormulas, Theorem
 
 LABELS = ("g2", "g3", "g4", "g6", "g8 LOG")
+"""The steps of models/pseudocode.md: g2 sets PREV to LOG, g3 and g4 enter a send in LOG, g6 is the delivery test, and
+g8 merges the logs. `steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 moves = Function("moves", Message, Bool)
 """moves(x): the test g1 is true at the send of x."""
@@ -50,7 +62,7 @@ class Log(NamedTuple):
 class GKKS:
     """The state. Each log is a pair of relations, such as PREV and PREV_D, for the two fields of `Log`."""
 
-    pasts: Pasts
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
     PREV: Relation  # of a process: what its receivers must wait for
     PREV_D: Relation
     LOG: Relation  # of a process: its causal past
@@ -309,6 +321,7 @@ def necessary_and_sufficient(steps: Steps) -> Iterable[Condition]:
 
 
 SOURCE = "ours, after Gambhire, Kshemkalyani 2000, Section 3.2"
+# `on_paper` names the arguments that Z3 does not check, such as that a finite set of messages has a causally last one.
 THEOREMS = (
     Theorem(
         "C-GK-KS",

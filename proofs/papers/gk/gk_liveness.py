@@ -1,13 +1,16 @@
-"""Liveness of Gambhire-Kshemkalyani (GK), in each variant for which Theorem 1 is proved.
+"""Proof that every message is delivered in the algorithm of Gambhire and Kshemkalyani (GK), which their paper omits.
 
-Theorem 1 says that a message is delivered only after those on which it depends. A process has two matrices of message
-counts: PREV, which receivers must wait for, and CONC for the rest of its causal past. A message carries them as SP and
-SC. The test E1 asks whether a send depends on an event after the vector clock MCV; if so, CONC moves into PREV.
+In GK a message waits only for the messages on which its send depends. A process has two matrices of message counts:
+PREV, which receivers must wait for, and CONC for the rest of its causal past. A message carries them as SP and SC. The
+delivery condition R1 compares SP with DELIV, the receiver's count of deliveries per sender.
 
-The paper states no liveness. It holds because the counts that the delivery condition R1 waits for never exceed the
-messages in the past. Among its causal predecessors to the same destination, a message waits only for those of its own
-sender and those that SP counts. It is *due* once these are delivered. Ids such as GK-2b name readings (interpretations)
-of ambiguous steps; see models/papers/.
+SP never counts more than the messages of the causal past. So a message waits only for predecessors: those that SP
+counts, and those of its own sender. It is *due* once these are delivered, and Z3 proves that it can then be delivered.
+A second theorem says when a send moves CONC into PREV (the paper's test E1).
+
+Notation: `GK` is an arbitrary state, and GK.known(i) the position of the last event of i that moved CONC into PREV.
+proc(x) is the process of event x, and num(x) its position there. to(x, d): x sends to d; index(x, d) is the position of
+that message in its channel. of(F) is the send that F delivers. dep(F, Y): F depends directly on Y.
 """
 
 from __future__ import annotations
@@ -85,6 +88,10 @@ def effect_of_E1(steps: Steps) -> Iterable[Condition]:
     yield Condition("GK E1: with a later dependency", (*known, dep(F, Y), num(Y) > GK.known(i)), moved)
 
 
+# The tuples name the inductive invariants that a theorem rests on: PASTS is about events and clocks, and the others are
+# about the algorithm on one kind of channel. `on_paper` is what Z3 does not check: some undelivered message is causally
+# first, and fair scheduling delivers it. Ids such as GK-2b are our readings of unclear passages; X-4c and X-4d are the
+# two kinds of FIFO channel.
 THEOREMS = (
     Theorem(
         "C-GK-LIVE",

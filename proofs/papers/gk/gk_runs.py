@@ -1,11 +1,14 @@
 """Scripted runs of the Gambhire-Kshemkalyani algorithm over a few named events, for refutations and non-vacuity checks.
 
-Quantifiers are expanded over the named elements, and each step gets fresh state symbols. A `Variant` selects the
-channel and an interpretation of the algorithm's ambiguous steps.
+In that algorithm an event may *depend* on an earlier event of its process, and a message waits only for those on which
+its send depends. To show that a claim about it is false, or that a proof's hypotheses can hold at all, one concrete run
+is enough. Here quantifiers are expanded over the run's named elements, and each step gets fresh state symbols, so that
+Z3 decides the run quickly.
 
 Example: `Script(2, {"x": send(1, 2), "y": send(1, 2, on="x"), "r": delivery(2, "y")})` says that process 1 sends twice
 to process 2, that the second send depends on the first, and that process 2 delivers the second. `Script.run` turns this
-into formulas that Z3 can satisfy only if the algorithm (`gk`) allows the run.
+into formulas that Z3 can satisfy only if the algorithm (`gk`) allows the run. Its `Variant` selects the channel and an
+interpretation of the algorithm's ambiguous steps.
 """
 
 from __future__ import annotations
@@ -75,7 +78,11 @@ class Script:
         }
 
     def axioms(self) -> Iterable[z3.BoolRef]:
-        """Yield the formulas that define the events and exclude any others."""
+        """Yield the formulas that define the events and exclude any others.
+
+        They fix each event's process (`proc`), position there (`num`), kind, destinations (`to`), the send that it
+        delivers (`of`), and the event on which it depends (`dep`, `latest`).
+        """
         yield from distinct(self.universe)
         # `numbers` counts the events of each process so far, and `number_of` gives each event's position at its
         # process. The empty name stands for "depends on nothing".
@@ -91,7 +98,8 @@ class Script:
             yield And(latest(E) == event(scripted.on or name), latest_number(E) == number_of[scripted.on])
             yield And(*(to(E, process(d)) == (d in scripted.to) for d in range(1, self.processes + 1)))
             yield And(*(dep(E, event(other)) == (other == scripted.on) for other in self.events))
-        # The script does not fix these two functions, but their values must be among its events.
+        # These two helper functions of the proofs return events. The script does not fix them, but their values must
+        # be among its events.
         for function in (via, source_of):
             yield from range_axioms(function, self.universe)
 

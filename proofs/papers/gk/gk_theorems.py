@@ -11,8 +11,13 @@ As printed, the theorem holds only if each channel delivers in order, for two re
   not wait for it (the run `OWN`). This also makes Lemmas 3 and 4 false, which say what PREV and CONC count.
 - The delivery condition R1 compares only counts, so one message can be counted in place of another (`OVERTAKEN`).
 
-Ids such as GK-2b name interpretations of ambiguous steps, which `gk.Variant` explains; C-GK-T1 is the claim "Theorem 1"
-in models/papers/. RST is the algorithm of Raynal, Schiper and Toueg.
+If E1 is true at every send, the algorithm is that of Raynal, Schiper and Toueg (RST). Ids such as GK-2b name our
+readings of ambiguous steps, which a `Variant` selects; FIGURE_3 is the algorithm as printed.
+
+Notation: `S` is an arbitrary state, and a *copy* is a message on its way to one destination. A message is named by its
+send event. proc(x) is the process of event x, and num(x) its position there. to(x, d): x sends to d; index(x, d) is the
+position of that message in its channel. sem(x, f): f depends on x. ecv(f, k) and mcv(f, k) are the clocks at event f.
+PREV(p, k, d) is cell (k, d) of the matrix of p, and DELIV(p, k) counts the deliveries at p from k.
 """
 
 from __future__ import annotations
@@ -54,7 +59,8 @@ RefutationSource = Callable[[], Sequence[Condition]]
 def make_induction(
     name: str, variant: Variant, facts: Callable[[GK], NamedFormulas], in_order: bool = False
 ) -> LayeredInduction[GK]:
-    """Return the induction for a variant. `in_order` adds the lemmas about the order of deliveries."""
+    """Return the proof that `facts` is an inductive invariant of a variant, on top of the invariant about events and
+    clocks (`PASTS`). `in_order` adds the lemmas that a sender's messages are delivered in their order."""
 
     def actions(s: GK, steps: Steps) -> Sequence[Action]:
         local = (gk.local_event(s, i, F, sends, variant, steps) for sends in (True, False))
@@ -207,6 +213,8 @@ def refute_by(name: str, script: Script, variant: Variant, goal: Callable[[GK], 
     return conditions
 
 
+# In a script, send(1, 3, on="x") is a send from process 1 to process 3 that depends on the event x, and
+# delivery(3, "z") the delivery of z's message at process 3.
 OWN = Script(3, {"x": send(1, 2), "y": send(1, 3, on="x"), "z": send(1, 3, on="y"), "r": delivery(3, "z")})
 """A run in which z depends on y, whose E1 is true, and overtakes it."""
 OVERTAKEN = Script(
@@ -237,6 +245,9 @@ def order_at_end(s: GK) -> z3.BoolRef:
 
 VECTOR_STEPS = ("E1", "E4", "E5", "E6", "E7", "R3", "R7", "R8", "Definition 5.2", "Definition 5.3")
 ORDER = "Figure 3 implements message ordering with respect to ->s"
+# `steps` are the steps of the figure (E: send, R: receipt) without which the proof must fail. A `Refutation` has the
+# conditions that Z3 must refute, the arguments of `precede check` that find the same run in the Python model, and the
+# length of that run.
 THEOREMS = (
     Theorem("C-GK-T1", PAPER + "Theorem 1", ORDER, (PASTS, FIFO, DELIVERED_FIFO), safety(FIFO, DELIVERED_FIFO),
             assumptions=(ORDERED + " (X-4c, the oldest that is ready; X-4d, the oldest)", NO_SELF, MULTICAST),

@@ -4,10 +4,14 @@ An event is a send, a delivery or an internal event. The application says on whi
 one *depends*; a delivery also depends on its send. Example: P1 sends a and then b. Then a happened before b, but b must
 wait for a only if it depends on a.
 
-ECV is the usual vector clock, which counts the causal past. The vector clock MCV (Definition 5) counts a prefix of that
-past, called MC, which has all that a send depends on. Functions of events, such as `dep`, never change and are
-unconstrained for future events, so a step picks an event for which they fit. The argument `steps` lets mutation tests
-disable a labelled step.
+ECV is the usual vector clock, which counts the causal past. The vector clock MCV (the paper's Definition 5) counts a
+prefix of that past, called MC, which has all that a send depends on.
+
+This module has the vocabulary of those proofs: the state `SemanticPasts`, its change at each kind of event, and an
+invariant that holds whatever the algorithm. Functions of events, such as `dep`, never change and are unconstrained for
+future events, so a step picks an event for which they fit. In formulas, e, f, g and x are events, p, q, a and d
+processes, and v is a position in a channel. `steps(label, x, y)` is x, or y if a mutation test has left out that rule
+of Definition 5.
 """
 
 from __future__ import annotations

@@ -1,18 +1,25 @@
 """The algorithm of Jang, Park, Cho and Yoon (IEEE FTDCS 1997, Section 4.2) as a Z3 transition system.
 
-Example: P1 sends a to P3, and stores the tuple (a, {P3}). Its next message to P3 is told to wait for a, and P3 is
-struck from the tuple, because waiting for the new message implies waiting for a.
+A process keeps its control information CI: a *tuple* per known message, whose set D lists the destinations that the
+message must still reach. A *copy* (a message to one destination) carries the sender's tuples as CI_m, and in DC, its
+delivery constraints, the messages to wait for. Example: P1 sends a to P3, and stores the tuple (a, {P3}). Its next
+message to P3 is told to wait for a, and P3 is struck from the tuple, because waiting for the new message implies
+waiting for a.
 
-It covers any number of processes, with the default readings (J-3b, and letter a of the others up to J-10). The control
-information CI has a tuple (t, D) per message, where D lists the destinations that the message must still reach.
-Timestamps are the order of a sender's messages, so S1, which counts them, needs no formula. DLV[k] is the last
-delivered message of k, if any. Step labels are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`,
-`required`). A copy (a message to one destination) carries the sender's tuples as CI_m, and in DC the messages to wait
-for. A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
-disable a labelled step.
+This module has the two actions and the invariant, for any number of processes; `jang_theorems` proves it. An action is
+a guard and the new value of each relation, in terms of the old state `s`. Timestamps are the order `before` of a
+sender's messages, so they need no counter. Where the paper is unclear, we follow the defaults of models/jang.py.
 
-A step is written as the new value of each relation, in terms of the old state `s`. `steps(label, x, y)` is x in the
-real algorithm, and y if the step with that label is disabled.
+Notation:
+
+- p, q, d and e are processes; m, n, k and x are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- required(p, m, d): p knows of m, which goes to d, but neither of its delivery there nor of a later send to d.
+- required_before(x, m, d): `required` at the sender of x, just before it sent x.
+- newest(p, q), newest_before(x, q): the newest message of q that p knows, or that the sender of x knew.
+- may_send(i, M): M is the next message of i, and has its causal past.
 """
 
 from __future__ import annotations
@@ -30,6 +37,8 @@ LABELS = (
     "S2 insert", "S2 strike", "S3", "S4", "S5",
     "R1", "R3", "R4 insert", "R4 strike", "R5 CI", "R5 CI_m", "R6 CI", "R6 CI_m", "R7", "R8", "R9",
 )  # fmt: skip
+"""The paper's steps, or parts of them: S for a send, and R for a receipt. `steps(label, x, y)` is x, or y if a mutation
+test has left that step out."""
 
 
 left = Const("left", Process)
@@ -41,14 +50,14 @@ later, newer, other, named = Consts("later newer other named", Message)
 class Jang:
     """The state of all processes and messages."""
 
-    pasts: Pasts
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
     tuple: Relation  # (p, m): CI of p has a tuple for m
     D: Relation  # (p, m, d): that tuple lists d
     CI_m: Relation  # (x, m): the CI that all copies of x carry has a tuple for m
     D_m: Relation  # (x, m, d): that tuple lists d
     DC: Relation  # (x, e, m): the copy of x to e waits for m
     has_DLV: Relation  # (p, k): p has delivered some message of k
-    DLV: Relation  # (p, k): the last of them
+    DLV: Relation  # (p, k): the last of them, as a message
 
 
 def some_state() -> Jang:

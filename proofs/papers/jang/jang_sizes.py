@@ -1,14 +1,26 @@
-"""Size bounds for the control information CI of Jang et al. (Section 6.1), the role of R6, and equivalence with KS.
+"""Proofs and refutations of the remarks of Jang et al. on size (Section 6.1), on step R6, and on their relation to KS.
 
-The paper bounds the tuples of one sender by n - 1. The idea is to give each tuple a process to itself, its *place*: the
-tuples (a, {P2}) and (b, {P3}) have the places P2 and P3. The printed bound is one too small for a process's own tuples,
-because a send prunes the empty tuples before it adds the new one.
+In their algorithm (`jang`) a process keeps a set CI with a *tuple* per message, whose set D lists the destinations that
+the message must still reach. A *copy* (a message to one destination) carries tuples in CI_m, and the messages to wait
+for in DC.
 
-The bounds use an injection from a sender's tuples to processes: `place(p, m)` is a destination still in the tuple's D,
-or any destination of m if D is empty. `jang` defines the transition system; KS is Kshemkalyani-Singhal. CI has a tuple
-per message, whose set D lists the destinations that it must still reach. A copy carries tuples in CI_m, and the
-messages to wait for in DC. The receive step R6 intersects the sets D of CI and CI_m. LOG and O_M are the counterparts
-in KS. models/papers/jang.md lists the claims by id, such as C-J-B1.
+- The paper bounds the tuples of one sender by n - 1. The proof gives each tuple a process to itself, its *place*: a
+  destination in D, or any destination of the message if D is empty. The printed bound is one too small for a process's
+  own tuples, because a send prunes the empty tuples before it adds the new one.
+- The paper says that the receive step R6, which intersects the sets D of CI and CI_m, matters only for multicasts. A
+  run of two unicasts refutes that.
+- The algorithm holds the same information as that of Kshemkalyani and Singhal (KS), whose LOG is CI, and whose O_M is
+  CI_m together with DC.
+
+Notation:
+
+- p, d and j are processes; m, n, k, x and M are messages.
+- dest(m, d): m goes to d.
+- before(m, n): the same process sends m and later n.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
+- S.tuple(p, m): CI of p has a tuple for m. S.D(p, m, d): it lists d. S.CI_m(x, m), S.D_m(x, m, d): the same on message
+  x. S.DC(x, j, m): the copy of x to j waits for m.
+- `KS` is an arbitrary state of KS, with the invariant `KS_KNOWN`. Its `entry` and `D` are LOG; `O` and `OD` are O_M.
 """
 
 from __future__ import annotations
@@ -35,7 +47,7 @@ from . import jang
 from .jang import left
 from .jang_theorems import HYPOTHESES, INDUCTION, NO_SELF, S, theorem
 
-place = Function("place", Process, Message, Process)
+place = Function("place", Process, Message, Process)  # place(p, m): the place of the tuple of m in CI of p
 place_m = Function("place_m", Message, Message, Process)
 """place_m(x, m): the same map as `place`, for the tuple of m that message x carries."""
 
@@ -119,6 +131,9 @@ def joint_witness() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     yield "J-14: both at once", (*HYPOTHESES, *KS_KNOWN, jang.in_transit(S, j, M), jang.ready(S, j, M), *size_limit(2))
 
 
+# A `Refutation` has the conditions that Z3 must refute, the arguments of `precede check` that find the same run in the
+# Python model, and the length of that run. Z3 does not check that tuples with different places are no more than the
+# places ("injection").
 THEOREMS: tuple[Theorem, ...] = (
     theorem(
         "C-J-B1",

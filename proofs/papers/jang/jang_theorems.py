@@ -1,12 +1,31 @@
-"""Proofs for Jang et al.: Theorems 1 and 2, minimality of the control information, and the remarks on single steps.
+"""Proofs for the algorithm of Jang et al.: causal order, liveness, minimal information, and the remarks on single
+steps.
 
-All follow from one invariant of the system in `jang`: for every known message, CI lists exactly the destinations that
-the Propagation Constraints of Kshemkalyani and Singhal require. A copy carries those about its own destination in DC
-and the rest in CI_m. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
+In that algorithm (`jang`) a process keeps a set CI with a *tuple* per message, whose set D lists the destinations that
+the message must still reach. Each pair of a message and such a destination is a *fact*. A *copy* (a message to one
+destination) carries the facts about that destination in DC, and waits for them; it carries the others in CI_m.
 
-The control information CI has a tuple per message, whose set D lists the destinations that it must still reach; each
-such pair is a fact. DLV[k] is the last delivered message of k. S1 to S5 (send) and R1 to R9 (receive) are the paper's
-steps. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered there.
+All theorems follow from one inductive invariant: CI, CI_m and DC hold exactly the `required` facts, as the Propagation
+Constraints of Kshemkalyani and Singhal define them.
+
+The paper's steps: a send moves facts into DC (S2) and drops empty tuples (S3). A receipt waits (R1), adds the message's
+tuple (R4), drops outdated tuples (R5), intersects (R6) and unites (R7) both sides, removes repeated destinations (R8),
+and drops empty tuples (R9).
+
+Notation:
+
+- p, d, i and j are processes; m, n, x and M are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- covered(p, m, d): p knows of a send to d that follows m.
+- required(p, m, d): p knows of m, which goes to d, but neither of its delivery there nor of a later send to d.
+- required_before(x, m, d): `required` at the sender of x, just before it sent x.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- is_due(pasts, j, M): j has not delivered M, but has delivered all causal predecessors of M that go to j.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
+- S.tuple(p, m): CI of p has a tuple for m. S.D(p, m, d): it lists d. S.CI_m(x, m), S.D_m(x, m, d): the same on message
+  x. S.DC(x, j, m): the copy of x to j waits for m. DLV[k]: the last message of k that a process has delivered.
 """
 
 from __future__ import annotations
@@ -174,6 +193,9 @@ theorem = Paper("Jang, Park, Cho, Yoon 1997", (INDUCTION,), (RELIABLE, NO_SELF))
 NEEDED_STEPS = tuple(label for label in jang.LABELS if label != "R8")
 """All steps except R8, which never removes anything."""
 
+# Each theorem has an id, its place in the paper, a paraphrase, and the function that yields its conditions for Z3.
+# `steps` are the steps without which the proof must fail. `on_paper` is what Z3 does not check: some undelivered
+# message is causally first, and fair scheduling delivers it.
 THEOREMS = (
     theorem(
         "C-J-R2",

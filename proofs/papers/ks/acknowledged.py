@@ -4,12 +4,20 @@ The idea: a message leaves its sender only when all its causal predecessors have
 input buffer is filled in causal order. Example: P1 sends a to P3 and then b to P2. As b leaves only after a has
 arrived, whatever P2 sends to P3 in response queues up behind a.
 
-The algorithm is that of Mattern and Fuenfrocken (LNCS 938, 1995), with the readings KS-28b, MF-1a, MF-2a and MF-3a. A
-process queues its messages in the buffer OUT. Its transport transmits the next one when the previous one is
-acknowledged. The receiver's transport appends each arrival to the buffer IN and acknowledges it; the application takes
-messages from IN in order. Labels such as d1 are steps of the pseudo-code in models/pseudocode.md. `pasts` defines the
-shared symbols (`hb`, `dest`). A reading is one interpretation of an ambiguous step; models/papers/ lists the readings
-and claims by id. The argument `steps` lets mutation tests disable a labelled step.
+The algorithm is that of Mattern and Fuenfrocken (LNCS 938, 1995), for unicasts. A process queues its messages in the
+buffer OUT. Its transport transmits the next one when the previous one is acknowledged. The receiver's transport appends
+each arrival to the buffer IN and acknowledges it; the application takes messages from IN in order. A short run shows
+that it must: our reading MF-1b, in which it may take any message, violates causal order. The proof follows the defaults
+of models/mattern_fuenfrocken.py.
+
+Notation:
+
+- p, d, e, i and j are processes; m, n, x, M, M1 and M2 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -31,18 +39,20 @@ from ...framework.theorem import Refutation, Theorem
 from .synchronous import is_unicast
 
 LABELS = ("s2", "a2", "d1")
+"""The steps of models/pseudocode.md that the proof needs: s2 waits for the acknowledgement, a2 acknowledges only what
+has arrived, and d1 takes only the head of IN. `steps(label, x, y)` is x, or y if a mutation test has left that step
+out."""
 
 
 @dataclass(frozen=True)
 class Buffers:
-    """The state. pasts: the applications' causal pasts. transmitted(m): m has left OUT. arrived(m): m has entered IN.
-    acknowledged(m): its sender knows of the arrival. ahead(m, n): m entered the same IN before n."""
+    """The state of all buffers, as Z3 relations."""
 
-    pasts: Pasts
-    transmitted: Relation
-    arrived: Relation
-    acknowledged: Relation
-    ahead: Relation
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each application causally knows
+    transmitted: Relation  # (m): m has left OUT
+    arrived: Relation  # (m): m has entered IN
+    acknowledged: Relation  # (m): its sender knows of that arrival
+    ahead: Relation  # (m, n): m entered the same IN before n
 
 
 def some_state() -> Buffers:
@@ -176,9 +186,9 @@ def one_unacknowledged(steps: Steps) -> Iterable[Condition]:
 def refute_any_order() -> list[Condition]:
     """Refute causal order if the application may take any message from IN (MF-1b). Process 2 sends a to 3, which
     acknowledges it, and then b, which 3 takes first. The transport's steps count as separate steps here."""
-    w = interpretation_of(a=(2, {3}), b=(2, {3}))
-    two, three, a, b = w.process(2), w.process(3), w.message("a"), w.message("b")
-    run = start_run(w, S, initial).extend([
+    domain = interpretation_of(a=(2, {3}), b=(2, {3}))
+    two, three, a, b = domain.process(2), domain.process(3), domain.message("a"), domain.message("b")
+    run = start_run(domain, S, initial).extend([
         lambda s: send(s, two, a), lambda s: transmit(s, two, a), lambda s: arrive(s, three, a),
         lambda s: acknowledge(s, two, a), lambda s: send(s, two, b), lambda s: transmit(s, two, b),
         lambda s: arrive(s, three, b), lambda s: take(s, three, b, Steps(frozenset({"d1"}))),
@@ -191,6 +201,9 @@ ANY_ORDER_ARGS = (
     "--property", "CausalOrder",
 )  # fmt: skip
 ASSUMPTIONS = (RELIABLE, "every message goes to one other process (MF-2a)")
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it. A
+# `Refutation` has the conditions that Z3 must refute, the arguments of `precede check` that find the same run in the
+# Python model, and the length of that run. CO is causal order.
 THEOREMS = (
     Theorem("C-KS-SC-ACKS", "Kshemkalyani, Singhal 1998, Section 7.1, transport acknowledgements",
             "unicast with acknowledgements by the transport: causal order with no control information", (INDUCTION,),

@@ -3,11 +3,19 @@
 The idea: a process hears of another's message only after the coordinator has *served* (multicast) it, and the requests
 of one process are served in order. So the coordinator's order extends happened-before, and FIFO channels keep it.
 
-Every message goes to the coordinator, which multicasts one at a time over FIFO channels (Kshemkalyani and Singhal 1998,
-Section 7.1; reading KS-29a). Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts` defines the
-shared symbols (`hb`, `dest`). A copy is a message on its way to one destination. A reading is one interpretation of an
-ambiguous step; models/papers/ lists the readings and claims by id. The argument `steps` lets mutation tests disable a
-labelled step.
+Every message goes to the coordinator as a *request*. The coordinator multicasts one at a time, as a *copy* to each
+destination (Kshemkalyani and Singhal 1998, Section 7.1). Z3 proves causal order as part of an inductive invariant, and
+that no request or copy is stuck. A short run shows that the channels must be FIFO. Ids such as KS-29a name our readings
+of the paper, which has just one sentence on this.
+
+Notation:
+
+- p, d, i and j are processes; m, n, x and M are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -28,17 +36,19 @@ from ...framework.symbols import Bool, M, Message, Process, Relation, d, i, j, m
 from ...framework.theorem import Refutation, Theorem
 
 LABELS = ("c1", "d1")
+"""The steps of models/pseudocode.md that make the channels FIFO: c1 to the coordinator, and d1 from it.
+`steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 coordinator = Const("coordinator", Process)
 
 
 @dataclass(frozen=True)
 class Centralised:
-    """The state. served(m): the coordinator has multicast m. ahead(m, n): it multicast m before n."""
+    """The state of the system, as Z3 relations."""
 
-    pasts: Pasts
-    served: Relation
-    ahead: Relation
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    served: Relation  # (m): the coordinator has multicast m
+    ahead: Relation  # (m, n): it multicast m before n
 
 
 def some_state() -> Centralised:
@@ -140,6 +150,7 @@ INDUCTION = WitnessedInduction(
         receive(s, j, M, steps),
     ),
     serve_lemmas,
+    # The size limit within which Z3 shows that each action is possible, so that the proof is not vacuous.
     small=lambda s: one_message_among(i, j, coordinator),
 )
 HYPOTHESES = INDUCTION.hypotheses
@@ -160,9 +171,9 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
 def refute_unordered() -> list[Condition]:
     """Refute causal order without FIFO: the coordinator sends message a to process 3, then b to processes 2 and 3, and
     process 3 delivers b first."""
-    w = interpretation_of(a=(1, {3}), b=(1, {2, 3}))
-    one, three, a, b = w.process(1), w.process(3), w.message("a"), w.message("b")
-    run = start_run(w, S, lambda s: And(initial(s), coordinator == one)).extend([
+    domain = interpretation_of(a=(1, {3}), b=(1, {2, 3}))
+    one, three, a, b = domain.process(1), domain.process(3), domain.message("a"), domain.message("b")
+    run = start_run(domain, S, lambda s: And(initial(s), coordinator == one)).extend([
         lambda s: coordinator_send(s, one, a), lambda s: coordinator_send(s, one, b),
         lambda s: receive(s, three, b, Steps(frozenset({"d1"}))),
     ])  # fmt: skip
@@ -176,6 +187,9 @@ ASSUMPTIONS = (
     "channels to and from the coordinator are FIFO (or numbered: KS-29seq d)",
     "no process sends to itself; everything goes through the coordinator (KS-29a)",
 )
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it. A
+# `Refutation` has the conditions that Z3 must refute, the arguments of `precede check` that find the same run in the
+# Python model, and the length of that run.
 THEOREMS = (
     Theorem("C-KS-SC-CENTRAL", SOURCE, "centralised: causal order with no control information", (INDUCTION,),
             safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,

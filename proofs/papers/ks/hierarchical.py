@@ -4,15 +4,19 @@ Example: a message from p to q in another cluster takes three hops: *up* from p 
 *down* to q. The proof shows that happened-before between messages implies happened-before among the representatives
 (`zone_hb`). So these send messages down in causal order, and the FIFO channels keep that order.
 
-This is the hierarchical organisation of Kshemkalyani and Singhal (KS; 1998, Section 7.1; reading KS-30a). There are any
-number of processes and clusters. A process sends up to its cluster's representative, representatives send across to
-each other in causal order, and each sends down to its cluster. Channels up and down are FIFO and carry no control
-information. `pasts` defines the shared symbols (`hb`, `dest`).
+This is the hierarchical organisation of Kshemkalyani and Singhal (KS; 1998, Section 7.1), with any number of processes
+and clusters. Channels up and down are FIFO and carry no control information. The only assumption about the algorithm
+among representatives is that each delivers a message once it has delivered its causal predecessors among them. The KS
+algorithm satisfies this, by its Theorems 4 and 5.
 
-The only assumption about the algorithm among representatives is that each delivers a message once it has delivered its
-causal predecessors among them. The KS algorithm satisfies this (C-KS-T4, C-KS-T5). `S` is an arbitrary state, and
-`HYPOTHESES` is the invariant in that state. A reading is one interpretation of an ambiguous step; models/papers/ lists
-the readings and claims by id. The argument `steps` lets mutation tests disable a labelled step.
+Notation:
+
+- p, d, i and j are processes; m, n, x and M are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -32,6 +36,8 @@ from ...framework.symbols import Bool, M, Message, Process, Relation, d, i, j, m
 from ...framework.theorem import Theorem
 
 LABELS = ("FIFO up", "r1", "FIFO down")
+"""The guarantees that the proof needs: FIFO channels up and down, and causal order across (step r1 of
+models/pseudocode.md). `steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 rep = Function("rep", Process, Process)
 """rep(p): the representative of the cluster of p."""
@@ -52,7 +58,7 @@ CLUSTER_AXIOMS = (
 class Hierarchical:
     """The state. The *zone* is the run among the representatives alone."""
 
-    pasts: Pasts
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
     passed: Relation  # (m): the representative of m's sender has forwarded m
     taken: Relation  # (r, m): representative r has delivered m from another representative
     zone_past: Relation  # (r, m): m is in the past of r in the zone
@@ -188,6 +194,7 @@ def facts(s: Hierarchical) -> list[tuple[str, z3.BoolRef]]:
 
 S = some_state()
 r = Const("r", Process)
+"""The representative that acts."""
 
 
 def forwarding_lemmas(s: Hierarchical, action: Action) -> list[tuple[str, z3.BoolRef]]:
@@ -211,6 +218,7 @@ INDUCTION = WitnessedInduction(
         receive(s, j, M, steps),
     ),
     forwarding_lemmas,
+    # The size limit within which Z3 shows that each action is possible, so that the proof is not vacuous.
     small=lambda s: one_message_among(i, j, r),
 )
 HYPOTHESES = INDUCTION.hypotheses
@@ -234,6 +242,7 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     yield Condition("hierarchical: the next copy is delivered", (*HYPOTHESES, *in_transit), receive(S, j, M).guard)
 
 
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it.
 THEOREMS = (
     Theorem("C-KS-SC-HIERARCHICAL", "Kshemkalyani, Singhal 1998, Section 7.1, hierarchical",
             "hierarchical: representatives that keep causal order among them keep it for all; nothing is carried to "

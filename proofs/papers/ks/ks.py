@@ -1,20 +1,28 @@
 """The Kshemkalyani-Singhal (KS) algorithm (Distributed Computing 11(2), 1998, Section 4.3) as a Z3 transition system.
 
-Example: P1 sends a to P3, so its log has the entry (a, {P3}). Its next message to P3 carries that entry, and waits
-there for a. The log then drops P3 from the entry, because waiting for the new message implies waiting for a.
+A process keeps a LOG with an *entry* per known message, whose set D lists the destinations that the message must still
+reach. A *copy* (a message to one destination) carries such entries too, called O_M, and waits for those that list its
+destination. Example: P1 sends a to P3, so its log has the entry (a, {P3}). Its next message to P3 carries that entry,
+and waits there for a. The log then drops P3 from the entry, because waiting for the new message implies waiting for a.
 
-It covers any number of processes, with the default readings KS-2b, KS-6a, KS-10a, KS-16a, KS-32a and KS-34a. A
-process's LOG and a copy's O_M have entries, each with the destinations D that a message must still reach. Step labels
-are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`, `required`).
+This module has the two actions and the invariant, for any number of processes; `ks_safety` proves it. An action is a
+guard and the new value of each relation, in terms of the old state `s`. Where the paper is unclear, we follow the
+defaults of models/ks.py.
 
-Clocks are the order of a sender's messages, so the test of SR in RCV(1) becomes a test that the listed messages are
-delivered. The initial entries (s, 0, {}) are omitted: they are empty and older than every message, so no test
-distinguishes them from absent entries. A copy is a message on its way to one destination. A reading is one
-interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests disable a labelled
-step.
+Two things are simpler than in the paper. Clocks are the order `before` of a sender's messages, so the delivery
+condition tests directly whether the listed messages are delivered. And the initial entries (s, 0, {}) are omitted: they
+are empty and older than every message, so no test distinguishes them from absent entries.
 
-A step is written as the new value of each relation, in terms of the old state `s`. `steps(label, x, y)` is x in the
-real algorithm, and y if the step with that label is disabled.
+Notation:
+
+- p, d and e are processes; m, n and x are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- required(p, m, d): p knows of m, which goes to d, but neither of its delivery there nor of a later send to d.
+- required_before(x, m, d): `required` at the sender of x, just before it sent x.
+- newest(p, q), newest_before(x, q): the newest message of q that p knows, or that the sender of x knew.
+- may_send(i, M): M is the next message of i, and has its causal past.
 """
 
 from __future__ import annotations
@@ -33,23 +41,25 @@ LABELS = (
     "RCV(1)", "RCV(3) insert", "RCV(3) delete",
     "RCV(4) first test", "RCV(4) second test", "RCV(4) loop 2", "RCV(4) union", "RCV(5)",
 )  # fmt: skip
+"""The paper's steps, or parts of them. A send builds O_M (2), shrinks the old entries (3), adds the new one (4) and
+purges (5); `rcv` explains a receipt. `steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 
-# Bound variables of `purged` and `rcv`, named apart from the variables of the formulas around them.
+# Bound variables of `purged` and `rcv`, named apart from the variables of the formulas around them: a
+# destination that an entry still lists (pd_), and a newer message of the same sender (pn_, tn_).
 pd_ = z3.Const("pd_", Process)
 pn_, tn_ = z3.Consts("pn_ tn_", Message)
 
 
 @dataclass(frozen=True)
 class KS:
-    """The state. entry(p, m): LOG of p has an entry for m. D(p, m, d): the entry lists d. O(x, e, m), OD(x, e, m, d):
-    the same for O_M of the copy of x to e."""
+    """The state of all processes and copies, as Z3 relations."""
 
-    pasts: Pasts
-    entry: Relation
-    D: Relation
-    O: Relation
-    OD: Relation
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    entry: Relation  # (p, m): LOG of p has an entry for m
+    D: Relation  # (p, m, d): that entry lists d
+    O: Relation  # (x, e, m): O_M of the copy of x to e has an entry for m
+    OD: Relation  # (x, e, m, d): that entry lists d
 
 
 def some_state() -> KS:

@@ -3,11 +3,19 @@
 The idea: if every message goes to everyone, only the newest known message of each sender needs an entry. The log thus
 shrinks to a vector clock: LOG(p, a) = 2 says that p knows the first two broadcasts of a.
 
-In this special case (Section 7.1; reading KS-24a) LOG and O_M hold one clock per sender. The number of processes is
-arbitrary. Step labels are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`, `required`). LOG is
-stored, O_M travels on a copy (a message to one destination), and SR holds the last delivered clock of each sender. A
-reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
-disable a labelled step.
+This is the special case of Section 7.1 of the paper, for any number of processes. A *copy* (a message to one
+destination) carries the sender's LOG under the name O_M. Z3 proves the inductive invariant that LOG and O_M count
+exactly the causal past. Causal order (safety) and that a copy can be delivered once its predecessors are (liveness)
+follow, and so does the equivalence, since the vector clocks of BSS count the same.
+
+Notation:
+
+- p, a, d and j are processes; m, x, M and M1 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- number(m): the position of m among its sender's messages.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past. takes(i, M): M gets the next number.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -29,17 +37,20 @@ from ...framework.theorem import Theorem
 from ..baselines import bss
 
 LABELS = ("SND(2)", "SND(4)", "RCV(1)", "RCV(2)", "RCV(3)", "RCV(4)")
+"""The paper's steps. A send attaches LOG (2) and counts itself (4). A receipt waits (1), records the delivery in SR
+(2), counts the message in O_M (3) and merges that into LOG (4). `steps(label, x, y)` is x, or y if a mutation test has
+left that step out."""
 
 
 @dataclass(frozen=True)
 class KSBroadcast:
-    """The state: ghost `pasts` and `senders`, the clocks LOG(p, a) and SR(p, a) of p, and O(x, a) on x."""
+    """The state of all processes and messages, as Z3 functions."""
 
-    pasts: Pasts
-    senders: SenderCounts
-    LOG: Number
-    SR: Number
-    O: Number
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    senders: SenderCounts  # ghost: count(a) is the number of messages sent by a, and nth(a, v) the v-th of them
+    LOG: Number  # (p, a): the number of the newest message of a that p knows
+    SR: Number  # (p, a): the number of the last message of a that p has delivered
+    O: Number  # (x, a): O_M, the LOG that message x carries
 
 
 def some_state() -> KSBroadcast:
@@ -148,6 +159,7 @@ BSS_CLOCK_FACTS = select_facts(
     bss.facts(bss.S), "V counts messages sent", "V is the past", "T counts messages sent",
     "T is the past of the message, and the message", "T has the number of its message",
 )  # fmt: skip
+"""The conjuncts of each algorithm's invariant that say what its clocks count."""
 
 
 def same_as_bss(steps: Steps) -> Iterable[Condition]:
@@ -168,6 +180,7 @@ def same_as_bss(steps: Steps) -> Iterable[Condition]:
 
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, broadcast"
 ASSUMPTIONS = (RELIABLE, "every message goes to all others (KS-24a)")
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it.
 THEOREMS = (
     Theorem("C-KS-SC-BROADCAST", SOURCE, "broadcast: causal order with one clock value per sender, O(n)", (INDUCTION,),
             safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,

@@ -11,10 +11,25 @@ violation of causal order (CO). Any set of the (n-2)(n-3) pairs (p, d) can occur
 alone, so `link` needs a bit per pair. With n = 4 and the other processes p and q, that is two bits: whether first(p)
 goes to q, and whether first(q) goes to p.
 
-The last part (id KS-22) bounds how many facts can be required at once. A copy is a message to one destination, and LOG
-is the stored control information of KS. A *chain of k* is k messages, each sent after the delivery of the previous one;
-steps 1 to 3 are a chain of three. A later send to d *covers* m: it waits for m, so the fact is no longer *required*.
-In formulas, m and n are messages, p, q, d and e are processes, and `S` is an arbitrary state (see `pasts`).
+A *copy* is a message to one destination. A *chain of k* is k messages, each sent after the delivery of the previous
+one; steps 1 to 3 are a chain of three. The last part of the file (id KS-22) bounds how many facts can be required at
+once.
+
+Notation:
+
+- p, d and e are processes; m and n are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- covered(p, m, d): p knows of a send to d that follows m.
+- required(p, m, d): p knows of m, which goes to d, but neither of its delivery there nor of a later send to d.
+- delivered_before(x, m, d): d delivered m in the causal past of the send of x.
+- covered_before(x, m, d): that past has a send to d that follows m.
+- required_before(x, m, d): `required` at the sender of x, just before it sent x.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
+- The protocol is arbitrary. carries(x, e, m): the copy of x to e tells e to wait for m. Only `facts_not_recovered` and
+  `max_facts_witness` are about KS itself, which stores facts in LOG (`entry`, `D`) and sends them as `O` and `OD`.
 """
 
 from __future__ import annotations
@@ -51,8 +66,8 @@ from .ks_short_chains import up_to
 X, Y = Consts("X Y", Process)
 """X collects the first messages and then sends `link` to Y."""
 i, q = Consts("i q", Process)
-link = Const("link", Message)
-first = Function("first", Process, Message)
+link = Const("link", Message)  # the message of step 2
+first = Function("first", Process, Message)  # first(p): the message that p sends in step 1
 takes_part = Function("takes_part", Process, Bool)  # takes_part(p): p is a participant
 
 S = Protocol(some_pasts())

@@ -1,10 +1,25 @@
-"""Theorems 1 and 2 of Kshemkalyani-Singhal (KS): two rules are sufficient and necessary for causal order.
+"""Theorems 1 and 2 of Kshemkalyani and Singhal (KS): two rules are sufficient and necessary for causal order (CO).
 
-The Propagation Constraints say which facts "m must still reach e" a copy has to carry, and the Delivery Condition makes
-it wait for those messages. A protocol is modelled only by `carries(x, e, m)`: the copy of x to e carries that fact. All
-other control information and state is left open. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
-state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered there.
-A fact is required until the causal past has the delivery of m at e or a later send to e.
+The rules are about *facts* "message m must still reach e", and *copies*, which are messages to one destination.
+
+1. Propagation Constraints: a copy to e carries the fact if its sender knows of m, but neither of its delivery at e nor
+   of a later send to e. The fact is then called *required*.
+2. Delivery Condition: e delivers the copy only after all messages that these facts name.
+
+Example: P1 sends a to P3 and then b to P2. If P2 delivers b and sends c to P3, then c must tell P3 to wait for a.
+
+The theorems hold for any protocol, so a protocol is modelled only by `carries`. Sufficiency is an inductive invariant.
+Necessity constructs a run in which a copy that lacks one required fact overtakes the message that it is about.
+
+Notation:
+
+- d, e, i and j are processes; m, x, M and M1 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- required(p, m, d): p knows of m, which goes to d, but neither of its delivery there nor of a later send to d.
+- required_before(x, m, d): `required` at the sender of x, just before it sent x.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -27,8 +42,10 @@ from .ks_safety import HYPOTHESES as KS_KNOWN
 from .ks_safety import S as KS
 
 LABELS = ("Propagation Constraints", "Delivery Condition")
+"""The two rules. `steps(label, x, y)` is x, or y if a mutation test drops that rule to show that the proof needs it."""
 
 carries = Function("carries", Message, Process, Message, Bool)
+"""carries(x, e, m): the copy of x to e carries the fact that m must still reach e."""
 
 
 @dataclass(frozen=True)
@@ -102,6 +119,7 @@ PAST = (
 OMITS_FACT = And(dest(M, d), ForAll([m], Implies(carries(M, d, m), And(hb(m, M), dest(m, d), m != M1))))
 """M goes to d, and its copy carries any true facts except the one about M1."""
 AFTER = Protocol(S.pasts.after_send(j, M))
+"""The state after j has sent M."""
 
 
 def theorem_2(steps: Steps) -> Iterable[Condition]:
@@ -124,6 +142,7 @@ def theorem_2(steps: Steps) -> Iterable[Condition]:
     still_missing = And(delivered.pasts.required(j, M1, d), Not(delivered.pasts.delivered(d, M1, d)))
     yield Condition("T2: its delivery leaves the fact required", (*before_send, deliverable, d != j), still_missing)
     due = ForAll([x], Implies(And(hb(x, M), dest(x, d)), S.pasts.delivered(d, x, d)))
+    # The KS algorithm itself (state `KS`, invariant `KS_KNOWN`) is a protocol that makes these deliveries.
     ks_hypotheses = (*KS_KNOWN, ks.in_transit(KS, d, M), due)
     yield Condition("T2: KS delivers what is due", ks_hypotheses, ks.ready(KS, d, M))
     # Then j sends M, which overtakes M1: either its copy lacks the fact, or d ignores it.
@@ -142,6 +161,7 @@ def necessity_witnesses() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     yield "T2: it can be ignored", (*PAST, MISSING, dest(M, d), carries(M, d, M1), d != j, *size_limit())
 
 
+# `on_paper` names the arguments that Z3 does not check. In the texts, as in the paper, M' is the later message.
 THEOREMS: tuple[Theorem, ...] = (
     Theorem(
         "C-KS-T1",

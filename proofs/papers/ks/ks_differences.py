@@ -1,17 +1,24 @@
-"""Proof that Kshemkalyani-Singhal (KS) may send only differences on FIFO channels (Section 3.5; reading KS-8b).
+"""Proof that Kshemkalyani-Singhal (KS) may send only differences on FIFO channels (their Section 3.5).
 
-Example: the last copy from P1 to P2 stood for the entries of messages a and b, and the next stands for those of b
-(unchanged) and c. It carries only the entry of c and the note "a is removed".
+In KS a *copy* (a message to one destination) carries a set O_M with an *entry* per earlier message, whose set D lists
+the destinations that this message must still reach. Here a copy carries only the entries that changed since the last
+copy to the same process, and lists the removed ones (our reading KS-8b of the paper). Example: the last copy from P1 to
+P2 stood for the entries of messages a and b, and the next stands for those of b (unchanged) and c. It carries only the
+entry of c and the note "a is removed".
 
-A copy carries the entries of its control information O_M that changed since the last copy to the same process, and
-lists the removed ones. The receiver reconstructs O_M in order of arrival. The proof holds for any O_M and any number of
-processes, so all theorems about `ks` carry over.
+Z3 proves that the receiver reconstructs O_M exactly, because both ends of a channel remember the same last O_M. This
+holds for any O_M and any number of processes, so all theorems about KS carry over.
 
-Reading KS-8a is refuted. There a copy omits the entries that the last copy carried, and the receiver treats the rest as
-the whole O_M, so an omitted entry looks like one that is no longer needed. O_M has an entry per earlier message, whose
-set D lists the destinations that it must still reach. A copy is a message on its way to one destination. A reading is
-one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests disable a
-labelled step.
+The reading KS-8a, without the list of removed entries, is refuted: there an entry that is omitted because it has not
+changed looks like one that is no longer needed.
+
+Notation:
+
+- p, d, e and j are processes; m, x and M are messages.
+- dest(m, d): m goes to d.
+- index(m, d): the position of m among its sender's messages to d.
+- takes(i, M): M gets the next number.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
 """
 
 from __future__ import annotations
@@ -37,20 +44,22 @@ from .ks_safety import INDUCTION as KS_INDUCTION
 from .ks_safety import NO_SELF
 
 LABELS = ("changed", "new", "removed", "told", "heard", "FIFO")
+"""The parts of the method: a copy carries the changed and new entries and names the removed ones, both ends update
+their memory, and copies arrive in order. `steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 O = Function("O", Message, Process, Message, Bool)
 OD = Function("OD", Message, Process, Message, Process, Bool)
 """O(x, e, m): O_M of the copy of x to e has an entry for m. OD(x, e, m, d): that entry lists d."""
-sd_ = Const("sd_", Process)
-Fields = Callable[..., z3.BoolRef]
+sd_ = Const("sd_", Process)  # the bound variable of `same_dests`
+Fields = Callable[..., z3.BoolRef]  # a set, as a function that returns the formula for membership
 
 
 @dataclass(frozen=True)
 class Differences:
     """The state. Both ends of a channel remember its last O_M, so that a copy need carry only the difference."""
 
-    sent: Relation
-    channels: ChannelCounts
+    sent: Relation  # (m): m has been sent
+    channels: ChannelCounts  # only for the proof: count(a, d) messages went from a to d, and nth(a, d, v) is the v-th
     told: Relation  # (p, e, m): the last O_M that p sent to e has an entry for m
     told_D: Relation  # (p, e, m, d): that entry lists d
     last: Number  # (e, p): the number of copies from p that have arrived at e
@@ -211,9 +220,15 @@ def send_differences(domain: Interpretation, j: int, M: str, e: int, last: str) 
 def refute_omission() -> Sequence[Condition]:
     """Refute causal order. Process 2 sends a to 1, then b and c to 3. Only b says that a must reach 1, so after c,
     process 3 drops that fact, and its message f to 1 overtakes a."""
-    w = interpretation_of(a=(2, {1}), b=(2, {3}), c=(2, {3}), f=(3, {1}))
-    steps = [snd(w, 2, "a"), snd(w, 2, "b"), send_differences(w, 2, "c", 3, "b"), rcv(w, 3, "b"), rcv(w, 3, "c")]
-    run = run_of(w, [*steps, snd(w, 3, "f"), rcv(w, 1, "f")])
+    domain = interpretation_of(a=(2, {1}), b=(2, {3}), c=(2, {3}), f=(3, {1}))
+    steps = [
+        snd(domain, 2, "a"),
+        snd(domain, 2, "b"),
+        send_differences(domain, 2, "c", 3, "b"),
+        rcv(domain, 3, "b"),
+        rcv(domain, 3, "c"),
+    ]
+    run = run_of(domain, [*steps, snd(domain, 3, "f"), rcv(domain, 1, "f")])
     return [run.condition("KS-8a: causal order", run.state.pasts.causal_order())]
 
 
@@ -221,6 +236,8 @@ CHECK_ARGS = (
     "ks-differences", "--reading", "KS-8a", "--channel", "fifo", "--processes", "3", "--sends", "4",
     "--dests", "unicast", "--property", "CausalOrder",
 )  # fmt: skip
+# A `Refutation` has the conditions that Z3 must refute, the arguments of `precede check` that find the same run in the
+# Python model, and the length of that run.
 THEOREMS = (
     Theorem("C-KS-V4", "Kshemkalyani, Singhal 1998, Section 3.5",
             "non-duplicate transmission is compatible with the algorithm under FIFO", (INDUCTION, KS_INDUCTION),

@@ -1,8 +1,24 @@
-"""Section 3.2 and Corollary 1 of Kshemkalyani-Singhal (KS): the fixed points of the fact "m must still reach d".
+"""Section 3.2 and Corollary 1 of Kshemkalyani and Singhal (KS): where the fact "m must still reach d" stops travelling.
 
-The fact travels until a fixed point: the delivery of m at d (FP1), or a first later send to d (FP2). `S` is an
-arbitrary state of the system in `ks`. A process stores facts in its LOG. A past covers m for d if it has a later send
-to d. In the formulas, j sends or delivers M, and x and y are any messages. models/papers/ lists the claims by id.
+In KS each process keeps such facts in its LOG, and passes them on with its messages. A fact is no longer needed after a
+*fixed point*, of which there are two kinds: the delivery of m at d (FP1), and a first later send to d (FP2), which
+waits for m and so takes its place. Example: P1 sends a to P3 and then b to P2. If P2 delivers b and sends c to P3, that
+send is an FP2 of the fact about a.
+
+Z3 proves, from the invariant of KS, that the fact reaches each FP2, and that no fixed point of a fact happens before
+another.
+
+Notation:
+
+- p, d and j are processes; m, x and M are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- covered(p, m, d): p knows of a send to d that follows m.
+- delivered_before(x, m, d): d delivered m in the causal past of the send of x.
+- required_before(x, m, d): the sender of x knew of m, but neither of its delivery at d nor of a later send to d.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
+- stored(s, p, m, d): LOG of p has the fact. carried(s, x, e, m, d): the copy of x to e has it. y is a message too.
+- `snd` and `rcv` are the actions in which j sends or delivers M; each has a `guard` and the state `after` it.
 """
 
 from __future__ import annotations
@@ -67,6 +83,7 @@ def fixed_points_concurrent(steps: Steps) -> Iterable[Condition]:
     yield Condition("FP: no later send to d is before FP1", (*given, rcv.after.pasts.past(j, x)), z3.BoolVal(False))
 
 
+# In the paper's notation, (i,a) is the send of m: event a of process i.
 THEOREMS: tuple[Theorem, ...] = (
     theorem(
         "C-KS-FP",

@@ -7,9 +7,24 @@ points*: the delivery of m at d, and the first covering sends (FP2 in the paper)
 
 The paper states this for paths in the graph of events, where an edge between consecutive events of a process carries
 LOG, and an edge from a send to a delivery carries O_M and the message's own entry. We prove each statement for the
-edges into and out of one event, in which process j sends (SND) or delivers (RCV) the message M. `S` is an arbitrary
-state of the system in `ks`. The paper writes (i,a) for event a of process i, and TS for the timestamp of a sender's
-newest entry.
+edges into and out of one event, in which process j sends (SND) or delivers (RCV) the message M. The paper writes (i,a)
+for event a of process i, and TS for the timestamp of a sender's newest entry.
+
+Notation:
+
+- p, d, e and j are processes; m, n, x and M are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- covered(p, m, d): p knows of a send to d that follows m.
+- required(p, m, d): p knows of m, which goes to d, but neither of its delivery there nor of a later send to d.
+- delivered_before(x, m, d): d delivered m in the causal past of the send of x.
+- covered_before(x, m, d): that past has a send to d that follows m.
+- required_before(x, m, d): `required` at the sender of x, just before it sent x.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
+- S.entry(p, m): LOG of p has an entry for m. S.D(p, m, d): it lists d. S.O(x, e, m), S.OD(x, e, m, d): the same for O_M
+  of the copy of x to e. The invariant says that these are *exact*: they hold just the required facts.
+- `snd` and `rcv` are the two actions; each has a `guard` and the state `after` it.
 """
 
 from __future__ import annotations
@@ -44,10 +59,10 @@ def carried(s: ks.KS, x: z3.ExprRef, e: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef
 
 @dataclass(frozen=True)
 class CoverState:
-    """A KS state with the ghost first(p, m, d): the first send to d after m that p knows of, if any."""
+    """A state of KS, with one more function that exists only in the proof (a *ghost*)."""
 
     state: ks.KS
-    first: z3.FuncDeclRef
+    first: z3.FuncDeclRef  # (p, m, d): the first send to d after m that p knows of, if there is one
 
 
 first_before = Function("first_before", Message, Message, Process, Message)
@@ -92,6 +107,7 @@ def cover_actions(s: CoverState, steps: Steps = ALL_STEPS) -> tuple[Action, ...]
 FIRST_COVERS = Induction(
     "KS, first covers", COVERS, (*MESSAGE_AXIOMS, *INVARIANT), lambda s: ks.initial(s.state), cover_facts, cover_actions
 )
+"""The proof that `cover_facts` is inductive, given the invariant of KS. Theorem 3 needs it."""
 
 
 def lemma_3(steps: Steps) -> Iterable[Condition]:

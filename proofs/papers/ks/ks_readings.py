@@ -1,13 +1,18 @@
-"""Refutations of Kshemkalyani-Singhal (KS) as printed, of other readings of its steps, and of lookahead (Section 4.5).
+"""Runs that refute Kshemkalyani-Singhal (KS) as printed, other readings of its steps, and its lookahead (Section 4.5).
 
-Each refutation scripts a counterexample of the Python model. Z3 confirms that the run is possible in the system of `ks`
-and that the claim fails after it.
+In KS a process keeps a LOG with an *entry* per message, whose set D lists the destinations that it must still reach.
+Each such pair is a *fact*. A fact is *required* until the process knows of that delivery, or of a later send to that
+destination. A send (SND) attaches entries, called O_M, to the *copy* for each destination. A receipt (RCV) waits for
+the messages that these list for it (step 1), adds the message's own entry (3), merges O_M into LOG (4) and drops empty
+entries (5). *Lookahead* merges already on arrival, while the copy still waits.
 
-A reading is one interpretation of an ambiguous step; models/papers/ lists the readings and claims by id. LOG (stored)
-and O_M (on a copy) have an entry per message, whose set D lists the destinations that it must still reach. Each such
-pair is a fact. SND and RCV are the paper's procedures. Lookahead merges O_M into LOG on arrival, before the delivery. A
-fact is required until the causal past has its delivery or a later send to its destination. In the scripts, numbers are
-processes, letters are messages, and `w` is the finite domain that names them.
+Ids such as KS-6c name our *readings* of ambiguous steps (see models/papers/). Each `refute_` function scripts a short
+run. Z3 confirms that the run is possible under the reading, and that the claim fails after it.
+
+Notation: `w` is the finite domain of a run, with each message given as name=(sender, destinations). So `snd(w, 1, "a")`
+is the step in which process 1 sends a. In a state, entry(p, m) says that LOG of p has an entry for m; O(x, e, m) says
+the same of the copy of x to e, and OD(x, e, m, d) that this entry lists d. before(m, n): the same process sends m and
+later n.
 """
 
 from __future__ import annotations
@@ -165,6 +170,8 @@ def check(reading: str, property: str, model: str = "ks") -> tuple[str, ...]:
     return (model, "--sends", "3", "--reading", reading, "--property", property)
 
 
+# A `Refutation` has the conditions that Z3 must refute, the arguments of `precede check` that find the same run in the
+# Python model, and the length of that run. `repaired` names what is proved instead.
 THEOREMS: tuple[Theorem, ...] = (
     theorem(
         "KS-2a",

@@ -1,12 +1,26 @@
 """The main proofs for Kshemkalyani-Singhal (KS): safety, liveness, optimality (Theorems 4, 5, 7) and Lemmas 1, 2, 4, 7.
 
-All follow from the invariant `ks.facts`. For every known message, LOG and each copy's O_M list exactly the destinations
-that the Propagation Constraints require. The newest message of every known sender has an entry, so an older message
-without one needs none. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
+In KS (module `ks`) a process keeps a LOG with an *entry* per message, whose set D lists the destinations that it must
+still reach. Each such pair is a *fact*. A *copy* (a message to one destination) carries entries too, called O_M, and
+the delivery condition RCV(1) makes it wait for those that list its destination.
 
-LOG is a process's stored control information, and O_M that on a copy (a message to one destination). An entry's set D
-lists the destinations that its message must still reach; each such pair is a fact. A copy is *due* once its causal
-predecessors are delivered at its destination. RCV(1) is the paper's delivery condition.
+All theorems follow from one inductive invariant, `ks.invariant`. It says that LOG and O_M hold exactly the `required`
+facts (the paper's Propagation Constraints), and that the newest known message of every sender has an entry. Each
+function below yields the implications that Z3 must prove for one theorem.
+
+Notation:
+
+- p, d and j are processes; m, n, x and M are messages.
+- dest(m, d): m goes to d.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent.
+- required(p, m, d): p knows of m, which goes to d, but neither of its delivery there nor of a later send to d.
+- required_before(x, m, d): `required` at the sender of x, just before it sent x.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- is_due(pasts, j, M): j has not delivered M, but has delivered all causal predecessors of M that go to j.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
+- S.entry(p, m): LOG of p has an entry for m. S.D(p, m, d): it lists d. S.O(x, k, m), S.OD(x, k, m, d): the same for O_M
+  of the copy of x to process k.
 """
 
 from __future__ import annotations
@@ -108,6 +122,9 @@ def sent_is_not_stored(steps: Steps) -> Iterable[Condition]:
 
 
 theorem = Paper("Kshemkalyani, Singhal 1998", (INDUCTION,), (RELIABLE, NO_SELF)).claim
+# In the paper's notation, l(i,a) is the entry of message a of process i. `steps` are the steps without which the proof
+# must fail. `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling
+# delivers it.
 THEOREMS = (
     theorem("C-KS-T4", "Theorem 4",
             "if M' is delivered at d and M with destination d was sent causally before it, M is already delivered at d",

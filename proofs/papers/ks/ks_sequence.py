@@ -3,10 +3,19 @@
 Example: P1 numbers its messages to P2 as 1, 2, 3. If number 3 comes while P2 has seen only number 1, it is held back
 until number 2 has arrived. KS needs no such test: message 2 happened before message 3, so 3 waits for it anyway.
 
-The proofs show, for any number of processes, that the numbers make channels FIFO, and that the KS algorithm does not
-need them. `pasts` defines the shared symbols (`hb`, `dest`). Under KS-31b a copy (a message to one destination) arrives
-only as the next in sequence; under KS-31c that test is part of RCV(1), the delivery condition of KS. The argument
-`steps` lets mutation tests disable a labelled step.
+Z3 proves both statements for any number of processes. First, the numbers make channels FIFO, if a *copy* (a message to
+one destination) counts as arrived only when it is the next in sequence (our reading KS-31b). Second, a copy that passes
+RCV(1), the delivery condition of the Kshemkalyani-Singhal algorithm (KS), is the next in sequence anyway (KS-31c).
+
+Notation:
+
+- a, d, i and j are processes; m, n, M and M1 are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n. index(m, d): the position of m among its sender's messages to d.
+- delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past. takes(i, M): M gets the next number.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
+- `KS` is an arbitrary state of that algorithm, and `KS_KNOWN` its invariant.
 """
 
 from __future__ import annotations
@@ -32,16 +41,17 @@ from .ks_safety import NO_SELF
 from .ks_safety import S as KS
 
 LABELS = ("KS-31b",)
+"""The test of the sequence number. `steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 
 @dataclass(frozen=True)
 class Numbered:
-    """The state. last(d, a): the last in-sequence number from a at d. arrived(d, m): m has arrived at d."""
+    """The state of all channels, as Z3 functions."""
 
-    pasts: Pasts
-    channels: ChannelCounts
-    last: Number
-    arrived: Relation
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    channels: ChannelCounts  # ghost: count(a, d) is the number of messages from a to d, and nth(a, d, v) the v-th
+    last: Number  # (d, a): the number of the last copy from a that has arrived at d in sequence
+    arrived: Relation  # (d, m): m has arrived at d
 
 
 def some_state() -> Numbered:

@@ -5,12 +5,20 @@ it, every process delivers them in that sequence. Example: P1 broadcasts a and p
 which names a. P2 may not have a yet, so even its own copy of b waits. Otherwise a third broadcast, which names only b,
 could overtake a at P2.
 
-Only the holder of a token broadcasts, and a copy names just the previous broadcast (readings KS-25c, KS-25own y). The
-sender's own copy counts as delivered once the broadcast that it names does. The Python model handles all such own
-copies in one step; here each takes its own. Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts`
-defines the shared symbols (`hb`, `dest`). A copy is a message on its way to one destination. A reading is one
-interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests disable a labelled
-step.
+Only the holder of the token broadcasts, and a *copy* (a message to one destination) names just the previous broadcast.
+The sender's own copy *counts* as delivered once the broadcast that it names does. The Python model handles all such own
+copies in one step; here each takes its own. Z3 proves causal order as part of an inductive invariant, and that the next
+broadcast is never stuck. Ids such as KS-25c name our readings of the paper.
+
+Notation:
+
+- p, q, a, d, i and j are processes; m, n, x and M are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
+- time(m): the position of m among all broadcasts. token.at(p): the token is at p, or on its way there. token.turn(p):
+  the number of broadcasts that the token has counted. token.nth(v): the broadcast with time v.
 """
 
 from __future__ import annotations
@@ -33,13 +41,16 @@ from ..baselines.bss import is_broadcast
 from .mutual_exclusion import TIME_AXIOMS, Token, some_token, take_token, time
 
 LABELS = ("s1", "s2", "s4", "d1", "d2", "m1")
+"""The steps of models/pseudocode.md: s1 waits for the token, s2 names the last broadcast, s4 records the new one, d1 is
+the delivery test, d2 records the delivery, and m1 passes the token. `steps(label, x, y)` is x, or y if a mutation test
+has left that step out."""
 
 
 @dataclass(frozen=True)
 class Serialised:
     """The state. The time of a broadcast is its position among all broadcasts."""
 
-    pasts: Pasts
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
     token: Token
     last: Relation  # (p, m): the token at p records m as the last broadcast
     SR: Number  # (p, a): the time of the latest broadcast of a that counts as delivered at p
@@ -188,6 +199,7 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     yield Condition("serialised broadcast: a copy names one broadcast", names_both, m == n)
 
 
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it.
 THEOREMS = (
     Theorem("C-KS-SC-SERIAL-BROADCAST", "Kshemkalyani, Singhal 1998, Section 7.1, serialised broadcast",
             "serialised broadcast: one pair (sender, timestamp), of the most recent broadcast in the system, suffices",

@@ -4,11 +4,21 @@ The idea: a token puts all sends in one sequence, which extends happened-before.
 message to its destination. Example: P1 sends a to P3 and passes the token, which records "latest to P3: a". The next
 message to P3 then waits for a, whoever sends it.
 
-Only the holder of a token sends. A vector of the latest message to each process travels with the token and on each copy
-(reading KS-26b). No process sends to itself, so KS-26own is irrelevant. Labels such as d1 are steps of the pseudo-code
-in models/pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). A copy is a message on its way to one
-destination. `time` numbers all sends of the system. A reading is one interpretation of an ambiguous step (see
-models/papers/). The argument `steps` lets mutation tests disable a labelled step.
+Only the holder of the token sends. A vector of the latest message to each process travels with the token and on each
+*copy*, the message to one destination (our reading KS-26b of the paper). Z3 proves causal order as part of an inductive
+invariant, and that the next message to a process is never stuck. A short run refutes the reading KS-26a, in which the
+vector does not travel with the token.
+
+Notation:
+
+- p, a, d, i and j are processes; m, n, x and M are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- number(m): the position of m among its sender's messages.
+- delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past. takes(i, M): M gets the next number.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
+- time(m): the position of m among all sends of the system. token.at(p): the token is at p, or on its way there.
+  token.turn(p): the number of sends that the token has counted.
 """
 
 from __future__ import annotations
@@ -31,6 +41,9 @@ from ...framework.theorem import Refutation, Theorem
 from .mutual_exclusion import TIME_AXIOMS, Token, some_token, take_token, time
 
 LABELS = ("s1", "s2", "s4", "d1", "d2", "m1")
+"""The steps of models/pseudocode.md: s1 waits for the token, s2 attaches the vector, s4 updates it, d1 is the delivery
+test, d2 records the delivery, and m1 passes the vector on. `steps(label, x, y)` is x, or y if a mutation test has left
+that step out."""
 
 latest_to_before = Function("latest_to_before", Message, Process, Message)
 """latest_to_before(x, d): the value of `latest_to(d)` just before the send of x."""
@@ -38,10 +51,10 @@ latest_to_before = Function("latest_to_before", Message, Process, Message)
 
 @dataclass(frozen=True)
 class Serialised:
-    """The state. `pasts` and `senders` record the run for the proof; the other fields model the algorithm."""
+    """The state of all processes and messages, as Z3 functions; each comment starts with the function's arguments."""
 
-    pasts: Pasts
-    senders: SenderCounts
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    senders: SenderCounts  # ghost: count(a) is the number of messages sent by a, and nth(a, v) the v-th of them
     token: Token
     last: Relation  # (p, d, m): the token at p records m as the latest message to d
     SR: Number  # (p, a): the number of the latest message of a delivered at p
@@ -184,9 +197,9 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
 def refute_own_vectors() -> list[Condition]:
     """Refute KS-26a, where each process keeps its own vector. Process 1 sends a to 3 and b to 2, and passes the token.
     Process 2 delivers b, knows of no message to 3, and sends c, which overtakes a."""
-    w = interpretation_of(a=(1, {3}), b=(1, {2}), c=(2, {3}))
-    one, two, three = (w.process(number) for number in (1, 2, 3))
-    a, b, c = (w.message(name) for name in w.sends)
+    domain = interpretation_of(a=(1, {3}), b=(1, {2}), c=(2, {3}))
+    one, two, three = (domain.process(number) for number in (1, 2, 3))
+    a, b, c = (domain.message(name) for name in domain.sends)
     without_vector = Steps(frozenset({"m1"}))
 
     def deliver(s: Serialised) -> Action:
@@ -194,7 +207,7 @@ def refute_own_vectors() -> list[Condition]:
         own_vector = lambda p, d, m: If(And(p == two, dest(b, d)), m == b, s.last(p, d, m))  # noqa: E731
         return replace(action, after=replace(action.after, last=own_vector))
 
-    run = start_run(w, S, initial, INDUCTION.given).extend([
+    run = start_run(domain, S, initial, INDUCTION.given).extend([
         lambda s: send(s, one, a), lambda s: send(s, one, b), lambda s: pass_token(s, one, two, without_vector),
         lambda s: take_token(s, two), deliver, lambda s: send(s, two, c), lambda s: receive(s, three, c),
     ])  # fmt: skip
@@ -202,6 +215,9 @@ def refute_own_vectors() -> list[Condition]:
 
 
 OWN_VECTORS_ARGS = ("serialised-multicast", "--reading", "KS-26a", *SMALL_BOUND, "--property", "CausalOrder")
+# `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair scheduling delivers it. A
+# `Refutation` has the conditions that Z3 must refute, the arguments of `precede check` that find the same run in the
+# Python model, and the length of that run.
 THEOREMS = (
     Theorem("C-KS-SC-SERIAL-MULTICAST", "Kshemkalyani, Singhal 1998, Section 7.1, serialised multicast",
             "serialised multicast: n pairs, of the latest message to each destination, suffice", (INDUCTION,),

@@ -5,8 +5,16 @@ Example of a chain of two: P1 sends a to P2 and P3; P2 delivers a and sends b to
 tells P2 that a also goes to P3. List (2) has each process's latest known message to the receiver: on b, it makes P3
 wait for a. Nobody passes list (1) on, so a chain of three can be overtaken.
 
-The proof covers any number of processes. `Reading` has the points that the paper leaves open; two of the choices are
-refuted. Labels such as d1 are steps in models/pseudocode.md. `pasts` defines the shared symbols (`before`, `dest`).
+Z3 proves, for any number of processes, that deliveries respect chains of one and of two messages. The idea is the
+inductive invariant: list (2) names, for each sender, the latest message to the receiver that such a chain tells of.
+`Reading` has the points that the paper leaves open; short runs refute two of the choices, and the lemma for chains of
+three.
+
+Notation:
+
+- p, d, e, i and j are processes; m, x, M and M1 are messages.
+- dest(m, d): m goes to d.
+- before(m, n): the same process sends m and later n.
 """
 
 from __future__ import annotations
@@ -28,10 +36,13 @@ from ...framework.symbols import M1, Bool, M, Message, Process, Relation, d, e, 
 from ...framework.theorem import Refutation, Theorem
 
 LABELS = ("s1", "s2", "s3", "d1", "d3", "d4")
+"""The steps of models/pseudocode.md: s1 records the send, s2 and s3 attach lists (1) and (2), d1 is the delivery test,
+d3 records the delivery, and d4 stores list (1). `steps(label, x, y)` is x, or y if a mutation test has left that step
+out."""
 
-Choice = Callable[..., z3.ExprRef]
-a = z3.Const("a", Process)
-g = z3.Const("g", Message)
+Choice = Callable[..., z3.ExprRef]  # a function whose values are messages
+a = z3.Const("a", Process)  # a sender
+g = z3.Const("g", Message)  # a message that links a chain
 
 known_before = Function("known_before", Message, Message, Bool)
 """known_before(x, m): a chain of at most two messages leads from Send(m) to the deliveries of x."""
@@ -58,7 +69,7 @@ class Chains:
     An entry is modelled as the message that it numbers, and its `has_` relation says that it is not 0.
     """
 
-    sent: Relation
+    sent: Relation  # (m): m has been sent
     got: Relation  # (p, m): m is delivered at p
     known: Relation  # (p, m): p has sent m, or delivered m or a later message of m's sender
     latest: Choice  # (p, a, d): the latest message from a to d that p knows of
@@ -260,7 +271,7 @@ def invariant(s: Chains, exact: bool = True) -> list[tuple[str, z3.BoolRef]]:
 
 
 S = some_state()
-link = z3.Const("link", Message)
+link = z3.Const("link", Message)  # the first message of a chain of two
 WITH_COLUMNS = Reading(records_column=True)
 
 
@@ -348,6 +359,9 @@ def refute_chain_of_three() -> Sequence[Condition]:
 SCRIPT = Path(__file__).parents[2] / "scripts" / "chain_of_three.txt"
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, Lemma 8"
 CHECK_ARGS = ("chains-two", "--processes", "3", "--property", "C-KS-L8", "--reading")
+# CO is causal order. `on_paper` is what Z3 does not check: some undelivered message is causally first, and fair
+# scheduling delivers it. A `Refutation` has the conditions that Z3 must refute, the arguments of `precede check` that
+# find the same run in the Python model, and the length of that run.
 THEOREMS: tuple[Theorem, ...] = (
     Theorem(
         "C-KS-L8",

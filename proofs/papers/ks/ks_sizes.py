@@ -1,14 +1,23 @@
-"""Size bounds of Kshemkalyani-Singhal (KS), Section 6.2: entries per sender in LOG and O_M, and complement encoding.
+"""The size bounds of Kshemkalyani and Singhal (KS), Section 6.2: two are proved, and the third is refuted and repaired.
 
-Example: a log has three entries of P1, with the destinations {P2}, {P3} and {}. No destination is in two of them. The
-empty one is the newest, and its message has removed its own destinations from the older ones. So each entry has a
-process to itself, its *place*, and P1 is none of them: there are at most n - 1 entries.
+In KS a process's LOG, and the set O_M on a *copy* (a message to one destination), have an *entry* per message, whose
+set D lists the destinations that it must still reach. The paper's nd_i is the number of destinations in the entries of
+sender i.
 
-The bounds use an injection from a sender's entries to processes: `place` maps an entry to a destination that it still
-lists, or to any destination of its message if it is empty. `S` is an arbitrary state of the system in `ks`. LOG
-(stored) and O_M (on a copy) have an entry per message, whose set D lists the destinations that it must still reach. The
-paper's nd_i is the number of destinations in the entries of sender i. Complement encoding sends the complement of D if
-that is smaller.
+A sender has at most n - 1 entries. Example: a log has three entries of P1, with the destinations {P2}, {P3} and {}. No
+destination is in two of them. The empty one is the newest, and its message has removed its own destinations from the
+older ones. So each entry has a process to itself, its *place*, and P1 is none of them.
+
+*Complement encoding* sends the complement of D if that is smaller. The paper concludes that nd_i <= n/2, but that bound
+holds only for each entry, not for all entries of a sender together.
+
+Notation:
+
+- p, d and e are processes; m, n and x are messages.
+- dest(m, d): m goes to d.
+- `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
+- S.entry(p, m): LOG of p has an entry for m. S.D(p, m, d): it lists d. S.O(x, e, m), S.OD(x, e, m, d): the same for O_M
+  of the copy of x to e.
 """
 
 from __future__ import annotations
@@ -30,7 +39,7 @@ from .ks_safety import HYPOTHESES, NO_SELF, S, theorem
 
 left = Const("left", Process)  # bound variable: a destination that an entry still lists
 named = Const("named", Message)  # bound variable: the message of an entry
-place = Function("place", Process, Message, Process)
+place = Function("place", Process, Message, Process)  # place(p, m): the place of the entry of m in LOG of p
 place_m = Function("place_m", Message, Process, Message, Process)  # `place` for O_M of the copy of x to e
 
 
@@ -69,26 +78,33 @@ def empty_entry_bound(steps: Steps) -> Iterable[Condition]:
 def refute_bound_per_sender() -> Sequence[Condition]:
     """Refute the bound n/2 per sender. Of three processes, the first sends one message each to processes 2, 3 and 2, in
     that order. The last copy lists two destinations, in two entries that are each smaller than their complements."""
-    w = interpretation_of(a=(1, {2}), b=(1, {3}), c=(1, {2}))
-    run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), snd(w, 1, "c")])
+    domain = interpretation_of(a=(1, {2}), b=(1, {3}), c=(1, {2}))
+    run = run_of(domain, [snd(domain, 1, "a"), snd(domain, 1, "b"), snd(domain, 1, "c")])
     s = run.state
-    two, three = w.process(2), w.process(3)
-    c = w.message("c")
+    two, three = domain.process(2), domain.process(3)
+    last_message = domain.message("c")
     # The copy of c lists process 2 for a and process 3 for b (`listed`), and neither lists the other (`single`).
     listed = [
-        And(s.O(c, two, w.message(name)), s.OD(c, two, w.message(name), d)) for name, d in (("a", two), ("b", three))
+        And(s.O(last_message, two, domain.message(name)), s.OD(last_message, two, domain.message(name), d))
+        for name, d in (("a", two), ("b", three))
     ]
-    single = And(Not(s.OD(c, two, w.message("a"), three)), Not(s.OD(c, two, w.message("b"), two)))
+    single = And(
+        Not(s.OD(last_message, two, domain.message("a"), three)), Not(s.OD(last_message, two, domain.message("b"), two))
+    )
     return [run.condition("S4 as printed: the union over a sender's entries is at most n/2", Not(And(*listed, single)))]
 
 
 def bound_per_entry(steps: Steps) -> Iterable[Condition]:
     """Yield the condition that the smaller of an entry's D and its complement has at most n/2 members."""
+    # `size` is that of D, and `count` the number of processes.
     size, count = Ints("size count")
     sent = If(count - size < size, count - size, size)
     yield Condition("S4: per entry", (size >= 0, size <= count), And(sent >= 0, 2 * sent <= count))
 
 
+# Z3 does not check that entries with different places are no more than the places ("injection"). A `Refutation` has the
+# conditions that Z3 must refute, the arguments of `precede check` that find the same run in the Python model, and the
+# length of that run.
 THEOREMS: tuple[Theorem, ...] = (
     theorem(
         "C-KS-S1",

@@ -1,7 +1,10 @@
 """Z3 model of a token that serialises sends, shared by the proofs of serialised broadcast and serialised multicast.
 
-`time(m)` is the position of m among all messages of the system. The data on the token is indexed by process: by its
-holder or, while the token is in transit, by its next holder.
+Only the holder of the token may send, and the token counts the sends, so all messages of the system get consecutive
+numbers (`time`). The token is a set of Z3 functions, and each `after_` method returns their values after a step. Its
+data is indexed by process: by its holder or, while the token is in transit, by its next holder.
+
+In formulas, p and q are processes, m and n messages, and v is a time. m1 and m2 are steps in models/pseudocode.md.
 """
 
 from __future__ import annotations
@@ -25,13 +28,12 @@ TIME_AXIOMS = (("no two messages have the same time", ForAll([m, n], Implies(tim
 
 @dataclass(frozen=True)
 class Token:
-    """The token. holds(p): p has it. coming(p): it is in transit to p. turn(p): its count of the messages sent so far.
-    nth(v): the message with time v."""
+    """The state of the token."""
 
-    holds: Relation
-    coming: Relation
-    turn: Number
-    nth: Callable[..., z3.ExprRef]
+    holds: Relation  # (p): p has it
+    coming: Relation  # (p): it is in transit to p
+    turn: Number  # (p): the number of messages sent so far, if the token is at p
+    nth: Callable[..., z3.ExprRef]  # (v): the message with time v
 
     def at(self, p: z3.ExprRef) -> z3.BoolRef:
         """Return the formula: the token is at p or in transit to p."""

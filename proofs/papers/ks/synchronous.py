@@ -5,9 +5,15 @@ could overtake.
 
 In Kshemkalyani and Singhal (1998, Section 7.1), "a send waits for the delivery" has two readings: both are one atomic
 step (KS-27a), or the sender's next send waits for an acknowledgement while it goes on receiving (KS-27b, the names
-ending in b). The number of processes is arbitrary. `pasts` defines the shared symbols (`hb`, `dest`). A reading is one
-interpretation of an ambiguous step. Labels such as d1 are steps of the pseudo-code in pseudocode.md, which mutation
-tests can disable through `steps`.
+ending in b). For each, Z3 proves causal order as part of an inductive invariant, and that no sender is stuck, for any
+number of processes.
+
+Notation:
+
+- p, d, e, i and j are processes; m, x and M are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- may_send(i, M): M is the next message of i, and has its causal past.
 """
 
 from __future__ import annotations
@@ -28,16 +34,18 @@ from ...framework.theorem import Theorem
 
 LABELS = ("d1",)
 LABELS_B = ("s1", "s3", "d2", "a1")
+"""The steps of models/pseudocode.md: d1 delivers at once. Under KS-27b, s1 waits for the acknowledgement, s3 notes that
+one is awaited, d2 sends it, and a1 receives it. `steps(label, x, y)` is x, or y if a mutation test has left that step
+out."""
 
 
 @dataclass(frozen=True)
 class Synchronous:
-    """The state. awaited(p, d): p waits for an acknowledgement from d. told(p, d): that acknowledgement is in
-    transit."""
+    """The state of all processes, as Z3 relations. Only KS-27b uses acknowledgements."""
 
-    pasts: Pasts
-    awaited: Relation
-    told: Relation
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    awaited: Relation  # (p, d): p waits for an acknowledgement from d
+    told: Relation  # (p, d): that acknowledgement is in transit
 
 
 def some_state() -> Synchronous:

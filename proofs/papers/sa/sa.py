@@ -4,14 +4,19 @@ Each message carries a matrix M, where M[a][b] is the number of messages from a 
 sparse, a process sends b an *extra message*, a control message that waits for all of column b. The column then shrinks
 to one entry, "wait for my extra message". The application's messages are called *user messages*.
 
-Here a process may send an extra message to any other at any time, so the proofs hold for every threshold and choice of
-column; `sa_size` treats the threshold. An extra message is in its sender's past, but its delivery adds nothing to the
-receiver's. Ambiguous steps SA-1, 6, 7, 8, 9, 12 and 13 follow interpretation a of models/papers/. Labels such as d1 are
-steps in pseudocode.md, which mutation tests disable through `steps`. `pasts` defines `hb` and `dest`.
-
 Example: column P3 of P1's matrix says "wait for one message of P2 and two of P4". P1 sends P3 an extra message that
-carries this column, and keeps only "wait for one message of P1". `steps(label, x, y)` is x in the real algorithm, and y
-if the step with that label is disabled.
+carries this column, and keeps only "wait for one message of P1".
+
+This module has the four actions and the invariant; `sa_theorems` proves it. An action is a guard and the new value of
+each function, in terms of the old state `s`. A process may send an extra message to any other at any time, so the
+proofs hold whenever the real algorithm chooses to send one. An extra message is in its sender's causal past, but its
+delivery adds nothing to the receiver's. Where the paper is unclear, we follow the defaults of models/sa.py.
+
+Notation:
+
+- p, a and d are processes; m, n and x are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- index(m, d): the position of m among its sender's messages to d.
 """
 
 from __future__ import annotations
@@ -31,6 +36,9 @@ LABELS = (
     "u1", "u2 reset", "u2 count", "d1", "d2 reset", "d2 copies", "d2 merge", "d2 zero", "d2 count",
     "x2", "x2 reset", "x2 count", "x3", "x3 count",
 )  # fmt: skip
+"""The steps of models/pseudocode.md, or parts of them: u1 attaches the matrix, u2 updates it, d1 is the delivery test,
+d2 the delivery, x2 sends an extra message, and x3 receives it. `steps(label, x, y)` is x, or y if a mutation test has
+left that step out."""
 
 b = z3.Const("b", Process)
 user = Function("user", Message, Bool)
@@ -43,7 +51,7 @@ holder_before = Function("holder_before", Message, Message, Process, Message)
 class SA:
     """The state. Only the last three fields belong to the algorithm; the others exist for the proof."""
 
-    sent: Relation
+    sent: Relation  # (m): m has been sent
     past: Relation  # (p, m): the send of m is in the past of p
     delivered: Relation  # (d, m): d has delivered m
     count: Number  # (a, d): the number of messages from a to d
@@ -99,7 +107,11 @@ def may_send(s: SA, i: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
 def after_send(
     s: SA, i: z3.ExprRef, x: z3.ExprRef, reset_label: str, count_label: str, carried: Number, steps: Steps
 ) -> SA:
-    """Return the state after i sends x with the matrix `carried`. Its destinations' columns count only x."""
+    """Return the state after i sends x with the matrix `carried`.
+
+    In the columns of x's destinations, the step `reset_label` clears the rows of other senders, and the step
+    `count_label` counts x in the row of i.
+    """
 
     def M(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
         old = steps(reset_label, If(And(dest(x, d), a != i), 0, s.M(i, a, d)), s.M(i, a, d))

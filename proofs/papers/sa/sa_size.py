@@ -1,17 +1,19 @@
 """Size bounds for Sanchez-Alvarez (SA), Section 3: the threshold K limits the non-zero entries of every matrix.
 
-Example with n = 4 and K = 5: a matrix has six non-zero entries, three of them in column 2. An extra message to process
-2 replaces these three by one, which leaves four. Z3 has no sums of arbitrary length, so the counts are defined by
-recursion.
+In SA each process keeps a matrix M, where M[a][b] is the number of messages from a that b must deliver first, and
+attaches it to its messages (as Mm). If M has more than K non-zero entries (step x1), the process sends its fullest
+column b to process b in an *extra message*, and keeps only the entry "wait for that message" (step x2). Example with n
+= 4 and K = 5: a matrix has six non-zero entries, three of them in column 2. An extra message to process 2 replaces
+these three by one, which leaves four.
 
-Processes are numbered 1 to n. `entries(t, d)` counts the non-zero entries in the first t rows of column d, and
-`total(t)` those in the first t columns. Statements about these sums are proved by induction on t.
+The paper does not say whether this is repeated. Z3 proves the bound if it is (our reading SA-3b), and refutes it if not
+(SA-3a).
 
-One pass of the threshold (steps x1, x2) replaces the fullest column, other than the process's own, by one entry.
-Reading SA-3b repeats this while there are more than K entries and some column has two; SA-3a does not repeat it. A
-reading is one interpretation of an ambiguous step. M[a][b] is the number of messages from a that b must deliver first,
-and Mm is the matrix on a message. An extra message is the control message that replaces a column. In the names of
-conditions, SZ is the size bound and PIG the pigeonhole argument.
+Z3 has no sums of arbitrary length, so the processes are numbered 1 to n, the counts (`Sums`) are defined by recursion
+on that number t, and statements about them are proved by induction on t. In formulas, i sends the extra message to j,
+and p, a and d are any processes. `S` is an arbitrary state of the whole algorithm, and `HYPOTHESES` its invariant.
+`steps(label, x, y)` is x, or y if a mutation test has left that step out. In the names of conditions, SZ is the size
+bound and PIG the pigeonhole argument.
 """
 
 from __future__ import annotations
@@ -49,11 +51,11 @@ NUMBERING_AXIOMS = (
 
 @dataclass(frozen=True)
 class Sums:
-    """A matrix M[a][b] with its partial counts of non-zero entries, per column and in total."""
+    """A matrix with its partial counts of non-zero entries."""
 
-    M: Number
-    entries: Number
-    total: Number
+    M: Number  # (a, b): the matrix
+    entries: Number  # (t, d): the number of non-zero entries in the first t rows of column d
+    total: Number  # (t): the number of non-zero entries in the first t columns
 
     def definitions(self) -> tuple[z3.BoolRef, ...]:
         """Return the recursive definitions of the sums, at 0 and at t + 1."""
@@ -215,6 +217,8 @@ def refute_one_extra() -> list[Condition]:
     return [Condition("SA SZ: SA-3a", (*hypotheses, Or(unchanged, *one_pass)), entries(after) <= limit)]
 
 
+# A `Refutation` has the conditions that Z3 must refute, the arguments of `precede check` that find the same run in the
+# Python model, and the length of that run.
 THEOREMS = (
     Theorem("C-SA-PIG", "Sanchez, Alvarez 2000, Section 3",
             "with K = n+1, n+1 nonzero entries force a column with at least two", conditions=pigeonhole,

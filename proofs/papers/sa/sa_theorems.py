@@ -1,16 +1,23 @@
 """Proofs for Sanchez-Alvarez (see `sa`): Propositions 1 and 5, Lemmas 2 and 3, Theorems 4 (safety) and 6 (liveness).
 
+Each process keeps a matrix M, and attaches it to its messages as Mm. An entry M[a][b] is the *constraint* that b first
+delivers that many messages of a; DELIV counts these deliveries. *User* messages come from the application. An *extra*
+message is a control message that takes a column to its process, so that the sender can reset that column.
+
 The paper argues that no step loses a constraint. Example: a process resets column b when it sends to b. That looks
-weaker, but the new message carries the old column, so whenever b has delivered it, the old constraints hold too.
+weaker, but the new message carries the old column, so whenever b has delivered it, the old constraints hold too. We
+read the paper's "whenever" as "in every later state", and `LATER` stands for such a state: it satisfies the invariant,
+and keeps all sends and deliveries. `steps_are_later` shows that every step leads to one.
 
-A matrix is a set of constraints that the deliveries of a later state may satisfy. The paper's "whenever" and "in the
-causal future" are read as "in every later state". A later state satisfies the invariant, has at least the same sends,
-deliveries and DELIV, and the same sent copies; `steps_are_later` shows that every step leads to one. `S` is an
-arbitrary state, and `HYPOTHESES` is the invariant in that state.
+Notation:
 
-An entry M[a][b] is the constraint that b first delivers that many messages of a; DELIV counts these deliveries, and Mm
-is the matrix on a message. User messages come from the application. An extra message is a control message that lets its
-sender reset a column. Ids such as SA-6a name interpretations of ambiguous steps (see models/papers/).
+- `S` is an arbitrary state, and `HYPOTHESES` the inductive invariant in it. Ids such as SA-6a are our readings of
+  unclear passages (see models/papers/).
+- i sends and j receives the message x; an extra message goes to e. y, m and n are messages, and k, b, p and d
+  processes.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- index(m, d): the position of m among its sender's messages to d. S.nth(k, j, v): the v-th message from k to j.
+- satisfied(s, M, b): in state s, b has made the deliveries that column b of M demands.
 """
 
 from __future__ import annotations
@@ -33,6 +40,7 @@ from . import sa
 from .sa import SA, satisfied, user
 
 RST = rst.S
+"""An arbitrary state of the algorithm of Raynal, Schiper and Toueg, with which `own_column` compares."""
 S, LATER = sa.some_state(), sa.some_state("_later")
 i, j, k, e, b = Consts("i j k e b", Process)
 x, y = Consts("X Y", Message)
@@ -48,7 +56,7 @@ def actions(s: SA, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
     )
 
 
-# The elements among which the non-vacuity checks look for a model.
+# A proof from contradictory hypotheses would be vacuous, so Z3 must find a model of them, among these few elements.
 UNIVERSE = {Process: [i, j], Message: [x, y], Int: [z3.IntVal(1), z3.IntVal(2)]}
 
 
@@ -224,6 +232,8 @@ theorem = Paper("Sanchez, Alvarez 2000", (INDUCTION,), (RELIABLE, NO_SELF, COUNT
 NEEDED_STEPS = tuple(label for label in sa.LABELS if not label.endswith("reset"))
 """All steps except the resets, which only reduce the size: the constraints that they drop are implied."""
 
+# CO is causal order. `steps` are the steps without which the proof must fail. `on_paper` is what Z3 does not check:
+# some undelivered message is causally first, and fair scheduling delivers it.
 THEOREMS = (
     Theorem("C-SA-P1", "Sanchez, Alvarez 2000, Proposition 1",
             "M1 >= M2 entrywise implies: the constraints of M1 imply those of M2", conditions=proposition_1),

@@ -1,18 +1,26 @@
-"""Proof that the isolated-buffers algorithm without eviction obeys the two rules of `permission`, and so causal order.
+"""Proof that the isolated-buffers algorithm (Patel and Kshemkalyani) delivers unicasts in causal order.
 
-Messages carry no clocks; senders hold them back instead. Example: P1 sends a to P3 and then b to P2, flagged because a
-is not yet acknowledged. P2 delivers b, but its later messages to P3 stay in its buffer. Once P3 acknowledges a, P1
-sends P2 a permit, and they may leave.
+Messages carry no clocks; senders hold them back instead, in one output buffer per destination. A message is *flagged*
+if its sender's earlier messages to other processes are not all acknowledged. Once they are, the sender sends a
+*permit*, a control message that lifts the flag. Example: P1 sends a to P3 and then b to P2, flagged because a is not
+yet acknowledged. P2 delivers b, but its later messages to P3 stay in its buffer. Once P3 acknowledges a, P1 sends P2
+the permit for b, and they may leave.
 
-The rules are FIFO delivery, and that a message leaves its sender only when the earlier messages of the processes that
-it has heard from are delivered. A message is flagged if its sender's earlier messages to other processes are not all
-acknowledged. A permit is a control message that confirms that they now are. The algorithm has one output buffer per
-destination.
+The module `permission` proves that two rules imply causal order. (1) Each channel delivers in order. (2) A message
+leaves its sender only when the earlier messages of the processes that the sender has heard from are delivered. Here Z3
+proves an inductive invariant from which rule 2 follows: a message that is unflagged or has its permit vouches that its
+sender's earlier messages to others are acknowledged, and so delivered.
 
-The number of processes is arbitrary, and channels are FIFO. Order is guaranteed at the processes in an arbitrary set
-`honest`. Any other process may acknowledge any message sent to it at any time, and any process may withhold control
-messages. Forged permits and flags are not modelled. Labels such as i2 are steps of the pseudo-code in pseudocode.md.
-`pasts` defines the shared symbols (`hb`, `dest`).
+The number of processes is arbitrary, channels are FIFO, and buffers are never full. Order is guaranteed at the
+processes in an arbitrary set `honest`. Any other process may acknowledge a message before delivering it, and any
+process may withhold control messages. Forged permits and flags are not modelled.
+
+Notation:
+
+- p and q are processes; m, n, k and x are messages.
+- before(m, n): the same process sends m and later n. number(m): the position of m among its sender's messages.
+- delivered_before(x, m, d): d delivered m in the causal past of the send of x.
+- s.delivered(m): the receiver has delivered m. s.pending(m): it has not, and is honest.
 """
 
 from __future__ import annotations
@@ -34,15 +42,21 @@ from .permission import UNICAST, M, SenderState, honest, obeys_both_rules, recei
 from .permits import NUMBERING_AXIOMS, with_changes, with_entry, with_member
 
 LABELS = ("i2", "i5", "i8")
+"""The steps of the pseudo-code (models/pseudocode.md) that the proof needs: i2 flags a message, i5 holds it back, and
+i8 holds back its permit. `steps(label, x, y)` is x, or y if a mutation test has left that step out."""
 
 
 @dataclass(frozen=True)
 class Isolated(SenderState):
-    """The state. A message is identified by its number at its sender."""
+    """The state of all processes, as Z3 functions; each comment starts with the function's arguments.
 
-    ld: Number  # (p, s): the last message of s that p has delivered
-    lp: Number  # (p, s): the last message of s for which p has a permit, or needs none
-    dv: Number  # (m, s): ld of m's sender at the send of m; m leaves once lp has caught up with it
+    The base class adds `pasts`, the sends and deliveries that each process causally knows, and `transmitted(m)`: m has
+    left its sender's buffer. The short names are those of the pseudo-code.
+    """
+
+    ld: Number  # (p, q): "last delivered", the number of the last message of q that p has delivered
+    lp: Number  # (p, q): "last permitted", the last message of q for which p has a permit, or needs none
+    dv: Number  # (m, q): "delivery vector", ld(sender of m, q) at the send; m leaves once lp has caught up with it
     needs: Relation  # (m): m is flagged as needing a permit
     acked: Relation  # (m): m is acknowledged
     granted: Relation  # (m): the permit for m is sent
@@ -56,6 +70,7 @@ S = Isolated(
     dv=Function("dv", Message, Process, IntSort()),
     **{name: Function(name, Message, Bool) for name in ("needs", "acked", "granted")},
 )
+"""An arbitrary state, made of uninterpreted functions. It shares the fields of the base class with `permission`."""
 
 
 def initial(s: Isolated) -> z3.BoolRef:
@@ -66,7 +81,12 @@ def initial(s: Isolated) -> z3.BoolRef:
 
 def actions(s: Isolated, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
     """Return the six actions on the message M: the application sends it, it leaves its sender, it is delivered, its
-    acknowledgement arrives, its permit is sent, and its permit arrives."""
+    acknowledgement arrives, its permit is sent ("grant"), and its permit arrives.
+
+    An action is a guard and the next state. The first three are those of `permission`, whose next state `with_changes`
+    extends. `with_entry(table, p, q, value)` is the table with one cell replaced, and `with_member` a set with one more
+    message.
+    """
     i, j, t, true = sender(M), receiver(M), number(M), BoolVal(True)
     others_acked = ForAll([k], Implies(And(before(k, M), receiver(k) != j), s.acked(k)))
     is_oldest = ForAll([m], Implies(And(before(m, M), receiver(m) == j), s.transmitted(m)))
@@ -111,6 +131,8 @@ def invariant(s: Isolated) -> NamedFormulas:
 
 
 INDUCTION = SmallInduction("isolated buffers", S, NUMBERING_AXIOMS, initial, invariant, actions)
+# The theorem rests on both invariants. Its own conditions, `obeys_both_rules`, say that the guards of a transmission
+# and of a delivery imply the two rules. IB-2a is our reading of the paper in which a buffer never evicts a message.
 THEOREMS = (
     Theorem("C-IB-ORDER", "Patel, Kshemkalyani 2026, in the form of models/pseudocode.md",
             "isolated buffers enforce permission to send, and so causal order at every process that acknowledges only "

@@ -6,7 +6,19 @@ delivered, so c cannot overtake a.
 
 The principle is Almeida's (arXiv 2601.11487), as public summaries state it. This abstract system has no control
 messages or buffers: its guards are the two rules, `has_permission` and `is_next`. `permits` and `isolated_buffers`
-prove that real algorithms obey them. `pasts` defines the shared symbols (`hb`, `dest`).
+prove that real algorithms obey them.
+
+The idea of the proof: by these rules, knowledge of an undelivered message travels at most one hop from its sender, so
+no third process can transmit a message that depends on it.
+
+Notation:
+
+- p and d are processes; m, n and x are messages.
+- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- before(m, n): the same process sends m and later n.
+- past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
+- delivered_before(x, m, d): d delivered m in the causal past of the send of x.
+- may_send(i, M): M is the next message of i, and has its causal past.
 """
 
 from __future__ import annotations
@@ -34,14 +46,15 @@ UNICAST_AXIOMS = (
     ("no process sends to itself", ForAll([m], receiver(m) != sender(m))),
 )
 M = Const("M", Message)
+"""The message on which an action works."""
 
 
 @dataclass(frozen=True)
 class SenderState:
-    """The state. pasts: the applications' causal pasts. transmitted(m): m has left its sender."""
+    """The state of all processes, as Z3 relations."""
 
-    pasts: Pasts
-    transmitted: Relation
+    pasts: Pasts  # ghost (proof-only) state: the sends and deliveries that each process causally knows
+    transmitted: Relation  # (m): m has left its sender; until then it is sent by the application, but held back
 
     def delivered(self, message: z3.ExprRef) -> z3.BoolRef:
         """Return the formula: the message is delivered at its receiver."""
@@ -54,6 +67,7 @@ class SenderState:
 
 State = TypeVar("State", bound=SenderState)
 S = SenderState(some_pasts(), Function("transmitted", Message, Bool))
+"""An arbitrary state, made of uninterpreted functions."""
 
 
 def initial(s: SenderState) -> z3.BoolRef:
@@ -93,7 +107,8 @@ def deliver(s: SenderState, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
 
 
 def actions(s: SenderState, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
-    """Return all actions that the two rules allow."""
+    """Return all actions that the two rules allow, each as a guard and the next state. `steps(label, x, y)` is x, or y
+    if a mutation test drops that rule to show that the proof needs it."""
     return (
         send(s, M),
         transmit(s, M, steps("permission", has_permission(s, M), BoolVal(True))),
@@ -146,6 +161,7 @@ def obeys_both_rules(algorithm: SmallInduction[State], steps: Steps) -> Iterable
 
 
 UNICAST = "every message goes to one other process"
+# Causal order is a conjunct of the invariant, so the theorem needs no conditions of its own.
 THEOREMS = (
     Theorem("C-HB-SPS", "Almeida 2026, as public summaries state it",
             "permission to send and FIFO delivery together imply causal order", (INDUCTION,), assumptions=(UNICAST,),

@@ -1,16 +1,24 @@
-"""Proof that hybrid buffering and Cykas obey the two rules of `permission`, and so preserve causal order.
+"""Proof that hybrid buffering (Almeida) and Cykas (Tong, Liittschwager and Kuper) deliver unicasts in causal order.
 
-The number of processes is arbitrary. Both follow the pseudo-code in models/pseudocode.md, and differ here only in the
-permits that a transmission waits for. A packet may be received at any later time, any number of times, or never. This
+Both hold messages back at the sender. A message is *flagged* if earlier messages of its sender are unacknowledged. A
+*permit* is a control message that says that they now are; until it arrives, the receiver holds back its own messages.
+Example: P1 sends a to P3 and then b to P2, flagged because a is not yet acknowledged. P2 delivers b and holds back its
+next message. When P3 acknowledges a, P1 sends the permit for b, and P2 may transmit. The two algorithms differ here
+only in the permits that a transmission waits for.
+
+The module `permission` proves that two rules imply causal order. (1) Each channel delivers in order. (2) A message
+leaves only when the earlier messages of the processes that its sender has heard from are delivered. Here Z3 proves an
+inductive invariant, and from it that both algorithms obey the rules.
+
+The number of processes is arbitrary. A packet may be received at any later time, any number of times, or never. This
 covers reordering, loss, duplication, retransmission and forgotten permits.
 
-A message is flagged as needing a permit if earlier messages of its sender are unacknowledged. The permit is a control
-message that says that they now are; until it arrives, the receiver holds back its own messages. The two rules are FIFO
-delivery, and that a message leaves only when the earlier messages of the processes that its sender has heard from are
-delivered.
+Notation:
 
-Example: P1 sends a to P3 and then b to P2, flagged because a is not yet acknowledged. P2 delivers b and holds back its
-next message. When P3 acknowledges a, P1 sends the permit for b, and P2 may transmit.
+- p and q are processes; m, n and k are messages.
+- before(m, n): the same process sends m and later n. number(m): the position of m among its sender's messages.
+- delivered(p, m, d): p causally knows that d has delivered m.
+- delivered_before(x, m, d): d delivered m in the causal past of the send of x.
 """
 
 from __future__ import annotations
@@ -41,11 +49,15 @@ NUMBERING_AXIOMS = (
 
 @dataclass(frozen=True)
 class Permits(SenderState):
-    """The state. A message is identified by its number at its sender."""
+    """The state of all processes, as Z3 functions; each comment starts with the function's arguments.
 
-    ls: Number  # (p, d): the last message that p sent to d
-    ld: Number  # (p, s): the last message of s that p has delivered
-    predecessor: Number  # (m): the message before m in its channel
+    The base class adds `pasts`, the sends and deliveries that each process causally knows, `transmitted(m)`: m has left
+    its sender, and `delivered(m)`. The short names are those of models/pseudocode.md.
+    """
+
+    ls: Number  # (p, d): "last sent", the number of the last message that p sent to d
+    ld: Number  # (p, q): "last delivered", the number of the last message of q that p has delivered
+    predecessor: Number  # (m): the number of the message before m from the same sender to the same receiver, or 0
     needs: Relation  # (m): m is flagged as needing a permit
     acked: Relation  # (m): m is acknowledged
     granted: Relation  # (m): the permit for m is sent
@@ -60,6 +72,7 @@ S = Permits(
     predecessor=Function("predecessor", Message, IntSort()),
     **{name: Function(name, Message, Bool) for name in ("needs", "acked", "granted", "permitted")},
 )
+"""An arbitrary state, made of uninterpreted functions. It shares the fields of the base class with `permission`."""
 
 
 def with_changes(action: Action, **changes: Any) -> Action:
@@ -90,15 +103,17 @@ def earlier_are_acked(s: Permits, M: z3.ExprRef) -> z3.BoolRef:
 
 @dataclass(frozen=True)
 class Algorithm:
-    """The parts in which the two algorithms differ. The four labels name the pseudo-code steps
-    that wait for permits, flag a message, test FIFO order and send a permit. waits_for(s, M, n): in state s, message M
-    is held back while message n lacks its permit."""
+    """The parts in which the two algorithms differ.
 
-    wait_label: str
-    flag_label: str
-    fifo_label: str
-    permit_label: str
-    waits_for: Callable[[Permits, z3.ExprRef, z3.ExprRef], z3.BoolRef]
+    The labels name steps of models/pseudocode.md. `steps(label, x, y)` is x, or y if a mutation test has left that step
+    out.
+    """
+
+    wait_label: str  # the step that waits for permits
+    flag_label: str  # the step that flags a message
+    fifo_label: str  # the step that tests FIFO order at the receiver
+    permit_label: str  # the step that sends a permit
+    waits_for: Callable[[Permits, z3.ExprRef, z3.ExprRef], z3.BoolRef]  # (s, M, n): in state s, M needs the permit of n
 
     @property
     def labels(self) -> tuple[str, ...]:
@@ -157,6 +172,8 @@ def invariant(s: Permits) -> NamedFormulas:
 
 
 def _make_theorem(id: str, source: str, name: str, algorithm: Algorithm, readings: str) -> Theorem:
+    """Return the theorem that `algorithm` obeys both rules. `readings` says how we interpret its paper's unclear
+    steps."""
     induction = SmallInduction(name, S, NUMBERING_AXIOMS, initial, invariant, algorithm.actions)
     return Theorem(
         id,
