@@ -1,6 +1,8 @@
 """Catalogue of all hand-written theorems, the arguments that are not mechanised, and the claims that remain open.
 
-The theorems are ordered by paper, followed by those that justify the histories engine.
+`precede prove ID` and `precede claims` look theorems up here, by ids such as C-KS-T4 (Theorem 4 of Kshemkalyani and
+Singhal). Each module of `MODULES` lists its own in `THEOREMS`. They are ordered by paper, followed by those that
+justify the histories engine, one of precede's model checkers.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""The lemmas and theorems of the papers ("claims") as checkable properties, registered by id in `CLAIMS`.
+"""The lemmas and theorems of the papers ("claims") as predicates that the model checker evaluates in every state.
 
-An id such as C-KS-L1 is a claim (Lemma 1 of Kshemkalyani and Singhal). An id such as KS-2b is a reading. `precede
-claims ID` explains either; see also models/papers/README.md.
+Importing the modules below registers each predicate in `CLAIMS` under its id, such as C-KS-L1 for Lemma 1 of
+Kshemkalyani and Singhal. `precede check ks --property C-KS-L1` then checks it. An id such as KS-2b is a *reading*: one
+interpretation of an ambiguous passage. `precede claims ID` explains either.
 """
 
 from . import (

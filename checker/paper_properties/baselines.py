@@ -1,12 +1,19 @@
-"""Claims and invariants of the older baseline algorithms, as properties of their states and packets.
+"""Claims and invariants of older causal-order algorithms, as predicates that the checker evaluates in every state.
 
-C-B-4 (differential vector clocks) and C-B-5 (Psync) are published claims. The invariants C-BSS (Birman, Schiper and
-Stephenson), C-BJ (Birman and Joseph) and C-PS (Psync) are our own. V is a process's vector clock, and T a vector
-rebuilt from the differences on a packet. G is Psync's *view* or *context graph*: the known messages, each with its
-direct predecessors. BSS-4 names an ambiguity of the paper (`precede claims ID`).
+Each predicate compares what the algorithm stores (`state`) or sends (`packet.control`) with the true causal `past`,
+which the checker supplies. `past.sent` holds the sends of that past, each with its `message`, its `id` (sender, number)
+and its own `past`. Example: if the past has two messages of process 1 and none of process 2, the vector clock V must be
+(2, 0). A *copy* is the packet that takes a message to one destination.
 
-Each predicate compares what the algorithm stores or sends with the true causal past, `past`, which the checker
-supplies. Example: if the past has two messages of process 1 and none of process 2, V must be (2, 0).
+- C-B-4, differential vector clocks: a packet carries only the components of V that have changed, and the receiver
+  rebuilds the sender's whole vector in `state.T`.
+- C-BSS, Birman, Schiper and Stephenson: V has a vector clock per group. The variant `bss-changed` sends only those that
+  have changed, and the receiver rebuilds the others in `state.known`.
+- C-BJ, Birman and Joseph: a process keeps earlier messages in BUF, and sends them along.
+- C-B-5 and C-PS, Psync: G, the *view* or *context graph*, has the known messages, each with its direct predecessors. A
+  *leaf* is a message that no other follows.
+
+C-B-4 and C-B-5 are published claims; the other invariants are our own.
 """
 
 from __future__ import annotations

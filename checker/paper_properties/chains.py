@@ -1,6 +1,11 @@
 """Lemma 8 of Kshemkalyani and Singhal: causal order over chains of messages of bounded length.
 
-In a *causal chain*, each message is delivered to the sender of the next one before that one is sent.
+In a *causal chain*, each message is delivered to the sender of the next one before that one is sent. Example of a chain
+of two: P1 sends a to P2 and P3; P2 delivers a and sends b to P3, which must deliver a first. The lemma says that an
+algorithm with small messages (the model `chains-two`) respects such chains, though not longer ones.
+
+The checker calls the predicate with the true causal `past` of each process in every state. `past.sent` holds its sends,
+each with the past of that send, and `past.delivered` its deliveries, as (message id, process).
 """
 
 from __future__ import annotations
@@ -14,6 +19,7 @@ from .registry import claim
 def chain_predecessors(sent: Sent, length: int) -> Iterator[Sent]:
     """Yield the messages from which a causal chain of at most `length` messages, counting `sent`, leads to `sent`."""
     past, sender = sent.past, sent.message.sender
+    # The sender's own earlier messages precede `sent` directly. Those that it has delivered extend the chain by one.
     yield from (m for m in past.sent if m.message.sender == sender)
     if length > 1:
         for link in past.sent:

@@ -1,9 +1,16 @@
-"""Properties that measure the false causality left by the algorithm of Gambhire and Kshemkalyani (GK).
+"""Predicates that measure the false causality left by the algorithm of Gambhire and Kshemkalyani (GK).
 
-*False causality* orders messages that do not depend on each other. The paper leaves its measure open, so there are
-three *readings*: pairs of events (GK-20a), needless waits (GK-20b), and a comparison with the waits of Raynal, Schiper
-and Toueg (RST, GK-20c). EC is the causal past of a send, and MC its prefix whose messages must be delivered first. The
-matrix SP of a copy counts the messages for which it must wait.
+*False causality* orders messages that do not depend on each other. GK reduces it: of the causal past EC of a send, only
+a prefix MC must be delivered first. But MC may hold more than the send depends on. Example: P1 sends a, b and c to P2,
+and c depends only on a. Then c still waits for b, which is a *false wait*.
+
+The paper leaves the measure open, so we have three *readings*: pairs of events (GK-20a), false waits (GK-20b), and a
+comparison with the algorithm of Raynal, Schiper and Toueg (RST), which waits for all of EC (GK-20c). Some claims are
+expected to fail; the counterexample then shows how much false causality remains.
+
+A *copy* is the packet that takes a message to one destination; its matrix SP counts, per channel, the messages for
+which it must wait. The checker passes a predicate the arguments that it names: the state `before` an `event` (a Message
+for a send, a Packet for a delivery), a `packet`, and the true causal `past`.
 """
 
 from __future__ import annotations

@@ -2,11 +2,16 @@
 
 A process stores a set CI, and a packet carries a set CI_m, of tuples (k, t, D): message t of sender k must still reach
 each d in D. Each such pair of a message and d is a *fact*. A fact is required (type 1), delivered here (2) or elsewhere
-(3), or replaced by a later message to d from this process (4) or from another (5). S2 and S3 are the paper's send
-steps, R4 to R9 its receive steps. Model fields such as `deletion` select interpretations of ambiguous steps by letter.
+(3), or replaced by a later message to d from this process (4) or from another (5). The paper's step S2 removes the
+destinations of a new message from the older tuples; `removed_by_receive` explains the steps R4 to R9 of a receipt.
 
 The paper assigns each type to a step: for example, S2 is to remove only type 4. The model runs a whole send or receipt
-at once, so `find_removals` repeats it in stages and compares the facts before and after each.
+at once, so `find_removals` repeats it in stages and compares the facts before and after each. Fields of the model
+select interpretations of ambiguous steps by letter, and some switch a step off: `strike_older="b"` omits R8, and
+`comparison="b"` R6.
+
+The checker calls each predicate for every step, with the state `before` it, its `event` (a Message for a send, a Packet
+for a receipt), and the true causal `past` after it.
 """
 
 from __future__ import annotations
@@ -70,6 +75,7 @@ def removed_by_receive(model: Jang, before: JangState, packet: Packet) -> Iterat
     yield "R4", facts_of_tuples(frozenset({(k, t, Dests)})) - facts_of_tuples(own)
     without_R8, without_R6 = replace(model, strike_older="b"), replace(model, strike_older="b", comparison="b")
     # If R5 deletes while it iterates (J-3a), the order matters, and there are several possible sets `deleted`.
+    # `model.redundant` yields the candidates of R5, and `model.united` is the merged CI once `deleted` are gone.
     delete = in_place if model.deletion == "a" else marked
     for deleted in delete(model.redundant(CI, CI_m)):
         after_R5 = facts_of_tuples(without_R6.united(CI, CI_m, deleted))

@@ -1,9 +1,12 @@
 """Ways to count the items ("dependents") and bytes on one copy (packet) in the algorithm of Jang et al.
 
-A copy carries CI_m, a set of tuples (sender, timestamp, destinations D), and DC_m, the pairs (sender, timestamp) for
-which it waits. Their size is its *core* size; a timestamp takes 4 bytes and a process id 2. The paper does not say what
-it counts: J-20a to J-20c are the readings. PRS is the algorithm of Prakash, Raynal and Singhal, and RST that of Raynal,
-Schiper and Toueg.
+A copy carries CI_m, a set of tuples (sender, timestamp, destinations D) about earlier messages, and DC_m, the pairs
+(sender, timestamp) for which it waits. Their size is its *core* size; a timestamp takes 4 bytes and a process id 2.
+
+The paper calls the items of control information *dependents*, and says that one of its own takes more bytes than one in
+the algorithm of Prakash, Raynal and Singhal (PRS), or of Raynal, Schiper and Toueg (RST). It does not say what it
+counts, so the predicates here test that statement on every packet, under each of our readings J-20a to J-20c and each
+encoding.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The registry of the papers' claims: the decorator `claim` stores each predicate in `CLAIMS` under its id."""
+"""The registry of the papers' claims: the decorator `claim` stores each predicate in `CLAIMS` under its id.
+
+A *claim* is a lemma or theorem of a paper, with an id such as C-KS-L1. Its predicate returns whether the claim holds of
+one state, packet or step, and `precede check MODEL --property ID` evaluates it on all of them.
+"""
 
 from __future__ import annotations
 
@@ -27,3 +31,4 @@ def claims_about(*models: str) -> Callable[[str, str], Callable[[Predicate], Pre
 
 
 ks_claim, jang_claim, gk_claim, sa_claim = map(claims_about, ("ks", "jang", "gk", "sa"))
+"""Decorators for the claims about the four built-in models whose papers we read."""

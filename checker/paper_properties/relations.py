@@ -1,8 +1,13 @@
-"""Claims about wider happens-before relations, which also count arrivals (C-X-1a) or extra messages (C-SA-12b).
+"""Claims that deliveries also respect wider happens-before relations than the usual one, as predicates for the checker.
 
-*Extra messages* are the control messages of Sanchez and Alvarez; the claims C-SA-18 ask how long a chain of them can
-delay a copy. The checker's causal pasts record only deliveries, so instrumented models keep the additional history, and
-set `overtaken` in their state when a delivery violates the wider order.
+Usually a message enters its receiver's causal past when it is delivered. It could enter already when it *arrives* and
+has to wait (C-X-1a). Or the control messages of Sanchez and Alvarez, called *extra messages*, could count like any
+other (C-SA-12b). The checker's causal pasts record neither, so instrumented models keep the additional history, and set
+`overtaken` in their state when a delivery violates the wider order. "MODEL@arrivals" is any model in such a wrapper.
+
+An extra message may itself wait for another one. The claims C-SA-18 ask how long a chain of them can delay a *copy*,
+the packet that takes a message to one destination. They are bounds to be refuted: a counterexample shows a longer
+chain.
 """
 
 from __future__ import annotations
@@ -36,6 +41,8 @@ def no_message_overtakes_by_extras(state: Any) -> bool:
 
 def awaited_chain_length(packet: Packet) -> int:
     """Return the length of the longest chain of extra messages, each waiting for the next, that delays a copy."""
+    # The instrumented packet holds the algorithm's matrix, and a record of the messages that its counts stand for. The
+    # matrix's column for the receiver is what the copy waits for.
     control, counted, _ = packet.control
     return longest_chain(carried_column(control, packet.to), packet.to, counted)
 

@@ -1,6 +1,12 @@
 """Checks whether a delivery restores counts that a send had cleared, in the algorithm of Sanchez and Alvarez.
 
-Cell M[k][d] of a process's matrix counts messages from k to d. A delivery merges the packet's matrix into M.
+Cell M[k][d] of a process's matrix counts messages from k to d that d must deliver first. A send to d clears the other
+senders' cells in column d, to keep the matrix sparse. But a delivery takes the maximum of M and the packet's matrix, so
+an old count may come back. Example: P1 clears the cell (P2, P3) by sending to P3, and then delivers a message of P2
+that still carries that cell.
+
+The checker calls the predicate for every step, with the states `before` and `after` its `event` (a Packet, for a
+delivery), and the true causal `past`.
 """
 
 from __future__ import annotations
@@ -24,6 +30,7 @@ def zeroed_cells_stay_zero(model: SA, process: int, before: SAState, event: Any,
     if not isinstance(event, Packet) or extras_possible(model, past, len(before.M)):
         return True
     known = known_before_event(process, event, past)
+    # A count stands for the message with that position in its channel.
     for k, (old, new) in enumerate(zip(before.M, after.M, strict=True), 1):
         for d, (old_count, count) in enumerate(zip(old, new, strict=True), 1):
             if count and not old_count and user_messages(past, k, d)[count - 1] in known:

@@ -1,7 +1,9 @@
 """Compares three encodings of the sparse matrix of Sanchez and Alvarez, which they call "codable in linear space".
 
-The paper names no encoding, so SA-19a to SA-19c are our readings of it. A count takes 4 bytes and a process id 2. An
-*entry* is a non-zero cell; a packet has at most K entries, the algorithm's threshold.
+In that algorithm every packet carries an n x n matrix of message counts (`packet.control`), in which control messages
+keep the number of non-zero cells, the *entries*, within a threshold K. The paper names no encoding, so SA-19a to SA-19c
+are our readings of it. A count takes 4 bytes and a process id 2. The checker evaluates the predicates on every packet;
+`model.threshold(sender, n)` is K.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""The registry of verdicts on the papers, recomputed on demand from its evidence.
+"""The registry of verdicts on the papers, which `precede claims` recomputes on demand from its evidence.
 
-A *row* is a claim of a paper or a reading. Its *evidence* is a list of precede commands. `rows` and `loader` hold the
-data (registry/*.toml); `tasks` and `engine_tasks` execute the evidence; `session` schedules it; `rules` derives the
+A *row* of the registry is a claim of a paper, such as a lemma, or a *reading*: one interpretation of an ambiguous step.
+Its *evidence* is a list of precede commands with their expected outcomes. `rows` and `loader` hold the data
+(registry/*.toml); `tasks` and `engine_tasks` execute the evidence; `session` schedules it; `rules` derives the
 verdicts; `report`, `findings` and `paper_pages` present them.
 """
 

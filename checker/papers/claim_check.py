@@ -1,4 +1,12 @@
-"""Decides rows of the registry from their evidence: the dispatcher `run_claims`, its result, and `precede.claims`."""
+"""The job behind `precede claims` and `precede.claims`: decides the papers' claims anew, and reports the verdicts.
+
+The *registry* (registry/*.toml) has a *row* for each claim of a paper, and for each *reading*, an interpretation of an
+ambiguous step. A row records a verdict, and its *evidence*: the precede commands that show it. `run_claims` selects
+rows, lets a `Session` run their evidence, and returns a `ClaimsReport`.
+
+Of the options, `check` compares the results with the registry, `quick` runs only the quick evidence, `keep` names a
+file that caches results, and `witnesses` a folder for the counterexamples.
+"""
 
 from __future__ import annotations
 
@@ -34,12 +42,12 @@ class ClaimsReport(JobResult):
     """The claims and readings that were `decided`, each with its `row` of the registry and its `verdict`."""
 
     options: ClaimsOptions
-    session: Session
+    session: Session  # has the selected rows, and counts the runs that they need and those that were cached
     decided: list[DecidedRow] = field(default_factory=list)
-    interrupted: bool = False
+    interrupted: bool = False  # Ctrl-C ended the job before all rows were decided
     witnesses: dict[str, str] = field(default_factory=dict)
     """The files of the counterexamples that were written, by the id of the row."""
-    trace = None
+    trace = None  # other jobs have one counterexample; here each row has its own
 
     @property
     def differences(self) -> list[Difference] | None:
@@ -112,9 +120,11 @@ def run_claims(options: ClaimsOptions, progress: ProgressLine | None = None) -> 
         TaskContext(show, seeds=1 if options.quick else DEFAULT_Z3_SEEDS),
         quick=options.quick,
         kept=cache,
+        # A run that is cached may serve other rows later, so it also checks the properties that those need.
         also=() if options.ids or cache is None else load_registry(),
+        # Workers return no traces, so counterexamples would have to be searched for again.
         side_by_side=options.witnesses is None,
-        task_of=evidence_parsers[-1],
+        task_of=evidence_parsers[-1],  # the command line's parser, which this layer cannot import
     )
     report = ClaimsReport(options, session)
     show(STARTING)

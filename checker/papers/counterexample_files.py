@@ -1,7 +1,8 @@
 """Writes and finds the stored counterexample of each refuted claim or reading: a trace, a scenario and a diagram.
 
-A *row* of the registry (checker/papers/registry/) is a claim of a paper or a reading. A `DecidedRow` is a row with the
-results of its checks.
+`precede claims --witnesses FOLDER` writes them, and the reports link to those that ship with precede. A *row* of the
+registry is a claim of a paper, or a reading (an interpretation of an ambiguous step), and has an id such as C-KS-S4. A
+`DecidedRow` is a row with the results of its checks. A *scenario* is a script of the run's sends.
 """
 
 from __future__ import annotations

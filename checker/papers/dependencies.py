@@ -1,7 +1,9 @@
 """What the result of a task depends on, apart from its options: source files, models, and the versions of tools.
 
-The cache of `--keep` stores each result with a hash of these, so that an edit repeats only the tasks that it can
-affect. Whole files are hashed. A test traces tasks of each kind, and fails if one runs a file that is not listed here.
+A *task* is one search, proof or simulation that `precede claims` runs as evidence for a paper's claim. The cache of
+`--keep` stores each result with a hash of these dependencies, so that an edit repeats only the tasks that it can
+affect. Whole files are hashed; `collect_files` follows their imports. A test traces tasks of each kind, and fails if
+one runs a file that is not listed here.
 """
 
 from __future__ import annotations
@@ -50,11 +52,13 @@ def hash_dependencies(task: Task, names: Sequence[str]) -> str:
 def find_dependencies(task: Task, names: Sequence[str]) -> Dependencies:
     """Return what the task's outcomes for these property names depend on."""
     found = _find_by_kind(task)
+    # If a property is a paper's lemma, such as C-KS-L1, the outcome also depends on the package that defines those.
     lemmas = _collect_files((CLAIMS_PACKAGE,)) if found.models and load_claims().keys() & names else frozenset()
     return found._replace(files=found.files | lemmas | TASK_FILES)
 
 
 def _find_by_kind(task: Task) -> Dependencies:
+    """Return the dependencies that follow from the kind of task. `problem.calls.loaded` is the model that it checks."""
     match task:
         case engine_tasks.CheckTask():
             return _for_search([task.problem.calls.loaded])

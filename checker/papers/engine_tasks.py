@@ -1,9 +1,13 @@
-"""The tasks that produce the registry's evidence: one class for each command that the evidence can name.
+"""The tasks that `precede claims` runs: one class for each command that can be evidence for a verdict on a paper.
 
-They search (`check`, `seek`), compare and measure (`compare`, `behaviour`, `sizes`), or use Z3 (`prove`, `bounded`,
-`minimal`), TLC (`tlc`) or simulation (`study`). The module `tasks` defines their interface. The registry has a row for
-each claim of a paper and each reading of an ambiguous step; a row's evidence is a list of commands
-with expected outcomes. A fact says "message m must still reach d".
+The registry has a *row* for each claim of a paper and each *reading* (interpretation) of an ambiguous step. A row's
+evidence is a list of commands with expected outcomes. They search (`check`, `seek`), compare and measure (`compare`,
+`behaviour`, `sizes`), or use Z3 (`prove`, `bounded`, `minimal`), TLC (`tlc`) or simulation (`study`).
+
+Each class adapts one engine to the same interface (`Task`). Tasks with an equal `key` are run only once, `bound` says
+which runs the result covers, and `run` returns an `Outcome` for each of the property `names` that rows ask about. A
+`Problem` is a model (`calls.loaded`) with its bounds and search options. Engines are imported when they are first
+needed, since Z3 and Spark are slow to load.
 """
 
 from __future__ import annotations
@@ -218,13 +222,15 @@ class Behaviours:
 
 def collect_behaviours(problem: Problem, on_progress: Callable[[Progress], None] | None = None) -> Behaviours:
     """Explore all global states of the problem and collect their behaviours. Raises ModelError if the model fails."""
-    numbers: set[tuple[int, ...]] = set()
+    numbers: set[tuple[int, ...]] = set()  # per behaviour: the engine's number for the past of each process
     with LimitMonitor(Limits(), on_progress) as monitor:
         space = StateSpace(problem.calls, problem.bounds, problem.scenario, judge_facts=False)
         decoder = Decoder(space)
         search = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, ()), monitor, [])
         for level in search.levels():
             for rows in level:
+                # A level has batches of state vectors. A vector starts with the number of each process's local state,
+                # and a local state has the number of its causal past.
                 pasts = space.locals.past[np.asarray(rows)[:, : space.processes]]
                 numbers.update(map(tuple, np.unique(pasts, axis=0).tolist()))
         monitor.finished = True
@@ -316,6 +322,7 @@ class CompareTask:
 
 def comparison_verdicts(a: LoadedModel, b: LoadedModel) -> ComparisonVerdicts:
     """Return ("same", "differs") for two readings of one algorithm, and ("holds", "violated") for two algorithms."""
+    # A name such as ks@oldest is the model ks inside a wrapper.
     names = {base if (base := model.name.partition("@")[0]) in CATALOG else model.name for model in (a, b)}
     if len(names) == 1:
         return ComparisonVerdicts("same", "differs")
@@ -451,7 +458,7 @@ class BmcTask:
     calls: ModelCalls
     bounds: Bounds
     steps: int
-    sends: int | None
+    sends: int | None  # the most sends in a run; None for any number
     time_limit: float | None
 
     @property
@@ -485,7 +492,8 @@ class BmcTask:
 
 @dataclass(frozen=True)
 class MinimalityTask:
-    """`precede minimal`: finds the smallest sets of facts that ensure causal order. Its one outcome is "minimal".
+    """`precede minimal`: finds the smallest sets of facts "message m must still reach d" that ensure causal order. Its
+    one outcome is "minimal".
 
     Z3 continues each run by at most `more` sends. `sample`, if given, is the number of causal pasts drawn at random.
     """
@@ -577,8 +585,8 @@ class StudyTask:
     """`precede study NAME`: simulates a paper's base experiment on Spark, and evaluates the paper's claims on it."""
 
     name: str
-    scale: float
-    seeds: int
+    scale: float  # the size of the simulation, as a fraction of the paper's
+    seeds: int  # the number of random seeds for each point, that is, each setting of the parameters
 
     @property
     def key(self) -> object:

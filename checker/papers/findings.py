@@ -1,9 +1,12 @@
 """Generate one Markdown page with all verdicts on the papers (`precede claims --findings`); see also `paper_pages`.
 
-The page shows the registered verdicts without recomputing them; `precede claims --check` does that. findings.toml lists
-the main findings, and refers to rows of the registry (claims and readings) by their ids. A row's evidence is the
-commands that decide it. `about` is its model, `sense` qualifies its verdict, `restores` is a repair, and `tried` says
-what was checked.
+The page shows the verdicts of the *registry* (registry/*.toml) without recomputing them; `precede claims --check` does
+that. The registry has a *row* for each claim of a paper, and for each *reading*, an interpretation of an ambiguous
+step. findings.toml lists the main findings, and refers to rows by their ids.
+
+Of a row's fields, `evidence` has the commands that decide it, `about` is its model, `sense` qualifies its verdict,
+`why` explains it, `restores` is a repair, `tried` says what was checked, and `derivation` names a test that confirms a
+refutation. `parse_task` turns a command into a task, which can describe its bound.
 """
 
 from __future__ import annotations
@@ -36,6 +39,7 @@ METHODS = {
     "behaviour": "comparison of behaviours", "minimal": "Z3, optimisation", "sizes": "measurement of all packets",
     "seek": "directed search", "tlc": "TLC", "study": "simulation", "silence": "exploration of silences",
 }  # fmt: skip
+"""The description of each kind of evidence, by its command."""
 
 VERDICT_GLOSSARY = (
     ("proved", "by Z3, for any number of processes and messages, from the algorithm as formulas that are held against "
@@ -185,6 +189,7 @@ def readings_section(rows: Iterable[RegistryRow], parse_task: TaskParser) -> Ite
 
 def format_reading(row: RegistryRow) -> str:
     """Return the statement of a reading, marked if it is the model's default."""
+    # A model such as ks@oldest is ks inside a wrapper. The id of a row is that of an ambiguous step, and a letter.
     readings = CATALOG[row.about.partition("@")[0]].readings()
     is_default = any(row.id == f"{id}{field.default}" for id, (field, _) in readings.items())
     return escape_markdown(row.statement) + (" (default)" if is_default else "")

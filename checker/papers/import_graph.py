@@ -1,4 +1,8 @@
-"""Finds the files of precede that a module can execute or read, from the import statements in the sources."""
+"""Finds the files of precede that a module can execute or read, from the import statements in the sources.
+
+`dependencies` hashes these files, so that `precede claims --keep` knows when a cached result is out of date. Nothing is
+imported to find them: the sources are only parsed.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The text of `precede claims --list`: the registered verdicts by paper, with totals."""
+"""The text of `precede claims --list`: the registered verdicts by paper, with totals.
+
+A *row* of the registry is a claim of a paper, with an id such as C-KS-T4, or a reading (an interpretation of an
+ambiguous step), such as KS-2b. In both, KS names the paper. `row.about` is the model. Nothing is decided here.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +26,7 @@ PAPERS = {
 }
 """The papers that we read, by the prefix of their ids. The others are named by the title of their model."""
 MIXED = {"B": "Earlier algorithms, as these papers describe them", "X": "Questions that concern several papers"}
+"""The headings of the prefixes that belong to no single paper. These groups come last."""
 VERDICT_ORDER = ("proved", "holds up to", "no effect", "refuted", "open")
 
 

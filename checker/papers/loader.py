@@ -1,7 +1,20 @@
 """Loads and validates the registry of verdicts from registry/*.toml, and selects its rows by id.
 
-A *row* is a claim of a paper (such as C-KS-T4) or a reading (such as KS-3a). Its *evidence* is a list of commands with
-expected outcomes. `RegistryRow` and `Evidence` explain the keys.
+The registry is the data behind `precede claims`. A *row* is a claim of a paper (such as C-KS-T4), or a *reading* (such
+as KS-3a): interpretation a of the ambiguous passage KS-3. Its *evidence* is a list of commands with expected outcomes.
+In outline:
+
+    [[row]]
+    id = "KS-6c"
+    about = "ks"  # the model
+    statement = "one copy shared by all destinations, in ascending order"
+    verdict = "refuted"
+
+    [[row.evidence]]
+    run = "check ks --reading KS-6c --sends 3"
+    expect = { CausalOrder = "violated 3" }  # by a counterexample of 3 steps
+
+The other keys are optional, and become the fields of the same name in `RegistryRow` and `Evidence`.
 """
 
 from __future__ import annotations
@@ -24,6 +37,7 @@ ROW_KEYS = {
 }  # fmt: skip
 EVIDENCE_KEYS = {"run", "expect", "quick", "repair", "other_reading", "asks", "against"}
 AMBIGUITY_ID = re.compile(r"[A-Z]+-\d+")
+"""The start of a reading's id, which names the ambiguous passage: KS-3 in KS-3a."""
 
 
 @cache

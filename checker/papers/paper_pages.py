@@ -1,9 +1,13 @@
 """Generate the Markdown pages of `precede claims --pages`: an overview, one page per paper, and one for the rest.
 
-No verdict is recomputed here. Verdicts come from the registry, runs from the stored traces, pseudo-code from
-pseudocode.md, and prose from `paper_texts`. The *question* of a reading such as KS-2a is its ambiguity, KS-2. The
-*registry* has a *row*, with a verdict, for each claim and reading. An *inquiry* is our question to a paper's authors.
-`parse_task` turns a row's commands into tasks, which describe their bounds.
+No verdict is recomputed here. Verdicts come from the *registry*, runs from the stored traces, pseudo-code from
+models/pseudocode.md, and prose from `paper_texts`. The registry has a *row*, with a verdict, for each claim of a paper
+and each *reading*: KS-2a is interpretation a of the ambiguous passage, or *question*, KS-2. An *inquiry* is our
+question to a paper's authors. `parse_task` turns a row's commands into tasks, which describe their bounds.
+
+Each `_page` function yields lines of Markdown with two kinds of placeholder, which `render_pages` resolves. A citation
+such as [-KS-2a] becomes a link to that row; its sign says that the text relies on the row being true (+), refuted (-)
+or open (?). A link that starts with TOP/ leads into the repository.
 """
 
 from __future__ import annotations
@@ -63,6 +67,7 @@ QUALIFIERS = {
     "not reproduced": "we got another result, but had to guess an algorithm or a load.",
     "possible slip in our text": "our copy contradicts itself here, and the surrounding text shows the intent.",
 }
+"""The meaning of each value of `RegistryRow.sense`, which qualifies a verdict."""
 TERMS = (
     "A *copy* is the packet that carries a message to one destination; a sender's *own copy* goes to itself. "
     'A *fact* says "process d must still get message m". It is *required* until the delivery is known, or a causally '

@@ -1,9 +1,12 @@
 """Loads the prose of the pages on the papers from texts/*.toml, and checks it against the registry of verdicts.
 
-The prose cites rows of the registry in brackets, by an id or its prefix. A sign says which verdict the sentence relies
-on: `[+KS-2b]` is proved, holds or has no effect; `[-KS-2a]` is refuted; `[?C-KS-S5]` is open. `[KS-2]` cites an
-ambiguity whose readings have different verdicts. If a verdict changes, the pages cannot be written until the sentence
-is revised. A link that starts with `TOP/` leads into the repository.
+`precede claims --pages` combines this prose with tables. The registry has a *row*, with a verdict, for each claim of a
+paper (C-KS-S5) and each *reading*, an interpretation of an ambiguous step (KS-2a).
+
+The prose cites rows in brackets, by an id or its prefix. A sign says which verdict the sentence relies on: `[+KS-2b]`
+is proved, holds or has no effect; `[-KS-2a]` is refuted; `[?C-KS-S5]` is open. `[KS-2]` cites an ambiguity whose
+readings have different verdicts. If a verdict changes, the pages cannot be written until the sentence is revised. A
+link that starts with `TOP/` leads into the repository.
 """
 
 from __future__ import annotations
@@ -28,12 +31,12 @@ SIGNS = {"proved": "+", "holds up to": "+", "no effect": "+", "refuted": "-", "o
 class Refutation:
     """Claims that one counterexample refutes. `says` restates them; `steps` has a comment, or "", for each step."""
 
-    claims: Sequence[str]
+    claims: Sequence[str]  # their ids; the stored run is that of the first
     title: str
-    section: str
+    section: str  # of the paper
     says: str
     steps: Sequence[str]
-    repair: str
+    repair: str  # what is true instead
 
 
 @dataclass(frozen=True)
@@ -62,10 +65,10 @@ class PaperText:
     authors: str
     year: int
     prefix: str
-    model: str
-    specification: str
+    model: str  # the name of the built-in model
+    specification: str  # a file in tla/
     proof: str
-    assumes: str
+    assumes: str  # what the paper assumes of the system
     summary: Sequence[str]
     results: str
     readings: str
@@ -85,8 +88,8 @@ class Overview:
 
     papers: Sequence[PaperText]
     introduction: str
-    method: str
-    doubts: str
+    method: str  # what we read, and how we checked it
+    doubts: str  # what to do if one doubts a verdict
 
 
 def load_texts(rows: Sequence[RegistryRow]) -> Overview:

@@ -1,6 +1,7 @@
 """Formats the verdicts on the papers for the terminal and as JSON.
 
-A *row* of the registry is a claim of a paper or a reading. Its *evidence* is a list of commands with expected outcomes.
+`precede claims` prints these. A *row* of its registry is a claim of a paper, or a *reading*: one interpretation of an
+ambiguous passage, which `question` describes. A row's *evidence* is a list of commands with expected outcomes.
 The fields of a row are the keys of registry/*.toml: `about` is its model, `sense` qualifies the verdict (such as "wrong
 as stated"), `why` explains it, `restores` is a repair that makes the statement true, and `tried` says what was checked.
 

@@ -1,7 +1,11 @@
 """A file cache of task results (--keep), so that a later command resumes an interrupted one and repeats no task.
 
-An entry is valid only for the same task with the same `dependencies`, and only if this user wrote it on this machine:
-each is signed with a secret from the user's cache folder. All other entries are ignored.
+A *task* is one search, proof or simulation of `precede claims`. An entry is valid only for the same task with the same
+dependencies (a hash of the sources and tools that it uses), and only if this user wrote it on this machine: each is
+signed with a secret from the user's cache folder, so that a file from elsewhere cannot supply a verdict. All other
+entries are ignored.
+
+The file has a header line, and then one line of JSON per entry: [the entry as JSON text, its signature].
 """
 
 from __future__ import annotations
@@ -52,8 +56,8 @@ class ResultCache:
             raise UsageError(f"--keep {path}: this file holds something else; name a new one")
         self._path = path
         self._secret = _load_secret()
-        self._dependencies: dict[tuple[str, ...], str] = {}
-        self._entries: dict[str, list[_Entry]] = {}
+        self._dependencies: dict[tuple[str, ...], str] = {}  # their hash, by (task key, *property names)
+        self._entries: dict[str, list[_Entry]] = {}  # by task key, the oldest first
         for entry in filter(None, map(self._parse_entry, lines[1:])):
             self._entries.setdefault(entry.key, []).append(entry)
         if not any(lines):

@@ -1,6 +1,8 @@
 """The data classes of the registry of verdicts: rows, their evidence, and the expected outcomes.
 
-A *row* is a *claim*, which is a statement of a paper, or a *reading*, which interprets an ambiguous step of it.
+`precede claims` keeps a *row* for each *claim*, which is a statement of a paper, and for each *reading*, which
+interprets an ambiguous step of it. A row's *evidence* is a list of precede commands with the outcomes that they must
+give. `loader` builds these classes from registry/*.toml.
 """
 
 from __future__ import annotations
@@ -66,20 +68,15 @@ def parse_expected(text: str) -> ExpectedOutcome | None:
 
 @dataclass(frozen=True)
 class Evidence:
-    """A command line (`run`), with the outcome that it must give for each named property (`expect`).
+    """A command line, with the outcome that it must give for each named property."""
 
-    `repair` marks a command that shows how to fix a refuted statement, and `other_reading` one that checks the
-    statement under another reading than the verdict's; neither decides the row. `asks` maps a property to its aspect if
-    the name does not imply it. `against` is the second problem of a `behaviour` comparison.
-    """
-
-    run: str
-    expect: dict[str, ExpectedOutcome]
-    quick: bool = False
-    repair: bool = False
-    other_reading: bool = False
-    asks: dict[str, str] = field(default_factory=dict)
-    against: str | None = None
+    run: str  # the command without "precede", such as "check ks --sends 3"
+    expect: dict[str, ExpectedOutcome]  # by the name of the property or claim
+    quick: bool = False  # it is also run under --quick
+    repair: bool = False  # it shows how to fix a refuted statement, and does not decide the row
+    other_reading: bool = False  # it checks the statement under another reading, and does not decide the row
+    asks: dict[str, str] = field(default_factory=dict)  # a property's aspect, if its name does not imply it
+    against: str | None = None  # the second problem of a `behaviour` comparison
 
     @property
     def engine(self) -> str:
@@ -116,31 +113,23 @@ class Evidence:
 
 @dataclass(frozen=True)
 class RegistryRow:
-    """A claim (its id starts with C-) or a reading (such as KS-3a), with its evidence.
-
-    `about` is its model, and `compares` any further models that it concerns. `verdict` is the expected verdict, and
-    `sense` one of `VERDICT_QUALIFIERS` or empty. `claimed` overrides the properties that decide it, by default those
-    that the paper claims. `reading` says how we interpret the paper, if there is a choice. `derivation` is a test that
-    derives a refutation again from the paper's pseudo-code, without code of precede. `question` is the ambiguity that a
-    reading resolves, `why` explains the verdict, `restores` is a repair that makes the statement true, and `tried` says
-    what was checked.
-    """
+    """A claim (its id starts with C-) or a reading (such as KS-3a), with its evidence."""
 
     id: str
-    about: str
+    about: str  # its model
     statement: str
-    verdict: str
+    verdict: str  # the verdict that the evidence is expected to give
     evidence: tuple[Evidence, ...]
-    question: str | None = None
+    question: str | None = None  # for a reading: the ambiguity that it resolves
     assumptions: tuple[str, ...] = ()
-    why: str = ""
-    restores: str = ""
-    tried: str = ""
-    claimed: tuple[str, ...] | None = None
-    sense: str = ""
-    reading: str = ""
-    compares: tuple[str, ...] = ()
-    derivation: str = ""
+    why: str = ""  # explains the verdict
+    restores: str = ""  # a repair that makes a refuted statement true
+    tried: str = ""  # what was checked
+    claimed: tuple[str, ...] | None = None  # the properties that decide it; None for those that the paper claims
+    sense: str = ""  # one of `VERDICT_QUALIFIERS`, or empty
+    reading: str = ""  # how we interpret the paper, if there is a choice
+    compares: tuple[str, ...] = ()  # any further models that it concerns
+    derivation: str = ""  # a test that derives a refutation again from the paper's pseudo-code, without precede's code
 
     @property
     def is_claim(self) -> bool:

@@ -1,5 +1,7 @@
 """The rules that derive a row's verdict from the outcomes of its evidence, regardless of what the registry expects.
 
+A *row* of the registry is a paper's claim or a reading; its *evidence* is a list of precede commands, such as `check`.
+
 For a paper's claim, all outcomes count. For a reading (an interpretation of an ambiguous step), those count that are
 about the properties which the paper claims (`Model.claims`), about claims by id, or proved by Z3. In this order:
 
@@ -12,7 +14,9 @@ about the properties which the paper claims (`Model.claims`), about claims by id
    all runs.
 5. `open`: anything else.
 
-A random search (`seek`, random walks) that finds nothing is ignored.
+A random search (`seek`, random walks) that finds nothing is ignored. A *fact* is an item of an algorithm's control
+information: "message m must still reach d". An *aspect*, such as causal order, groups properties for a verdict of its
+own.
 """
 
 from __future__ import annotations
@@ -64,10 +68,10 @@ ASPECT_BY_PREFIX = {
 class Observation(NamedTuple):
     """One outcome as input to the rules. `is_search` marks a random search, which cannot show that a property holds."""
 
-    name: str
-    engine: str
-    verdict: str
-    aspect: str | None = None
+    name: str  # the property or claim, or the quantity that was compared or measured
+    engine: str  # the command that gave the outcome, such as "check" or "prove"
+    verdict: str  # the outcome, such as "holds", "violated" or "same"
+    aspect: str | None = None  # given if the name does not imply it
     is_search: bool = False
 
     @property
@@ -113,6 +117,7 @@ def _has_no_effect(observations: list[Observation]) -> bool:
 
 def is_relevant(row: RegistryRow, observation: Observation) -> bool:
     """Return whether an observation counts towards the verdict on the row."""
+    # `row.claimed`, if given, lists the properties that decide the row. Comparisons count in any case.
     if observation.engine in ("compare", "behaviour", "sizes") and row.claimed is None:
         return True
     if row.claimed is not None:

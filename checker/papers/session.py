@@ -1,7 +1,9 @@
 """Decides rows of the registry: executes their evidence, each distinct task only once, and derives the verdicts.
 
-A *row* is a claim of a paper or a reading of it; its *evidence* is a list of commands with expected outcomes. A *task*
-is one execution of such a command.
+This is the scheduler of `precede claims`. A *row* is a claim of a paper, or a reading (an interpretation of an
+ambiguous step); its *evidence* is a list of commands with expected outcomes. A *task* is one execution of such a
+command. Many rows ask about different properties of the same search, so that search runs once, for all their
+properties.
 """
 
 from __future__ import annotations
@@ -164,13 +166,14 @@ class Session:
     """The number of distinct tasks that the rows need."""
     taken_over: int = 0
     """The number of tasks whose results came from the cache `kept`."""
-    _results: dict[object, TaskResult] = field(default_factory=dict)
+    _results: dict[object, TaskResult] = field(default_factory=dict)  # of the finished tasks, by their keys
 
     def decide(self) -> Iterator[DecidedRow]:
         """Yield each row as soon as it is decided.
 
         Raises KeyboardInterrupt at Ctrl-C, and ConfigurationError, before any run, if a command line is invalid.
         """
+        # First merge the tasks with equal keys, collecting the properties that each must check.
         plan = [(row, [(e, self.task_of(row, e)) for e in self._select_evidence(row.evidence)]) for row in self.rows]
         shared_tasks: dict[object, SharedTask] = {}
         for row, tasks in plan:
@@ -182,6 +185,7 @@ class Session:
                 known = shared_tasks.get(self.task_of(row, evidence).key)
                 if known is not None:
                     known.names.update(dict.fromkeys(evidence.expect))
+        # Then go through the rows in their order, waiting for each task the first time that it is needed.
         self._load_cached(shared_tasks)
         with self._executor(shared_tasks) as execute:
             for number, (row, tasks) in enumerate(plan, 1):

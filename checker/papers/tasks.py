@@ -2,6 +2,9 @@
 
 The registry lists the papers' claims and the readings of their ambiguous steps. The evidence for each is a list of
 precede commands, such as `check` or `prove`, with their expected outcomes.
+
+A task takes the names of properties, and gives an `Outcome` for each. `engine_tasks` has a class for each command, and
+`session` runs them for `precede claims`. Results are serialised to pass from worker processes, and into the cache.
 """
 
 from __future__ import annotations
@@ -96,8 +99,8 @@ class TaskContext:
     """State shared by all tasks of a session: `on_text` shows a progress line, and `caches` serves the engines."""
 
     on_text: Callable[[str], None] = lambda text: None
-    seeds: int = DEFAULT_Z3_SEEDS
-    current_task: str = ""
+    seeds: int = DEFAULT_Z3_SEEDS  # the number of Z3 seeds that must agree
+    current_task: str = ""  # the beginning of each progress line
     caches: dict[str, Any] = field(default_factory=dict)
 
     def show_progress(self, progress: Progress) -> None:

@@ -1,4 +1,9 @@
-"""Executes the registry's tasks in parallel, in the forked workers of a `ProcessPool`."""
+"""Executes the registry's tasks in parallel, in the forked workers of a `ProcessPool`.
+
+A task is one search, proof or simulation of `precede claims`. The workers are forked after all jobs exist, so a request
+is only the job's number, and the reply its serialised result. A trace is not sent back; it is recomputed if it is
+needed.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +59,8 @@ class WorkerPool:
         self._jobs = jobs
         self._on_text = on_text
         self._on_result = on_result
-        self._results: dict[int, TaskResult] = {}
+        self._results: dict[int, TaskResult] = {}  # by the number of the job
+        # The pool's request for each job.
         self._tasks = [Task(str(number).encode(), job.group) for number, job in enumerate(jobs)]
         self._pool = ProcessPool(has_long_tasks=True)
         gc.freeze()  # a collection would copy all memory

@@ -1,7 +1,8 @@
 """Bounded model checking: Z3 searches for a shortest run that violates a property, without enumerating states.
 
-`rst`, `ks`, `jang`, `gk` and `sa` encode algorithms by hand, using `booleans` and the interface in `algorithm`.
-`unrolling` encodes runs, `history` their causal pasts and `properties` the violations; `search` drives the solver.
+This is the engine of `precede bounded`. The modules `rst`, `ks`, `jang`, `gk` and `sa` encode the built-in models of
+these names by hand, using `booleans` and the interface in `algorithm`. `unrolling` encodes runs, `history` their causal
+pasts and `properties` the violations; `search` drives the solver.
 """
 
 from __future__ import annotations

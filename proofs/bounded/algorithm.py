@@ -1,9 +1,9 @@
 """Interface of the Boolean encodings of algorithms for bounded model checking.
 
-A process state and the contents of a copy (a message to one destination) are named Booleans, and each step is a formula
-over them. An encoding follows the model of the same name in `precede.models`, label by label. A signal is a control
-message. A message is identified by its slot, the number of the step that sends it, so a sender's later messages have
-larger slots.
+A process state and the contents of a *copy* (a message to one destination) are `Bits`: a mapping from keys to `Bit`s,
+each a Python bool or a Z3 formula. An encoding follows the model of the same name in `precede.models`, step by step. A
+*signal* is a control message. A message is identified by its *slot*, the number of the step that sends it, so a
+sender's later messages have larger slots.
 
 Example: the key ("D", 1, 3) in a state of `ks` holds the formula for "the message of step 1 must still reach process
 3". A method does not know which process acts or which message arrives; the solver chooses that. So it computes, from
@@ -44,8 +44,8 @@ class Messages(Protocol):
 class Event:
     """A send or receipt whose details the solver chooses. `at` = {1: x, 2: y} means: process 1 acts if x, 2 if y."""
 
-    step: int
-    at: Mapping[int, Bit]
+    step: int  # the number of this step
+    at: Mapping[int, Bit]  # [p]: process p acts
     sender: Mapping[int, Bit]  # [p]: the message is from p
     dests: Mapping[int, Bit]  # [d]: it is addressed to d
     message: Mapping[int, Bit]  # [slot]: it was sent in that step
@@ -81,8 +81,8 @@ class Algorithm:
     parameters: ClassVar[frozenset[str]] = frozenset()
     """The names of the supported parameters."""
     semantic: ClassVar[bool] = False  # a message waits only for those on which its send depends
-    has_facts: ClassVar[bool] = False  # implements `state_fact` and `copy_fact`, for the property Minimality
-    has_signals: ClassVar[bool] = False
+    has_facts: ClassVar[bool] = False  # implements `state_fact` and `copy_fact`, so that Minimality can be checked
+    has_signals: ClassVar[bool] = False  # implements `receive_signal` and `signal_is_ready`
 
     def __post_init__(self) -> None:
         """Raise ValueError for an unsupported reading or parameter."""

@@ -7,7 +7,10 @@ In GK a message waits only for part of its causal past. The names and step label
 - The vector clock ECV covers the causal past, and MCV the part that sends depend on. When a send depends on an event
   beyond MCV, MCV advances to ECV and CONC moves into PREV. A clock is a set of steps, so a maximum is a union.
 
-`readings["GK-1"]` is the letter of the interpretation chosen for the ambiguous step GK-1 (see models/papers/).
+Every value is a `Bit`, a Python bool or a Z3 formula, since the solver chooses who acts: `event.sender[k]` says that k
+sent the message, and `event.dests[d]` that it goes to d. `before` is the state of the acting process, and `copy` what
+the message carries. k is a process, u a step of the run, and n a unary number. `readings["GK-1"]` is the letter of the
+interpretation chosen for the ambiguous step GK-1 of the paper.
 """
 
 from __future__ import annotations
@@ -46,6 +49,7 @@ class GK(Algorithm):
     """The GK algorithm: a copy waits only for the messages up to the vector clock MCV."""
 
     name = "gk"
+    # The supported letters of each ambiguous step. Comments at their uses say what they mean.
     encoded: ClassVar[Mapping[str, str]] = {
         "GK-1": "abcd", "GK-2": "ab", "GK-3": "ab", "GK-5": "abc", "GK-8": "acd", "GK-9": "abc", "GK-12": "ab",
         "GK-19": "ab",
@@ -65,7 +69,7 @@ class GK(Algorithm):
         # If the send depends on an event beyond MCV, all of CONC moves into PREV.
         PREV = {cell: ite_count(precedes, add(n, CONC[cell]), n) for cell, n in PREV.items()}
         CONC = {cell: or_zero(n, neg(precedes)) for cell, n in CONC.items()}
-        in_PREV = precedes if self.readings["GK-1"] in "cd" else False  # count M itself in PREV
+        in_PREV = precedes if self.readings["GK-1"] in "cd" else False  # the new message counts in PREV, not CONC
         after_PREV = increment(PREV, {k: both(bit, in_PREV) for k, bit in event.sender.items()}, event.dests)
         after_CONC = increment(CONC, {k: and_not(bit, in_PREV) for k, bit in event.sender.items()}, event.dests)
         # The copy carries the matrices from before the new message is counted, or (GK-8c) from after. It carries no

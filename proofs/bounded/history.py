@@ -3,7 +3,10 @@
 It is computed from the steps alone, whatever the algorithm stores. A past is a set of named `Bit`s (bools or Z3
 formulas), and a message is named by its *slot*, the number of the step that sends it. Example: step 1 sends a message,
 and P2 receives it in step 2. The past of P2 then has ("sent", 1) and ("got", 1, 2): message 1 is delivered at P2. A
-copy is a message on its way to one destination.
+*copy* is a message on its way to one destination.
+
+Under *semantic* order a message must follow only the messages on which its send depends, as the application declares;
+those are recorded separately.
 """
 
 from __future__ import annotations
@@ -22,7 +25,7 @@ class History:
 
     def __init__(self, runs: Unrolling) -> None:
         self.runs = runs
-        self.pasts: dict[int, Bits] = {p: {} for p in runs.processes}
+        self.pasts: dict[int, Bits] = {p: {} for p in runs.processes}  # of each process, after the steps so far
         self.before_send: dict[int, Bits] = {}
         """For each step, the past of the acting process just before it."""
         self._ancestors: dict[int, dict[int, Bit]] = {}  # [step][m]: it depends on message m, sends or receives it

@@ -1,13 +1,17 @@
 """Boolean encoding of the algorithm of Jang et al. (`models/jang.py`) for bounded model checking.
 
-The control information CI (stored) and CI_m (carried) has tuples (message, D), where D is a set of destinations. Some
-readings allow several tuples per message. `DC` holds the delivery constraints by destination, and `DLV` the deliveries
-recorded by R3. S1 to S5 and R1 to R9 are the paper's step labels. J-1 and the like are ambiguous steps; a letter
-selects a reading (see models/papers/). A message is identified by its slot, the number of the step that sends it.
+A process stores a set CI of *tuples* (message, D), where D lists the destinations that the message must still reach. A
+*copy* (a message to one destination) carries the sender's tuples as CI_m, and in DC the messages that it waits for. DLV
+records a process's deliveries. S1 to S5 (send) and R1 to R9 (receipt) are the paper's steps. `readings["J-1"]` is the
+letter of the interpretation chosen for the ambiguous step J-1; some allow several tuples per message.
 
-There is one Boolean for every pair of a message and a set D. Example: the key (1, {2, 3}) holds the formula for "CI
-says that the message of step 1 must still reach 2 and 3". To remove destinations from D, a step therefore goes through
-the subsets E of D, and states the condition under which D becomes E.
+Every value is a `Bit`, a Python bool or a Z3 formula, since the solver chooses who acts: `event.dests[d]` says that the
+message goes to d, and `event.message[q]` that it is message q. A message is identified by its *slot*, the number of the
+step that sends it.
+
+There is one Bit for every pair of a message and a set D. Example: the key (1, {2, 3}) holds the formula for "CI says
+that the message of step 1 must still reach 2 and 3". To remove destinations from D, a step therefore goes through the
+subsets E of D, and states the condition under which D becomes E.
 """
 
 from __future__ import annotations
@@ -31,6 +35,7 @@ class Jang(Algorithm):
     """Jang's algorithm: a copy carries the messages to wait for (DC) and the tuples to pass on (CI)."""
 
     name = "jang"
+    # The supported letters of each ambiguous step. Comments at their uses say what they mean.
     encoded: ClassVar[Mapping[str, str]] = {
         "J-1": "ab", "J-2": "abcd", "J-3": "b", "J-4": "ab", "J-5": "abc", "J-6": "ab", "J-8": "abc", "J-7": "abcd",
         "J-9": "abcd", "J-10": "abc",
@@ -129,7 +134,7 @@ class Jang(Algorithm):
         )
 
     def prune(self, messages: Messages, CI: Tuples, before: Tuples) -> Tuples:
-        """Drop the older tuples whose D is empty (S3 and R9)."""
+        """Drop the older tuples whose D is empty (S3 and R9). `before` is CI before destinations were removed."""
         letter = self.readings["J-7"]  # keep (a) each sender's latest, (b) none, (c) all, (d) also those already empty
         if letter == "c":
             return CI

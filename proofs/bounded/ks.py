@@ -1,13 +1,20 @@
 """Boolean encoding of the Kshemkalyani-Singhal (KS) algorithm of `models/ks.py` for bounded model checking.
 
-LOG (stored) and O_M (carried) are indexed by message: `in` says that it has an entry, `D` lists the entry's Dests, and
-`SR` says that the delivery counter of its sender has reached it. SND and RCV are the paper's procedures. The initial
-entries (i, 0, {}) are omitted, since in RCV(4) and PURGE they affect no other entry. KS-2 and the like are ambiguous
-steps; a letter selects a reading (see models/papers/). A message is identified by its slot, the number of the step that
-sends it. A copy is a message on its way to one destination.
+A process keeps a LOG with an *entry* per known message, whose set Dests lists the destinations that the message must
+still reach. A *copy* (a message to one destination) carries entries too, called O_M, and waits for those that list its
+destination. SND and RCV are the paper's procedures. `readings["KS-2"]` is the letter of the interpretation chosen for
+the ambiguous step KS-2. The paper's initial, empty entries affect no other entry, and are omitted.
 
-Example: after step 1 sends a message to process 3, its sender's state has the bits ("in", 1) and ("D", 1, 3). A later
-copy to 3 carries them, and waits until the state of 3 has ("SR", 1). In the code, q, r and u are slots.
+Every value is a `Bit`, a Python bool or a Z3 formula, since the solver chooses who acts: `event.dests[d]` says that the
+message goes to d, and `event.message[q]` that it is message q. A message is identified by its *slot* (q, r, u), the
+number of the step that sends it. A state has these keys, and a copy the first two:
+
+- ("in", q): message q has an entry.
+- ("D", q, d): that entry lists d.
+- ("SR", q): the process's counter of deliveries from the sender of q has reached q.
+
+Example: after step 1 sends a message to process 3, its sender's state has ("in", 1) and ("D", 1, 3). A later copy to 3
+carries them, and waits until the state of 3 has ("SR", 1).
 """
 
 from __future__ import annotations
@@ -41,6 +48,7 @@ class KS(Algorithm):
     """The KS algorithm: a copy lists the destinations not known or guaranteed to get each earlier message."""
 
     name = "ks"
+    # The supported letters of each ambiguous step. Comments at their uses say what they mean.
     encoded: ClassVar[Mapping[str, str]] = {
         "KS-2": "ab", "KS-10": "abcd", "KS-16": "a", "KS-6": "abcd", "KS-14": "ab", "KS-32": "ab", "KS-34": "ab",
     }  # fmt: skip

@@ -1,12 +1,13 @@
-"""Boolean encodings of property violations after the last step of a run.
-
-Except for Delivery, one local step shows a violation. In a shortest violating run every other step lies in its past,
-since a step that nothing depends on could be omitted. Each encoding restricts the search to such runs. A slot is the
-number of a step, and identifies the message that the step sends. A copy is a message on its way to one destination. A
-fact says "message m must still reach d".
+"""Boolean encodings of the violations that bounded model checking looks for, after the last step of a run.
 
 Each function returns the formula "the property is violated now", which `search` asks Z3 to satisfy. `Unrolling` holds
-the algorithm's runs, and `History` their true causal pasts.
+the algorithm's runs, and `History` their true causal pasts. A `Bit` is a Python bool or a Z3 formula: `step.at[p]` says
+that process p takes the step. A *slot* is the number of a step, and identifies the message that the step sends. A
+*copy* is a message on its way to one destination, and a *signal* a control message.
+
+Except for Delivery, one local step shows a violation. In a shortest violating run every other step lies in its past,
+since a step that nothing depends on could be omitted. Each encoding restricts the search to such runs, which makes it
+faster. `runs.name(prefix, formula)` only abbreviates a formula by a new variable.
 """
 
 from __future__ import annotations
@@ -56,7 +57,8 @@ def delivery(runs: Unrolling, history: History) -> ViolationQuery:
 
 
 def minimality(runs: Unrolling, history: History) -> ViolationQuery:
-    """Encode a violation of Minimality: the last step stores or sends other facts than `History.required`."""
+    """Encode a violation of Minimality: the last step stores or sends other facts "message m must still reach d" than
+    those that causal order needs (`History.required`)."""
     last, number = runs.steps[-1], len(runs.steps)
     # First the state of the acting process p. `and_not(a, iff(x, y))` reads: a holds, and x differs from y.
     mismatches = []

@@ -1,12 +1,14 @@
 """Boolean encoding of the Raynal-Schiper-Toueg (RST) algorithm of `models/rst.py` for bounded model checking.
 
-SENT[k, l] (stored), ST[k, l] (carried) and DELIV[k] are unary counters. Labels such as d1 are the model's steps. SENT
-counts the known messages from k to l, and DELIV the deliveries from k. RST-1 and the like are ambiguous steps; a letter
-selects a reading (see models/papers/).
+A process counts in SENT[k, l] the messages from k to l that it knows of, and in DELIV[k] its deliveries from k. A
+*copy* (a message to one destination) carries the sender's matrix as ST. Example: a copy to process 3 with ST[1, 3] = 2
+waits until DELIV[1] is at least 2 there. Labels such as d1 are the model's steps. `readings["RST-1"]` is the letter of
+the interpretation chosen for the ambiguous step RST-1.
 
-Example: a copy to process 3 with ST[1, 3] = 2 waits until DELIV[1] is at least 2 there. A counter is a tuple of
-formulas for "at least 1", "at least 2" and so on (see `booleans`). The functions on matrices at the end also serve the
-encodings of the other algorithms.
+Every value is a `Bit`, a Python bool or a Z3 formula, since the solver chooses who acts: `event.sender[k]` says that k
+sent the message, `event.dests[d]` that it goes to d, and `event.at[p]` that p acts. A counter is unary: a tuple of Bits
+for "at least 1", "at least 2" and so on. States and copies are flat mappings of Bits, with the matrix under the name
+"M". The functions on matrices at the end also serve the encodings of the other algorithms.
 """
 
 from __future__ import annotations
@@ -17,13 +19,14 @@ from typing import ClassVar
 from .algorithm import Algorithm, Event, Messages, StepResult
 from .booleans import Bit, Bits, Count, both, conj, is_at_most, load_count, max_count, or_zero, plus_one, store_count
 
-Matrix = dict[tuple[int, int], Count]
+Matrix = dict[tuple[int, int], Count]  # [k, l]: the count for the channel from k to l
 
 
 class RST(Algorithm):
     """The RST algorithm: a copy carries the sender's matrix SENT and waits for the messages counted there."""
 
     name = "rst"
+    # The supported letters of each ambiguous step. Comments at their uses say what they mean.
     encoded: ClassVar[Mapping[str, str]] = {
         "RST-1": "abc", "RST-2": "abc", "RST-5": "ab", "RST-6": "ab", "GK-19": "ab", "X-5": "a",
     }  # fmt: skip

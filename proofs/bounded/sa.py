@@ -1,13 +1,15 @@
 """Boolean encoding of the Sanchez-Alvarez (SA) algorithm of `models/sa.py` for bounded model checking.
 
-The matrix M and DELIV are unary counters. A step sends at most one extra (control) message to each process, since that
-leaves one entry in the process's column (reading SA-11single a). Labels such as d1 are the model's steps. M[a, b]
-counts the messages from a that b must deliver first, and DELIV[a] the deliveries from a. SA-1 and the like are
-ambiguous steps; a letter selects a reading (see models/papers/).
+A process keeps a matrix M, where M[a, b] counts the messages from a that b must deliver first, and attaches it to each
+message (as Mm). DELIV[a] counts its deliveries from a. The idea of SA is to keep M sparse. Any message to b carries
+column b and waits for it, so its sender can replace that column by one entry, "wait for this message". When M has more
+than K non-zero entries, a process sends an *extra message*, a control message (signal), just for this purpose. A step
+sends at most one to each process, since that leaves only one entry in its column.
 
-The idea of SA is to keep M sparse. Any message to b carries column b and waits for it, so its sender can replace that
-column by one entry, "wait for this message". When M has more than K non-zero entries, a process sends an extra message
-just for this purpose. In the code, `or_zero(n, keep)` clears the counter n unless `keep` holds.
+Every value is a `Bit`, a Python bool or a Z3 formula, since the solver chooses who acts: `event.sender[a]` says that a
+sent the message, `event.dests[d]` that it goes to d, and `event.at[p]` that p acts. Counters are unary, and
+`or_zero(n, keep)` clears the counter n unless `keep` holds. Labels such as d1 are the model's steps. `readings["SA-1"]`
+is the letter of the interpretation chosen for the ambiguous step SA-1 of the paper.
 """
 
 from __future__ import annotations
@@ -45,6 +47,7 @@ class SA(Algorithm):
     """The SA algorithm: a copy carries the matrix M. When M fills up, an extra message shrinks a column."""
 
     name = "sa"
+    # The supported letters of each ambiguous step. Comments at their uses say what they mean.
     encoded: ClassVar[Mapping[str, str]] = {
         "SA-1": "abc", "SA-2": "ab", "SA-3": "ab", "SA-4": "abcd", "SA-6": "abcd", "SA-7": "a", "SA-9": "ab",
         "SA-11": "ab", "SA-11single": "a", "SA-11own": "ab", "SA-13": "ab",

@@ -3,6 +3,8 @@
 `Unrolling` gives Z3 the formulas for all runs of k steps, and `properties` the formula for a violation in step k. A
 model of both is a counterexample, and a shortest one, since k grows from 1. The search also records which kinds of
 event can happen at all, so that a property is not reported to hold when nothing could have violated it.
+
+A `Bit` is a Python bool or a Z3 formula, and `History` computes the true causal pasts of the runs.
 """
 
 from __future__ import annotations
@@ -78,6 +80,8 @@ def search(
 
     A property that holds at one depth is a lemma for greater depths. A deadlock needs a needless delay, so
     NoNeedlessDelay is checked first whenever Delivery is requested.
+
+    `time_limit` is in seconds. `on_depth` is called with the depth and the name of the property before each query.
     """
     names = [*dict.fromkeys(properties)]
     progress = _Search(algorithm, bounds, names, seed)
@@ -102,13 +106,14 @@ class _Search:
     """The state of a search: the violated properties and those with no violation so far (`pending`)."""
 
     def __init__(self, algorithm: Algorithm, bounds: Bounds, names: Sequence[str], seed: int) -> None:
-        self.names = frozenset(names)
+        self.names = frozenset(names)  # the properties that the caller asked for
         asked = self.names | {"NoNeedlessDelay"} if "Delivery" in names else self.names
         self.pending = {name: Finding(name, 0, None, 0.0) for name in PROPERTIES if name in asked}
         self.violated: dict[str, Finding] = {}
+        # The solver, with the formulas of all runs up to the current depth.
         self.runs = Unrolling(algorithm, bounds, seed)
         self.history = History(self.runs)
-        self.happens: set[str] = set()
+        self.happens: set[str] = set()  # the kinds of event seen to be possible, as in `Finding`
         # The same runs in a second solver, so that a query for evidence does not steer the first to other runs.
         self._evidence = History(Unrolling(algorithm, bounds, seed))
 

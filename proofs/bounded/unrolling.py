@@ -57,8 +57,8 @@ class Copy:
     to: int
     is_signal: bool
     exists: Bit
-    contents: Bits
-    received: Bit = False
+    contents: Bits  # its control information
+    received: Bit = False  # some step so far has received it
 
     @property
     def in_transit(self) -> Bit:
@@ -83,21 +83,26 @@ class SymbolicStep:
 
 
 class Unrolling:
-    """A solver that holds the formulas for all runs of `len(steps)` steps. `extend` adds a step."""
+    """A solver that holds the formulas for all runs of `len(steps)` steps. `extend` adds a step.
+
+    A `Bit` is a Python bool if its value is known, and a Z3 formula otherwise; `Bits` maps keys to them.
+    """
 
     def __init__(self, algorithm: Algorithm, bounds: Bounds, seed: int = 0) -> None:
         self.algorithm = algorithm
         self.bounds = bounds
-        self.solver = z3.SolverFor("QF_FD")
+        self.solver = z3.SolverFor("QF_FD")  # Z3's SAT solver, for finite domains
         self.solver.set("random_seed", seed)
         self.steps: list[SymbolicStep] = []
-        self._new_step: SymbolicStep | None = None
-        self.copies: list[Copy] = []
+        self._new_step: SymbolicStep | None = None  # the step that `extend` is adding
+        self.copies: list[Copy] = []  # every packet that any step so far may have transmitted
+        # Of each process, after the last step.
         self.states: dict[int, Bits] = {p: algorithm.start(self) for p in self.processes}
-        self._abbreviations: dict[int, Bit] = {}
+        self._abbreviations: dict[int, Bit] = {}  # the variables of `name`, by Z3's id of their formula
         self._keep_alive: list[Bit] = []
+        # Cache of `is_ready`, by (depth, slot, receiver, is_signal).
         self._ready: dict[tuple[int, int, int, bool], Bit] = {}
-        self._same_sender: dict[tuple[int, int], Bit] = {}
+        self._same_sender: dict[tuple[int, int], Bit] = {}  # cache of `same_sender`, by the pair of slots
 
     @property
     def processes(self) -> range:

@@ -33,11 +33,11 @@ A, B, C = Consts("A B C", Message)
 
 @dataclass(frozen=True)
 class Interpretation:
-    """A finite domain: the number of processes, and each message's (sender, destinations) by name, in
-    timestamp order. `others` holds the elements of further sorts."""
+    """A finite domain for one run: a few named processes, and the messages that may be sent among them."""
 
-    processes: int
-    sends: Mapping[str, tuple[int, frozenset[int]]]
+    processes: int  # their number; they are called P1, P2 and so on
+    sends: Mapping[str, tuple[int, frozenset[int]]]  # by name: (sender, destinations), in each sender's order
+    # The elements of further sorts, such as groups.
     others: Mapping[z3.SortRef, Sequence[z3.ExprRef]] = field(default_factory=dict)
 
     def process(self, number: int) -> z3.ExprRef:
@@ -58,7 +58,11 @@ class Interpretation:
         return elements | {sort: list(members) for sort, members in self.others.items()}
 
     def axioms(self, formulas: NamedFormulas = MESSAGE_AXIOMS) -> list[z3.BoolRef]:
-        """Return formulas that define the messages and close the domain, and the grounded `formulas`."""
+        """Return formulas that define the messages and close the domain, and the grounded `formulas`.
+
+        `before(m, n)` says that the same process sends m and later n. `newest_before` and `latest_before` are helper
+        functions of the proofs that return messages; their values must be among the named ones.
+        """
         axioms = distinct(self.universe)
         names = list(self.sends)
         for position, (name, (source, dests)) in enumerate(self.sends.items()):
@@ -83,7 +87,7 @@ class Run(Generic[State]):
 
     domain: Interpretation
     template: State  # the initial state, whose symbols give the names and sorts for those of later states
-    state: State
+    state: State  # the state after the last step
     formulas: tuple[z3.BoolRef, ...]
     steps: int = 0
 
@@ -125,7 +129,11 @@ def start_run(
 def order_refutation(
     induction: Induction[Any], domain: Interpretation, steps: Sequence[Step[Any]], name: str, given: NamedFormulas = ()
 ) -> Callable[[], list[Condition]]:
-    """Return a function that builds the condition to refute: these steps preserve causal order."""
+    """Return a function that builds the condition to refute: these steps preserve causal order.
+
+    The run starts in the initial state of `induction`, under its axioms and those in `given`. `name` is that of the
+    condition.
+    """
 
     def conditions() -> list[Condition]:
         run = start_run(domain, induction.state, induction.initial, (*induction.given, *given)).extend(steps)

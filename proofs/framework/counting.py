@@ -1,11 +1,15 @@
 """Ghost state that numbers messages, per channel or per sender, for proofs about algorithms with counters.
 
-`index(m, d)` and `number(m)` are fixed attributes of a message. Each send updates the ghosts `count` (the number of
-messages) and `nth` (the message with a number), so that "the first v messages" needs no reasoning about finite sets.
+A *ghost* is state that exists only in the proof. `index(m, d)` and `number(m)` are fixed attributes of a message. Each
+send updates the ghosts `count` (the number of messages) and `nth` (the message with a number), so that "the first v
+messages" needs no reasoning about finite sets.
 
-A *ghost* is state that exists only in the proof. Example: P1 sends one message to P2, and then a second, m, to P2 and
-P3. Then number(m) is 2, index(m, P2) is 2, and index(m, P3) is 1. A proof compares an algorithm's counter with these:
-"d has delivered m" becomes "index(m, d) is at most the counter".
+Example: P1 sends one message to P2, and then a second, m, to P2 and P3. Then number(m) is 2, index(m, P2) is 2, and
+index(m, P3) is 1. A proof compares an algorithm's counter with these: "d has delivered m" becomes "index(m, d) is at
+most the counter".
+
+In formulas, m and n are messages and d is a process. dest(m, d) says that m goes to d, and before(m, n) that the same
+process sends m and later n. Axioms and conjuncts of invariants are pairs (name, formula).
 """
 
 from __future__ import annotations
@@ -23,7 +27,7 @@ Int = IntSort()
 a = Consts("a", Process)[0]
 v = z3.Const("v", Int)
 """Variables of quantifiers: a is a sender, and v the position of a message."""
-Number = Callable[..., z3.ArithRef]
+Number = Callable[..., z3.ArithRef]  # a function from Z3 terms to an integer term: a counter, a vector or a matrix
 
 index = Function("index", Message, Process, Int)
 """index(m, d): the position of m among its sender's messages to d, from 1."""

@@ -1,7 +1,12 @@
 """Grounding: expanding the quantifiers of a formula over a finite universe, a few named elements of each sort.
 
+Z3 rarely finds a model of formulas with many quantifiers, but it decides their expansion at once. Example: over the
+processes P1 and P2, `ForAll([p], ready(p))` becomes `And(ready(P1), ready(P2))`. The scripted runs of the proofs use
+this.
+
 The result is equivalent if there are no other elements and all function values are named elements. Integer quantifiers
-range over the listed integers only, which suffices for formulas that concern no larger ones.
+range over the listed integers only, which suffices for formulas that concern no larger ones. A *state* here is a
+dataclass whose fields are Z3 functions, or such dataclasses.
 """
 
 from __future__ import annotations
@@ -14,7 +19,7 @@ from typing import Any
 import z3
 from z3 import And, Distinct, Or
 
-Universe = Mapping[z3.SortRef, Sequence[z3.ExprRef]]
+Universe = Mapping[z3.SortRef, Sequence[z3.ExprRef]]  # the named elements of each sort
 
 has_quantifiers = z3.Probe("has-quantifiers")
 
@@ -59,6 +64,7 @@ def expand_quantifiers(
         return expanded
     if z3.is_quantifier(formula):
         values = [universe[formula.var_sort(place)] for place in range(formula.num_vars())]
+        # Z3 numbers the bound variables from the last to the first.
         instances = [z3.substitute_vars(formula.body(), *reversed(case)) for case in product(*values)]
         parts = [expand_quantifiers(case, universe, seen) for case in instances]
         expanded = And(*parts) if formula.is_forall() else Or(*parts)

@@ -49,15 +49,15 @@ class _Node:
     """A term, sort or function of the original context, with the names of the uninterpreted sorts that it uses."""
 
     construct: Constructor
-    parts: list[_Node]
+    parts: list[_Node]  # what `construct` takes: arguments, sorts, or the body of a quantifier
     sorts: frozenset[str]
 
 
 @dataclass
 class _Stage:
-    """A staging context. `keep` holds a reference to each of the `copies`."""
+    """A staging context, with the nodes that are already rebuilt in it."""
 
-    keep: z3.AstVector
+    keep: z3.AstVector  # belongs to the context, and refers to each copy so that Z3 does not free it
     copies: dict[_Node, Handle] = field(default_factory=dict)
 
     def build(self, node: _Node) -> Handle:
@@ -75,7 +75,7 @@ class _Copier:
     def __init__(self, source: z3.Context) -> None:
         self.nodes: dict[int, _Node] = {}  # by address, which `_keep` prevents Z3 from using again
         self._keep = z3.AstVector(ctx=source)
-        self._stages: dict[frozenset[str], _Stage] = {}
+        self._stages: dict[frozenset[str], _Stage] = {}  # by the names of the uninterpreted sorts that they declare
 
     def stage(self, formulas: Sequence[z3.BoolRef]) -> Sequence[z3.BoolRef]:
         """Return copies in the staging context that has just their sorts, declared in alphabetical order."""
@@ -110,6 +110,7 @@ class _Copier:
         return self.nodes[handle.value]
 
 
+# One copier per source context; in practice there is only Z3's main context.
 _copier_for = lru_cache(maxsize=1)(_Copier)
 
 
@@ -156,6 +157,8 @@ def _array(kind: Any, handles: Sequence[Handle]) -> tuple[int, Any]:
     return len(handles), (kind * len(handles))(*(handle.value for handle in handles))
 
 
+# Each `_read_` function below takes one kind of node apart, into its constructor and its parts. `c` is the context in
+# which the constructor builds.
 def _read_function(context: Handle, function: Handle) -> tuple[Constructor, list[Handle]]:
     name = _read_name(context, z3.Z3_get_decl_name(context, function))
     domain = [z3.Z3_get_domain(context, function, k) for k in range(z3.Z3_get_arity(context, function))]

@@ -4,7 +4,8 @@ Example: P1 sends a to P3, and then b to P2. Then hb(a, b) holds, and once P2 de
 sends c to P3, then a is *covered* for P3: c waits for a, so whoever waits for c need not remember a.
 
 `Pasts` changes with each step. `hb` and the `_before` symbols describe the past of a send and never change: they are
-unconstrained for unsent messages, so a send picks a message for which they fit. `symbols` defines the variables.
+unconstrained for unsent messages, so a send picks a message for which they fit. In formulas, p, q and d are processes,
+and m, n, k and x messages. In a step, i sends the message M, or j delivers it.
 """
 
 from __future__ import annotations

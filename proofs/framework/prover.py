@@ -52,6 +52,8 @@ class Prover:
     deadline: float = math.inf
     decided: list[tuple[Condition, str]] = field(default_factory=list, init=False)
     """Each condition decided so far, with its verdict, which is open unless all seeds agree."""
+    # The caches. By the name of an induction: its conditions, and its non-vacuity checks as (name, formulas). By the
+    # name of a condition or check: the result with each seed, and whether the formulas are satisfiable.
     _inductions: dict[str, list[Condition]] = field(default_factory=dict)
     _results: dict[str, tuple[ConditionResult, ...]] = field(default_factory=dict)
     _witness_formulas: dict[str, list[tuple[str, tuple[z3.BoolRef, ...]]]] = field(default_factory=dict)
@@ -64,6 +66,7 @@ class Prover:
 
     def _prove(self, claim: Theorem) -> Proof:
         started = time.perf_counter()
+        # `rests_on` are the inductive invariants that the theorem assumes, so they must be proved with it.
         of_inductions = [c for induction in claim.rests_on for c in self._conditions(induction)]
         conditions = [*of_inductions, *claim.conditions(ALL_STEPS)]
         to_refute = [] if claim.refutation is None else list(claim.refutation.conditions())

@@ -1,10 +1,11 @@
-"""Extract the counterexample run from Z3's model of a refuted condition.
+"""Extract the counterexample run from Z3's model of a refuted condition, as a list of sends and deliveries.
 
-`concrete_runs` and `gk_runs` give the state after each step its own relations, such as `sent@3`. The tuples that are
-new in them identify the step's event.
+A claim is refuted by a scripted run (`concrete_runs`), in which the state after each step has its own relations, such
+as `sent@3`. The tuples that are new in them identify the step's event. Example: if `sent@1` holds of message a alone,
+and `sent@2` of a and b, then step 2 sends b.
 
-Example: if `sent@1` holds of message a alone, and `sent@2` of a and b, then step 2 sends b. Runs of `gk_runs`, which
-also have internal events, are read from the relations `happened@1`, `happened@2` and so on in the same way.
+The runs of `gk_runs` are for an algorithm in which events depend on each other (semantic order). They also have
+internal events, and are read from the relations `happened@1`, `happened@2` and so on in the same way.
 """
 
 from __future__ import annotations
@@ -46,10 +47,12 @@ class _ModelReader:
 
     def __init__(self, model: z3.ModelRef) -> None:
         self.model = model
-        self.functions = {function.name(): function for function in model.decls()}
+        self.functions = {function.name(): function for function in model.decls()}  # the symbols of the model, by name
         constants = [function() for name, function in self.functions.items() if function.arity() == 0]
         # Scripted runs name their processes P1, P2 and so on.
+        # The constant of each process, by its number.
         self.processes = {int(c.decl().name()[1:]): c for c in constants if re.fullmatch(r"P\d+", c.decl().name())}
+        # The named messages and events, by the name of their sort.
         self.constants = {str(sort): [c for c in constants if str(c.sort()) == sort] for sort in ("Message", "Event")}
 
     def read_run(self) -> tuple[Step, ...] | None:
@@ -81,6 +84,8 @@ class _ModelReader:
 
     def _events(self, number: int) -> Iterator[Step]:
         """Yield all events of the first `number` steps of a run of `gk_runs`. A message is named after its send."""
+        # In these runs, `proc` is an event's process, `to` its destinations, `of` the send that it delivers, and
+        # `latest_number` the position of the event of its process on which it depends.
         for event in self.constants["Event"]:
             if not self.holds(f"happened@{number}", event):
                 continue

@@ -1,7 +1,13 @@
 """Verification conditions and lemmas that the proofs of causal order and of delivery share.
 
-A copy is a message on its way to one destination. A reading, such as RST-1b, is one interpretation of an ambiguous
-step. In formulas, i sends and j delivers, and `hb` is happened-before between sends.
+Most proofs have the same parts: an invariant on top of the facts about causal pasts, a send and a delivery action, a
+condition that restates causal order, and a check that a message can really have to wait. This module builds those
+parts. Every state has a field `pasts`, which says what each process causally knows. A *copy* is a message on its way to
+one destination. Lemmas and conjuncts are pairs (name, formula).
+
+Notation:
+
+- delivered(p, m, d): p causally knows that d has delivered m.
 """
 
 from __future__ import annotations
@@ -86,9 +92,11 @@ def unsafe_reading(
     conditions: Callable[[], Sequence[Condition]],
     options: tuple[str, ...] = (),
 ) -> Theorem:
-    """Return the refuted claim that a reading of an algorithm keeps causal order.
+    """Return the refuted claim that an algorithm keeps causal order under a *reading*, such as RST-1b: one
+    interpretation of an ambiguous step of its paper.
 
-    `precede check` with 3 processes, 3 sends and `options` finds a counterexample of `steps` steps.
+    `conditions` builds what Z3 must refute. `precede check` with 3 processes, 3 sends and `options` finds a
+    counterexample of `steps` steps.
     """
     check = (algorithm.lower(), "--reading", reading, *SMALL_BOUND, *options)
     statement = f"{algorithm} with the reading {reading} preserves causal order"

@@ -1,7 +1,10 @@
-"""Small-model non-vacuity checks and premise selection.
+"""Inductions whose non-vacuity checks are limited to a few elements, and the selection of hypotheses by name.
 
-A witness is a model that shows an action to be possible, so that an induction is not vacuous. Z3 finds witnesses at
-once when they are limited to a few elements, and a model with the limit is also a model without it.
+A proof by induction would be vacuous if an action's guard contradicted the invariant. So for each action Z3 must find a
+*witness*: a model of both. With quantifiers that search may not end, but Z3 finds a witness at once when told that
+there are, say, only three processes and three messages. A model with that limit is also a model without it.
+
+In formulas, p is any process and m any message; i and j are the sender and the receiver of an action.
 """
 
 from __future__ import annotations

@@ -1,8 +1,11 @@
 """The data types of hand-written proofs: inductive invariants, theorems that follow from them, and refutations.
 
-A theorem states a paper's claim (by its id in models/papers/README.md) or a property of precede. It lists its
-assumptions, its verification conditions, its witnesses (satisfiable formulas that show it is not vacuous), and the
-steps of the algorithm that its proof needs.
+An `Induction` is a transition system with an invariant. A `Theorem` states a paper's claim, by an id such as C-KS-T4,
+or a property of precede. Both only *list* what `prover` must ask Z3: *conditions*, which are implications to prove, and
+*witnesses*, which are formulas that must be satisfiable, since contradictory hypotheses would prove anything.
+
+Many functions take `Steps`, the steps of the algorithm that are enabled. Proofs enable all. Mutation tests leave one
+out, and expect the proof to fail.
 """
 
 from __future__ import annotations
@@ -30,7 +33,7 @@ class Induction(Generic[State]):
     """
 
     name: str
-    state: State
+    state: State  # an arbitrary state: a dataclass of uninterpreted functions
     given: NamedFormulas
     initial: Callable[[State], z3.BoolRef]
     invariant: Callable[[State], NamedFormulas]

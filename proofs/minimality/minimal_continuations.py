@@ -9,8 +9,13 @@ The holder's facts are exactly those required in the twin, all that act have the
 twin the last delivery is correct. An algorithm that sees only facts must then be wrong in one of the two runs: it
 delivers too early in the first, or waits for nothing in the twin.
 
-The encoding is bounded model checking. Each step has one Boolean per possible move, and the state after it is a formula
-over these. The holder's facts are variables too, so one solver answers the question for every set of facts.
+The algorithm in these runs keeps only facts. A *copy* (a message to one destination d) carries its sender's facts, and
+waits for each m with a fact (m, d). A fact is *required* where m is known, but neither its delivery at d nor a later
+send to d; all but the holder start with just those. The holder is the process `cut.at`, or the copy `cut.copy`.
+
+The encoding is bounded model checking. Each step has one Boolean per possible `Move`: a process receives the message
+`taken` or, if that is None, sends to `dests`. The state after it consists of `Bit`s over these, each a Python bool or a
+Z3 formula. The holder's facts are variables too, so one solver answers the question for every set of facts.
 """
 
 from __future__ import annotations
@@ -54,13 +59,14 @@ class Continuations:
 
     def __init__(self, cut: Cut, sends: int, deadline: float | None = None) -> None:
         self.cut = cut
-        self.deadline = deadline
+        self.deadline = deadline  # a `time.monotonic()` value
         self.solver = z3.Solver()
         # No process has the number 0, so these ids clash with none of the cut.
         self.future: list[MessageId] = [(0, number) for number in range(1, sends + 1)]
         """Placeholders for the future messages, in the order of their sends."""
-        self.messages: list[MessageId] = [*sorted(cut.sent), *self.future]
+        self.messages: list[MessageId] = [*sorted(cut.sent), *self.future]  # each as (sender, number)
         self.all_facts: list[Fact] = [(m, d) for m in self.messages for d in self._possible_dests(m)]
+        # Whether the holder has each fact that it could have.
         self.holder_has: dict[Fact, Bit] = {fact: z3.Bool(f"F{fact}") for fact in cut.candidate_facts}
         # The longest continuation makes all sends, and receives every old copy and every copy of a new message.
         self.steps = sends + len(cut.in_transit) + sends * (cut.processes - 1)

@@ -6,10 +6,10 @@ that is, whose past agrees with its own. For example, P1 before its first send i
 send. The proof is an induction over real runs: each state and copy that occurs is in the closure, and a copy in transit
 is compatible with its receiver's state, so the closure also has the result of the receipt.
 
-Here the sort `Message` stands for an *event*: any step that transmits packets. The algorithm is arbitrary (`starts` to
-`answers`), and so is the network (`blocks`, `lost`, `repeated`). A crash or restart is an internal step. The engine's
-light pasts, which omit the past of each known message, record less and only enlarge the closure. The argument `steps`
-lets mutation tests disable a rule of `closure_rules` by its label.
+Here the sort `Message` stands for an *event*: any step that transmits packets. m, n and x are events, sender(m) is the
+process of m, hb(m, n) says that m happened before n, and before(m, n) that both also belong to one process. The
+algorithm is arbitrary (`starts` to `answers`), and so is the network (`blocks`, `lost`, `repeated`). A crash or restart
+is an internal step. The engine first tries *light* pasts, which record less and so only enlarge the closure.
 """
 
 from __future__ import annotations
@@ -28,6 +28,8 @@ from ..framework.symbols import Bool, Message, Process, Relation, m, n, p, x
 from ..framework.theorem import NamedFormulas, Theorem
 
 LABELS = ("start", "move", "send", "copies", "meet", "answer", "answered copies", "duplicates", "losses")
+"""The rules of the closure, and its allowances for faults. `steps(label, x, y)` is x, or y if a mutation test has left
+that one out to show that the proof needs it."""
 
 Messages = z3.DeclareSort("Messages")
 """Sets of events."""
@@ -42,6 +44,8 @@ Content = z3.DeclareSort("Content")
 StepResult = z3.DeclareSort("Answer")
 """The result of a model's step: the next state and the content of each copy."""
 
+# S and T are any sets of events, and c and e any copies. In a step, process i performs the event M, or the copy C is
+# received.
 S, T, K, Q = Consts("S T K Q", Messages)
 R = Const("R", Copies)
 L, a, A = Const("L", Local), Const("a", Content), Const("A", StepResult)

@@ -8,8 +8,10 @@ Take such a state `HERE` and copy `C`. First, the closure keeps all pasts `well_
 pasts, their `union`, can be replayed one by one, each with exactly its own past. Then the receiver has the past of
 `HERE`, and `C` is in transit. For example, if `HERE` knows only event a and `C` stems from b, the run performs a and b.
 
-`histories` defines the symbols: a `Message` is an event (a step that transmits packets), of(c) is the event of copy c,
-and to(c) its receiver. Two events may be the same send in different runs, so only a single past orders them.
+The sort `Message` stands for an *event*, a step that transmits packets. In formulas, m, n and x are events, c and e
+copies, and p is a process. sender(m) is the process of m, and hb(m, n) says that m happened before n. of(c) is the
+event that transmitted copy c, to(c) its receiver, and ahead(e, c) says that e entered the same channel before c. Two
+events may be the same send in different runs, so only a single past orders them.
 """
 
 from __future__ import annotations
@@ -29,6 +31,8 @@ from ..framework.theorem import NamedFormulas, Theorem
 from .histories import CHANNEL_AXIOMS, Copy, ahead, c, e, of, to
 
 LABELS = ("1", "2", "4", "front")
+"""The conditions of `compatible`, and that a copy is at the front of its channel. `steps(label, x, y)` is x, or y if a
+mutation test has left that one out to show that the proof needs it."""
 
 STRICT = z3.Bool("strict")
 """Whether only the oldest copy of a channel can be received (fifo-delivery). The proof holds for both values."""
@@ -41,13 +45,12 @@ via = Function("via", Message, Message, Copy)
 
 @dataclass(frozen=True)
 class Knowledge:
-    """The knowledge of process `owner`. past(m): it knows event m. received(c): it has received copy c. source(m):
-    the copy through which it learned of m."""
+    """What a process knows at some point."""
 
-    owner: z3.ExprRef
-    past: Relation
-    received: Relation
-    source: Callable[[z3.ExprRef], z3.ExprRef]
+    owner: z3.ExprRef  # the process
+    past: Relation  # (m): it knows of event m
+    received: Relation  # (c): it has received copy c
+    source: Callable[[z3.ExprRef], z3.ExprRef]  # (m): the copy through which it learned of m
 
 
 def is_closed(past: Relation) -> z3.BoolRef:
@@ -157,13 +160,12 @@ def rule_conditions(steps: Steps) -> Iterable[Condition]:
 
 @dataclass(frozen=True)
 class Replay:
-    """The state of a run that replays the union. done(x): event x has occurred. received(c): copy c is received.
-    past(p, m): p knows of m. source(p, m): the copy through which p learned of m."""
+    """The state of a real run that replays the events of the union."""
 
-    done: Relation
-    received: Relation
-    past: Relation
-    source: Relation
+    done: Relation  # (x): event x has occurred
+    received: Relation  # (c): copy c is received
+    past: Relation  # (p, m): p knows of event m
+    source: Relation  # (p, m): the copy through which p learned of m
 
 
 def some_replay() -> Replay:
