@@ -1,8 +1,18 @@
 """Isolated buffers: Patel, Kshemkalyani, "Byzantine-Tolerant Causal Unicast with Constant Message Space Overhead",
 arXiv 2610.07368, 2026, Algorithm 2.
 
-*Reconstructed* from a public program and a public summary. The labels are those of models/README.md. The queues U[d]
-of all destinations are kept in one sequence U, oldest first, and so are the queues Q[d].
+Here senders wait, and receivers deliver and acknowledge at once, so a message carries only a flag. The flag is set if
+earlier messages of the sender to other destinations are not yet acknowledged. When they all are, the sender follows the
+message with a *permit*. Until that arrives, the receiver holds back its own later messages to third processes, because
+they could overtake those earlier ones. To *flush* is to transmit what need no longer be held back.
+
+For each destination d, a sender has a queue U[d] of unacknowledged messages, and a queue Q[d] of messages whose permit
+it still owes. If a queue is full, its oldest entry is *evicted*: it is sent or permitted without waiting. This is meant
+to keep a faulty process from blocking the others, at the price of causal order. The model keeps all U[d] in one
+sequence U, oldest first, and all Q[d] in one sequence Q.
+
+It is reconstructed from a public program and a public summary. The comments i1 to i11 label the steps of the
+pseudo-code in models/pseudocode.md. The *readings* IB-1 to IB-3 are variants that the user can select.
 """
 
 from __future__ import annotations
@@ -26,7 +36,13 @@ class Header(NamedTuple):
 
 
 class Entry(NamedTuple):
-    """A message to `d` in U or Q. dv, lm: copies of ld and ls at its send; gone: whether it was transmitted."""
+    """A message `msg` to process `d`, in U or Q.
+
+    - `needs`: a permit will follow it.
+    - `dv`: the sender's `ld` at the send. It is held back until these messages are permitted, except those from d.
+    - `lm`: the sender's `ls` at the send. Its permit waits until these messages have left U, except those to d.
+    - `gone`: it has been transmitted.
+    """
 
     msg: Message
     d: int
@@ -37,9 +53,15 @@ class Entry(NamedTuple):
 
 
 class IBState(NamedTuple):
-    """Process `i`. For each process, ls: the last number sent to it; ld: the last delivered from it; lp: the last that
-    it has permitted. U: unacknowledged messages; Q: messages whose permit is not sent; withheld: messages that the
-    faulty process has acknowledged and not delivered (IB-3c)."""
+    """The state of process `i`. In the three vectors, position p - 1 is about process p.
+
+    - `ls`: the number of the last message sent to p.
+    - `ld`: the number of the last message delivered from p.
+    - `lp`: the number of the last message from p that has got its permit, or needs none.
+    - `U`: the messages that are not acknowledged, whether transmitted or not.
+    - `Q`: the messages that have left U, and whose permit is not sent.
+    - `withheld`: the messages that the faulty process has acknowledged but not delivered (reading IB-3c).
+    """
 
     i: int
     ls: tuple[int, ...]

@@ -1,6 +1,14 @@
 """KS with the complement encoding of Kshemkalyani, Singhal, Distributed Computing 11(2), 1998, Section 6.2.
 
-An entry of O_M carries PROC - Dests instead of Dests where that is smaller.
+In the algorithm KS, each *copy* of a message (the packet for one destination) carries a set O_M of entries
+((s, t), Dests): the processes in Dests may still have to deliver message t of sender s. PROC is the set of all n
+processes. To save space, an entry carries a flag and PROC - Dests where that is smaller: of five processes,
+{1, 2, 4, 5} travels as "all but {3}". The paper says that this bounds nd_i, the number of destinations listed for
+sender i, by n/2.
+
+`KSComplement` measures nd_i. `KSComplementChanging` shows what happens if sender and receiver disagree on PROC,
+because processes join. SND and RCV are the paper's procedures for sending and receiving at a process j. The tuple SR in
+a state of KS has one counter for each process, so its length is their number.
 """
 
 from __future__ import annotations
@@ -14,7 +22,8 @@ from precede.models.ks import KS, FrozenEntries, Id, KSState
 
 
 class Encoded(NamedTuple):
-    """An entry as it is transmitted: Dests, or with the flag PROC - Dests."""
+    """An entry as it is transmitted. `st` is its message, (sender, number). `ids` is PROC - Dests if `flag` is set, and
+    otherwise Dests."""
 
     st: Id
     flag: bool
@@ -78,7 +87,7 @@ class KSComplement(KS):
         return super().packet_facts(packet._replace(control=decoded(entries, processes)))
 
     def nd(self, packet: Packet) -> dict[int, int]:
-        """nd_i for each sender i that has an entry."""
+        """For each sender i with an entry, nd_i: how many ids are listed for it, as `counted` defines that."""
         sets: dict[int, list[frozenset[int]]] = {}
         for (i, _), _, ids in packet.control.entries:
             sets.setdefault(i, []).append(ids)
@@ -91,7 +100,7 @@ class KSComplement(KS):
         return sum(self.nd(packet).values())
 
     def control_bytes(self, packet: Packet) -> int:
-        """A process id, a clock and the ids for each entry; the flags take a bit each."""
+        """For each entry, 2 bytes for s, 4 for t and 2 for each id; the flags take a bit each."""
         entries = packet.control.entries
         return sum(2 + 4 + 2 * len(ids) for _, _, ids in entries) + -(-len(entries) // 8)
 
@@ -135,7 +144,7 @@ class KSComplementChanging(KSComplement):
         return [Step(state._replace(ks=ks), (), (packet.message,)) for ks in self.delivered(state.ks, packet)]
 
     def internal(self, state: Any) -> Steps:
-        """PROC grows."""
+        """The process learns of the next newcomer, so its PROC grows by one."""
         if state.known == len(state.ks.SR):
             return None
         return Step(state._replace(known=state.known + 1), name=f"hear of process {state.known + 1}")

@@ -1,7 +1,13 @@
 """KS without duplicate information: Kshemkalyani, Singhal, Distributed Computing 11(2), 1998, Section 3.5.
 
+In KS, a process keeps a set LOG of entries ((s, t), Dests): the processes in Dests may still have to deliver message t
+of sender s. Each *copy* of a message (the packet for one destination) carries a part of it, called O_M. Successive
+copies to one destination repeat many entries, and the paper suggests leaving those out:
+
 "A node must not transmit the same information more than once to the same node and not store information that has been
-sent once on each outgoing channel." The paper does not say how; KS-8 lists forms.
+sent once on each outgoing channel." It does not say how, so `duplicates` offers three interpretations, the *readings*
+KS-8a, b and d. In the default, b, a copy carries only how its O_M differs from that of the previous copy on the
+channel. The receiver rebuilds O_M when the copy arrives, which needs FIFO channels.
 """
 
 from __future__ import annotations
@@ -15,14 +21,21 @@ from .ks_arrival import Copy, KSArrival
 
 
 class Difference(NamedTuple):
-    """What a copy carries: entries of O_M, and ids whose entries are no longer part of it."""
+    """What a copy carries in place of O_M: the new or changed `entries`, and in `removed` the messages (s, t) whose
+    entries were in the previous O_M but are not in this one."""
 
     entries: FrozenEntries
     removed: frozenset[Id]
 
 
 class DifferencesState(NamedTuple):
-    """The state of KS with arrivals; the entries told to each process, and heard from each."""
+    """The state of one process.
+
+    - `ks`: its state in KS, in which `j` is its number.
+    - `buffer`: the copies that have arrived, and wait for earlier messages.
+    - `told[d - 1]`: the last O_M for process d; under readings a and d, the latest form of every entry ever sent to d.
+    - `heard[k - 1]`: the last O_M rebuilt from process k; only reading b uses it.
+    """
 
     ks: KSState
     buffer: frozenset[Copy]
@@ -56,7 +69,7 @@ class KSDifferences(KSArrival):
         return DifferencesState(KS.start(self, me, processes), frozenset(), nothing, nothing)
 
     def send(self, state: Any, message: Message) -> Steps:
-        """Procedure SND at j, with what is new for each destination."""
+        """Send as KS does, but keep in each copy only what is new for its destination."""
         ks, copies = self.sent(state.ks, message)
         told, packets = list(state.told), []
         for packet in copies:
@@ -71,7 +84,7 @@ class KSDifferences(KSArrival):
         return Step(state._replace(ks=ks, told=tuple(told)), tuple(packets))
 
     def receive(self, state: Any, packet: Packet) -> Steps:
-        """The arrival of a copy."""
+        """A copy arrives: rebuild its O_M (reading b), and then deliver or buffer it."""
         k, (entries, removed) = packet.sender, packet.control
         if self.duplicates == "b":
             earlier = {st: D for st, D in state.heard[k - 1] if st not in removed}

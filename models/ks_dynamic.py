@@ -1,7 +1,17 @@
 """KS with processes that join and leave: Kshemkalyani, Singhal, Distributed Computing 11(2), 1998, Section 4.5.
 
 "A new process starts with its local clock set to 0. A departed process appears to other processes as though it never
-sends messages, until it is removed from their view." (The last note.) How views change is left open; KS-5 lists forms.
+sends messages, until it is removed from their view." (The last note.) A *view* is the set of processes that one takes
+to be members. The paper does not say how views change, so the field `identity` offers four interpretations, the
+*readings* KS-5a to KS-5d. The question is whether a newcomer can safely reuse the id of the process that it replaces.
+
+The checker has a fixed set of processes 1..n, so the last `joins` of them start outside. With 4 processes and one join,
+the view changes from {1, 2, 3} to {1, 2, 4}. The checker calls the newcomer 4 (its *number*), but the algorithm may
+call it 3 (its *id*).
+
+A state of KS has the process's id, its clock (which counts its sends), SR and LOG. SR[i - 1] is the timestamp of the
+last message delivered from id i. LOG holds entries ((s, t), Dests): the ids in Dests may still have to deliver message
+t of s. A packet carries such entries as O_M. SND and RCV are the paper's procedures for sending and receiving.
 """
 
 from __future__ import annotations
@@ -18,7 +28,8 @@ INCARNATION = 1 << 16
 
 
 class DynamicState(NamedTuple):
-    """The state of KS, which names processes by ids; the number of this process; how many joins it knows of."""
+    """`ks`: the state of KS, which names processes by ids. `me`: the number of this process. `view`: how many joins it
+    knows of."""
 
     ks: KSState
     me: int
@@ -54,7 +65,7 @@ class KSDynamic(KS):
     announced: int = parameter(1, "whether the others add an empty entry of the new process to LOG (1) or not (0)")
 
     def start(self, me: int, processes: int) -> Any:
-        """Nothing is known of the processes that have not joined."""
+        """LOG has an empty entry for each initial member, unless the inherited reading `null_entries` omits them."""
         members = processes - self.joins
         ks = KSState(self.id(me, processes), self.base(me, processes), (0,) * processes, frozenset())
         LOG = {} if self.null_entries == "d" else {(s, 0): frozenset[int]() for s in range(1, members + 1)}
@@ -100,7 +111,7 @@ class KSDynamic(KS):
         return Message(self.id(i, processes), self.base(i, processes) + number, ids)
 
     def joint(self, states: tuple[Any, ...]) -> Iterator[Joint]:
-        """The changes of the view."""
+        """The steps that change views: all at once, or one process at a time, the newcomer first."""
         members = len(states) - self.joins
         if self.together:
             view = states[0].view + 1

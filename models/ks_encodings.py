@@ -1,6 +1,15 @@
-"""Two encodings of O_M that Kshemkalyani and Singhal suggest in Distributed Computing 11(2), 1998, Section 6.2.
+"""Two ways to make the packets of KS smaller: Kshemkalyani, Singhal, Distributed Computing 11(2), 1998, Section 6.2.
 
-The third one is in `ks_complement`. As for KS itself, the sizes leave out the lengths of lists.
+In the algorithm KS, each *copy* of a message (the packet for one destination) carries a set called O_M. An entry
+((s, t), Dests) of it says that the processes in Dests may still have to deliver message number t of sender s. The
+models here behave like KS, and differ only in how they write O_M down, and so in its size. For example, the entries
+((1, 4), {2, 3}) and ((1, 5), {}) become:
+
+- in `KSSenderOnce`, (1, {(4, {2, 3}), (5, {})});
+- in `KSSparse`, (1, 2, 4), (1, 3, 4) and (1, 0, 5).
+
+The paper calls t a clock, and its procedures for sending and receiving SND and RCV. A process id counts as 2 bytes and
+a clock as 4; as for KS itself, the lengths of lists are left out. The paper's third encoding is in `ks_complement`.
 """
 
 from __future__ import annotations
@@ -31,20 +40,20 @@ class KSEncoded(KS):
         return packet._replace(control=self.decoded(packet.control))
 
     def send(self, state: KSState, message: Message) -> Steps:
-        """Procedure SND at j, with encoded copies."""
+        """Send as KS does, and encode the O_M of each copy."""
         after, copies = self.sent(state, message)
         return Step(after, tuple(copy._replace(control=self.encoded(copy.control)) for copy in copies))
 
     def receive(self, state: KSState, packet: Packet) -> Steps:
-        """Procedure RCV at j."""
+        """Decode the copy, and receive it as KS does."""
         return super().receive(state, self.plain(packet))
 
     def packet_facts(self, packet: Packet) -> frozenset[Fact]:
-        """The explicit entries of O_M."""
+        """What the decoded O_M says: pairs (message, destination that must still get it)."""
         return super().packet_facts(self.plain(packet))
 
     def control_units(self, packet: Packet) -> int:
-        """The sum of nd_i, which these encodings do not change."""
+        """The paper's measure of size, which no encoding here changes: the pairs (sender, destination) in O_M."""
         return super().control_units(self.plain(packet))
 
 
@@ -74,13 +83,14 @@ class KSSenderOnce(KSEncoded):
 class KSSparse(KSEncoded):
     """KS; a copy carries the filled cells of an array of clocks: cell (s, d) is t if d must get message t of s.
 
-    An empty entry has no destination, but RCV(4) needs it. So the array has one more column, 0, for these.
+    An entry with empty Dests would fill no cell, but the receiver needs it to drop older entries of s, in step RCV(4).
+    So the array has one more column, 0, for these.
     """
 
     title = "Kshemkalyani-Singhal with a sparse array of clocks"
 
     def encoded(self, O_M: FrozenEntries) -> Any:
-        """Triples (s, d, t). By Lemmas 1 and 7, no two of them have the same cell."""
+        """Triples (s, d, t). No two have the same cell: O_M names d for at most one message of s (Lemmas 1 and 7)."""
         return frozenset((s, d, t) for (s, t), D in O_M for d in D or {0})
 
     def decoded(self, control: Any) -> FrozenEntries:

@@ -1,6 +1,22 @@
 """KS with lookahead: Kshemkalyani, Singhal, Distributed Computing 11(2), 1998, Section 4.5, second note.
 
-A copy that arrives and has to wait is read at once: RCV(4) and RCV(5) run with its O_M, and again when it is delivered.
+In KS, a process j keeps a set LOG of entries ((s, t), Dests): the processes in Dests may still have to deliver message
+t of sender s. A *copy* of a message (the packet for one destination) carries such a set too, O_M. The paper receives a
+copy in five steps:
+
+- RCV(1) waits until j has delivered every message whose entry in O_M names j. The tuple SR has, for each sender, the
+  number of its last message that j has delivered.
+- RCV(2) delivers the message, and RCV(3) adds its entry to O_M and removes j from all entries.
+- RCV(4) merges O_M into LOG: it deletes outdated entries, intersects the Dests of common ones, and adds the rest.
+- RCV(5) deletes empty entries, except the newest of each sender.
+
+The note suggests a *lookahead*: if a copy has to wait, RCV(4) and RCV(5) already run when it arrives, and again when it
+is delivered. The fields `ahead` and `wait` choose among *readings*, interpretations of what the note leaves open. The
+default, KS-3e, makes no lookahead.
+
+A state has two parts: `ks`, the state of KS, and `buffer`, the copies that wait. Each of those is a `Copy` of the
+packet and the entries that RCV(1) still has to test. The base class calls `begin` when a wait begins, and `complete` to
+deliver.
 """
 
 from __future__ import annotations
@@ -42,7 +58,10 @@ class KSLookahead(KSArrival):
     )
 
     def begin(self, state: Any, packet: Packet) -> list[Step]:
-        """The lookahead: RCV(4) and RCV(5), one step for each order of deletion that makes a difference."""
+        """Put a copy into the buffer, after the lookahead.
+
+        The inherited reading `deletion` may let RCV(4) delete in any order. Then there is one step for each outcome.
+        """
         if self.ahead == "e":
             return [Step(self.waiting(state, packet, packet.control))]
         LOG, O_M = dict(state.ks.LOG), dict(packet.control)
@@ -71,7 +90,7 @@ class KSLookahead(KSArrival):
         return [step._replace(state=self.progressed(step.state)) for step in super().complete(state, packet)]
 
     def progressed(self, state: Any) -> Any:
-        """KS-13b: the state after each waiting copy has advanced to its first unsatisfied entry."""
+        """Under reading KS-13b, let each waiting copy advance to its first entry for j that is not yet delivered."""
         if self.wait != "b":
             return state
         j, _, SR, _ = state.ks

@@ -1,9 +1,17 @@
 """Mostefaoui-Raynal: A. Mostefaoui, M. Raynal, "Causal multicasts in overlapping groups: towards a low cost approach",
 IEEE Workshop on Future Trends of Distributed Computing Systems, 1993.
 
-models/README.md has the pseudo-code with the step labels s1 to d2. *Reconstructed* from the abstract and from what
-Kshemkalyani and Singhal say of it. A message is delivered in the step in which d1 comes to hold, the smallest phase
-first.
+Every message goes to one *group*, a fixed set of processes. Each group has a logical time, its *phase*. A send begins a
+new phase of its group, and the packet carries T, the largest phase of each group that the sender knows of. A member
+that hears of a new phase enters it too, and tells the other members by a *null*, a control message without content.
+Channels are FIFO, so once a member has announced a phase, all its messages up to that phase have arrived. A message
+therefore waits until all members of the receiver's groups have announced the phases in T (in the message's own group,
+the phase before), and no buffered message has such a phase.
+
+The model is reconstructed from the abstract and from what Kshemkalyani and Singhal say of it. The fields `phase` and
+`updated` choose among *readings*, interpretations of what is left open. The comments s1 to d2 label the steps of the
+pseudo-code in models/pseudocode.md. A message is delivered in the step in which its wait (d1) ends, the smallest phase
+first. In the code, k is the group of a message, g any group, and x a phase.
 """
 
 from __future__ import annotations
@@ -21,8 +29,13 @@ Seen = tuple[tuple[tuple[Group, int], int], ...]
 
 
 class MRState(NamedTuple):
-    """Process `p`. K: the largest phase of each group in its past; C: its own phase in each of its groups; seen: the
-    last phase heard from each other member; buffer: the messages that wait."""
+    """The state of process `p`.
+
+    - `K`: for every group, the largest phase in the causal past of p.
+    - `C`: for each group of p, the phase that p has reached.
+    - `seen`: for each group of p, the last phase that each other member has announced.
+    - `buffer`: the packets that have arrived and wait.
+    """
 
     p: int
     K: Phases
@@ -109,7 +122,7 @@ class MostefaouiRaynal(Model):
         return self.delivering(state, nulls)
 
     def arrived(self, state: MRState, q: int, g: Group, x: int) -> tuple[MRState, tuple[Signal, ...]]:
-        """The process learns that q has reached phase x of group g."""
+        """The process learns that q has reached phase x of group g. Return its new state, and the nulls to send."""
         seen = dict(state.seen)
         seen[g, q] = max(seen[g, q], x)  # a1
         state = state._replace(seen=tuple(seen.items()))

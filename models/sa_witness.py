@@ -1,8 +1,16 @@
-"""SA with a record of what was sent before: which message is behind each count (SA-10), which sends happen before which
-when extra messages are part of the relation (SA-12b; the source says that they are not), and how long the chains of
-extra messages are that wait for each other (SA-18).
+"""The algorithm SA (Sanchez and Alvarez), with a record of its history that only the checker reads.
 
-Only the checker reads the record, and SA behaves as before; every packet and every extra message carries it.
+In SA, each process keeps a matrix M, and each packet carries a copy Mm of it. Entry [k - 1][d - 1] = x says that d must
+deliver x messages of k first. When M has too many non-zero entries, SA sends an *extra message* (a `Signal`, in
+contrast to a *user message*), which takes over a column of M and waits at its destination for what that column asks.
+
+Counts alone cannot answer three questions about SA, which have these ids in `precede claims`:
+
+- SA-10: which message does a count stand for? That turns M into *facts*, "d must still get this message".
+- SA-12b: is delivery in causal order even if extra messages count for happens-before? The paper does not count them.
+- SA-18: how long are the chains of extra messages that wait for each other?
+
+So here every state, packet and extra message also has the record that answers them. SA's steps do not change.
 """
 
 from __future__ import annotations
@@ -23,8 +31,15 @@ longest chain of extra messages to d that starts with it, in which each waits fo
 
 
 class Recorded(NamedTuple):
-    """The state of SA; what its counts may stand for; the user messages whose sends happen before now, over user and
-    extra messages; those delivered here; and the pairs (first, second) delivered here, the second before the first."""
+    """The state of one process. "Before" is happens-before over user and extra messages.
+
+    - `sa`: its state in SA.
+    - `counted`: the messages that the counts in its matrix may stand for.
+    - `known`: the user messages that were sent before now.
+    - `delivered`: the user messages delivered here.
+    - `overtaken`: the pairs (first, second) of messages to it where first was sent before second, but second was
+      delivered while first was still missing.
+    """
 
     sa: SAState
     counted: frozenset[Count] = frozenset()
@@ -34,7 +49,7 @@ class Recorded(NamedTuple):
 
 
 class Carried(NamedTuple):
-    """What SA attaches; what its counts may stand for; the user messages whose sends happen before this one."""
+    """What a packet or an extra message carries: SA's own `control`, and the sender's `counted` and `known`."""
 
     control: Any
     counted: frozenset[Count]

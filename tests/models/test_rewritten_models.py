@@ -1,7 +1,8 @@
 """The five models that show their algorithm first and their other readings apart, as overrides in a subclass.
 
 The oracle is the released text of each file, which has the readings as tests inside the steps. Digests are still
-computed from that text, so the two must behave alike.
+computed from that text, so the two must behave alike. Some further files differ from their released text only in
+docstrings.
 """
 
 import ast
@@ -29,6 +30,7 @@ from precede.models import Message, Model, Packet, Step
 from precede.models.catalog import CATALOG
 
 NAMES = ["ks", "jang", "gk", "sa", "rst"]
+REDOCUMENTED = sorted({file.stem for file in DIGESTED_FOLDER.glob("*.txt")} - {*NAMES, "interface"})
 PROCESSES = (1, 2, 3)
 PARAMETERS = {"sa": {"K": (0, 1, 2)}, "gk": {"internal_events": (0, 2), "chained": (0, 1)}}
 RELEASED_DIGESTS = [
@@ -39,6 +41,8 @@ RELEASED_DIGESTS = [
     ("sa", [], "cc0628c34be2fde0"),
     ("rst", [], "d631ed1160f1b80b"),
     ("ks-lookahead", [], "c242e166c7b6c11c"),
+    ("ks-sparse", [], "293b96e03579f6b4"),
+    ("models/sa_witness.py:SAWitness", [], "b5397d17996e3b62"),
     ("sa-mixed", [], "95463cb25a8edd59"),
     ("separators", [], "8dcc69e69de36e0c"),
     ("ks@oldest", [], "5ace5c6f89728307"),
@@ -186,7 +190,22 @@ def test_the_class_keeps_its_fields_and_the_methods_that_subclasses_override(nam
     assert pickle.loads(pickle.dumps(changed)) == changed != new() and type(changed) is new
 
 
-@pytest.mark.parametrize("name", NAMES)
+def code_and_comments(file):
+    """Return a file's syntax tree without docstrings, and its lines that have comments, which label steps."""
+    source = file.read_text("utf-8")
+    tree = ast.parse(source)
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef) and ast.get_docstring(node):
+            del node.body[0]
+    return ast.dump(tree), [line for line in source.splitlines() if "#" in line]
+
+
+@pytest.mark.parametrize("name", REDOCUMENTED)
+def test_the_other_files_differ_from_the_released_text_only_in_docstrings(name):
+    assert code_and_comments(MODELS_FOLDER / f"{name}.py") == code_and_comments(released_file(name))
+
+
+@pytest.mark.parametrize("name", NAMES + REDOCUMENTED)
 def test_the_text_that_is_compared_here_is_the_one_declared_equivalent(name):
     """If this fails after an edit that changes no behaviour, put the new hash into EQUIVALENT_SOURCES. After one that
     does, delete the entry and the released text, and record the stored counterexamples again."""

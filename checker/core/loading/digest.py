@@ -22,13 +22,21 @@ UNDIGESTED = {MODELS_FOLDER / "attribute_uses.py", MODELS_FOLDER / "validation.p
 """Files that no model runs. A user's file reaches them all the same if it imports the package as a whole."""
 EQUIVALENT_SOURCES = {
     "gk.py": "01b64ae955ba067d",
+    "isolated_buffers.py": "05b44423533854cf",
     "jang.py": "9fc821b99be4bd9a",
     "ks.py": "8b3be6f9789a37d4",
+    "ks_complement.py": "2d510a5857a11a79",
+    "ks_differences.py": "83e5dd0a24751d38",
+    "ks_dynamic.py": "2c3c522ecd495bee",
+    "ks_encodings.py": "e020235da5e0eac6",
+    "ks_lookahead.py": "a7cec5e466e2bced",
+    "mostefaoui_raynal.py": "4ab1346eeed4f18e",
     "rst.py": "4e4ca8f73381d643",
     "sa.py": "b08f4f345bc7ae1b",
+    "sa_witness.py": "886cc267cff48a36",
 }
 """For each rewritten model, the `source_hash` of the text that behaves like its released one. Any other text of the
-file goes into the digest itself. tests/models/test_rewritten_models.py compares the two texts step by step."""
+file goes into the digest itself. tests/models/test_rewritten_models.py compares the two texts."""
 
 
 def model_result_fields(loaded: LoadedModel) -> dict[str, Any]:
