@@ -1,7 +1,7 @@
-"""Helpers that released versions had in the modules of their commands, and that no command uses any more.
+"""Helpers that released versions had, mostly in the modules of their commands, and that precede no longer uses.
 
-Programs may have imported them, so `support/aliases.json` leads their old names here. Each is a thin layer over the
-code that has replaced it. Nothing in precede imports this module.
+Programs may have imported them, so `support/aliases.json` leads their old names here. Each function is a thin layer
+over the code that has replaced it. Nothing in precede imports this module.
 """
 
 from __future__ import annotations
@@ -35,6 +35,8 @@ OTHER_FULL_HELP = declaration_of(find_field(StudyOptions, "full")).help
 """The help of --full, for all studies but that of Jang et al."""
 PROBLEM_OPTIONS = ("models", "processes", "sends_text", "dests", "against")
 """The parameters of `precede bench` that asked for one comparison, and not for the suite."""
+NO_SPANS = "no spans, only metrics or logs"
+"""What an audit said about an export of OpenTelemetry without spans."""
 
 assumptions_options = apply_options(
     click.argument("models", nargs=-1, metavar="[MODEL]...", shell_complete=completion.models),
