@@ -105,7 +105,7 @@ def judge_signal(item: UserProperty, values: Mapping[str, Any]) -> SignalVerdict
     except PropertyError as error:
         if not item.signal_handling.excuses(error.__cause__):
             raise
-        return SignalVerdict(False, f"on a signal, it {str(error).removeprefix(f'property {item.name} ')}")
+        return SignalVerdict(False, f"on a signal, it {error.misbehaviour or error}")
 
 
 def property_name(item: str | UserProperty) -> str:
@@ -123,21 +123,26 @@ def depends_on_delivery_order(item: str | UserProperty) -> bool:
     return item == "TotalOrder" if isinstance(item, str) else "deliveries" in item.needs
 
 
-def require_local(properties: Sequence[str | UserProperty], who: str, error: type[UsageError] = UsageError) -> None:
-    """Raise `error` if a property is global. `who` names the engine or option that cannot check it."""
+def require_local(properties: Sequence[str | UserProperty], who: str) -> None:
+    """Raise UsageError if a property is global. `who` names the engine or option that cannot check it."""
+    if refusal := explain_global_property(properties):
+        raise UsageError(f"{who} {refusal}")
+
+
+def explain_global_property(properties: Sequence[str | UserProperty]) -> str | None:
+    """Return "cannot check ..." with advice for the first global property; None if all properties are local."""
     for item in filter(is_global, properties):
         why = "needs global states" if item == "SendProgress" else "compares processes"
-        raise error(
-            f"{who} cannot check {property_name(item)}, which {why}: plain `precede check` can; or "
+        return (
+            f"cannot check {property_name(item)}, which {why}: plain `precede check` can; or "
             "name other properties with --property"
         )
+    return None
 
 
 def add_claim_statement(name: str, explanation: str) -> str:
     """Return the explanation of a violation, with the claim's statement appended if the property is a claim."""
-    if explanation != f"{name} does not hold":
-        return explanation
-    claim = load_claims().get(name)
+    claim = None if name in (*BUILT_IN_PROPERTIES, NO_FAILURE) else load_claims().get(name)  # loading them takes time
     return explanation if claim is None else f'{explanation} ("{claim.statement}")'
 
 
@@ -283,14 +288,17 @@ def _load_from_file(spec: str, path: str, name: str) -> UserProperty:
         hint = f" Did you mean {near[0]}?" if near else ""
         missing = f"{path} has no function {name!r}; its functions" if name else f"{path}: which function? It has"
         raise UsageError(f"{missing}: {format_names(functions)}.{hint}")
-    return _make_user_property(spec, f"{path}: {name}", function)
+    return _make_user_property(spec, name, function, path)
 
 
-def _make_user_property(spec: str, where: str, function: Callable[..., Any]) -> UserProperty:
-    """Turn a plain function, or a partial of one, into a property. Raises SpecificationError otherwise."""
+def _make_user_property(spec: str, name: str, function: Callable[..., Any], path: str = "") -> UserProperty:
+    """Turn a plain function, or a partial of one, into the property `spec`. Raises SpecificationError otherwise.
+
+    For that error, `name` is the name of the function, and `path` the file in which the user has named it, if any.
+    """
     inner = unwrap_partial(function)[0]
     if not inspect.isfunction(inner) or inspect.iscoroutinefunction(inner):
-        name = where.rpartition(" ")[2]
+        where = f"{path}: {name}" if path else name
         raise SpecificationError(f"{where} is not a plain function: write `def {name}(state, past)`, or see the manual")
     kind, needs = _infer_kind(spec, function)
     description = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
@@ -340,7 +348,7 @@ def _test_set_orders(spec: str, predicate: Callable[..., bool]) -> Callable[...,
         if any(repeat(values, order) != holds for order in orders_to_try(next(numbers))) and (
             repeat(values, UNCHANGED) == holds or repeat(values, REBUILT[0]) != repeat(values, REBUILT[1])
         ):
-            raise PropertyError(f"property {spec} {DEPENDS_ON_ORDER}")
+            raise _property_error(spec, DEPENDS_ON_ORDER)
         return holds
 
     return tested
@@ -373,7 +381,14 @@ def _infer_kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset
     return kind, needs
 
 
+def _property_error(spec: str, misbehaviour: str) -> PropertyError:
+    error = PropertyError(f"property {spec} {misbehaviour}")
+    error.misbehaviour = misbehaviour
+    return error
+
+
 def _wrap_with_error_checks(spec: str, function: Callable[..., Any]) -> Callable[..., bool]:
+    """Wrap a property so that it raises PropertyError if it fails, or returns anything but a bool."""
     file = unwrap_partial(function)[0].__code__.co_filename
 
     @calls_user_code
@@ -384,10 +399,10 @@ def _wrap_with_error_checks(spec: str, function: Callable[..., Any]) -> Callable
         except BaseException as error:
             raise_if_stop(error)
             line = error_line(error, file)
-            raise PropertyError(f"property {spec} raised {format_exception(error)} ({file}, line {line})") from error
+            raise _property_error(spec, f"raised {format_exception(error)} ({file}, line {line})") from error
         if not isinstance(result, bool):
             returned = type_with_article(result)
-            raise PropertyError(f"property {spec} returned {returned}: let every path return True or False")
+            raise _property_error(spec, f"returned {returned}: let every path return True or False")
         return result
 
     return evaluate

@@ -165,6 +165,8 @@ class PropertyResult:
     empty: bool = False
     evaluated: int | None = None
     skipped: int = 0
+    violated_parts: tuple[str, ...] = field(default=(), compare=False)
+    """For Minimality, which can be violated in four ways: those that the `note` describes. Not in JSON."""
 
     @property
     def trace_length(self) -> int | None:

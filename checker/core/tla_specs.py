@@ -174,22 +174,22 @@ def require_symmetry(
 ) -> None:
     """Raise UsageError if symmetry reduction is unsound: processes are distinguished, or liveness is checked."""
     if temporal:
-        raise SymmetryRefused("--symmetry and --temporal exclude each other: TLC may miss violations of liveness then")
+        raise SymmetryRefused("and --temporal exclude each other: TLC may miss violations of liveness then")
     if bounds.dests == "groups":
-        raise SymmetryRefused("--symmetry: groups tell processes apart")
+        raise SymmetryRefused("does not apply: groups tell processes apart")
     for name, value in settings_to_constants(model, settings).items():
         if value and not isinstance(value, int):
-            raise SymmetryRefused(f"--symmetry: {name} tells processes apart")
+            raise SymmetryRefused(f"does not apply: {name} tells processes apart")
     letters = {id.replace("-", "_"): str(field.default) for id, (field, _) in get_model_class(model).readings().items()}
     letters |= {id.replace("-", "_"): letter for id, letter in readings.items()}
     for module in list_extended_modules(SPEC_MODULES[model]):
         source = read_module(module)
         if CHOOSE_PROCESS.search(source):
-            raise SymmetryRefused(f"--symmetry: {module}.tla chooses one of the processes")
+            raise SymmetryRefused(f"does not apply: {module}.tla chooses one of the processes")
         for match in NUMBERED_PROCESSES.finditer(source):
             if _condition_holds(match["when"], letters):
                 why = "" if match["when"] is None else f" where {match['when'].removesuffix('=>').strip()}"
-                raise SymmetryRefused(f"--symmetry: in {module}.tla the processes are the numbers 1 to n{why}")
+                raise SymmetryRefused(f"does not apply: in {module}.tla the processes are the numbers 1 to n{why}")
 
 
 def _condition_holds(when: str | None, letters: Mapping[str, str]) -> bool:

@@ -45,7 +45,7 @@ from precede.checker.support.verdicts import Verdict
 from .explicit.explore import explore
 from .explicit.state_space import ForwardingNeeded, retry_with_forwarding
 from .explicit.steps.abstraction_levels import FULL
-from .explicit.symmetry.process_symmetry import SYMMETRY_OPTION, require_symmetric_problem
+from .explicit.symmetry.process_symmetry import require_symmetric_problem
 from .histories.applicability import explain_hand_over, explain_unsupported, needs_transmissions
 from .histories.confirmation import MAX_SHORTENING_STATES
 from .histories.explore import INEXACT_NOTE, UnconfirmedCallError, explore_histories
@@ -100,7 +100,7 @@ def model_check(problem: Problem, on_progress: OnProgress = None, series: Series
             return downgrade_unfinished_scenario(problem, result, on_progress)
         except SymmetryRefused as error:
             if problem.search.assume_symmetry:  # name the option that the user gave
-                raise SymmetryRefused(str(error).replace(SYMMETRY_OPTION, "--assume-symmetry", 1)) from None
+                error.option = "--assume-symmetry"
             raise
 
     def search(problem: Problem) -> Result:

@@ -87,9 +87,10 @@ def complete_reduced_result(problem: Problem, run: RunStates, reduced: Result) -
 
 def _take_shorter(reduced: PropertyResult, full: PropertyResult) -> PropertyResult:
     """Return the full search's result. The counts of Minimality, and any further parts, are those of the other."""
-    # The note of Minimality names each violated part with the length of its run, such as "(3 steps)".
-    has_more_parts = reduced.note.count(" steps)") > full.note.count(" steps)")
-    return replace(full, counts=reduced.counts, note=reduced.note if has_more_parts else full.note)
+    with_more_parts = reduced if len(reduced.violated_parts) > len(full.violated_parts) else full
+    return replace(
+        full, counts=reduced.counts, note=with_more_parts.note, violated_parts=with_more_parts.violated_parts
+    )
 
 
 def _with_properties(problem: Problem, names: Collection[str]) -> Problem:

@@ -37,7 +37,16 @@ class UsageError(PrecedeError):
 
 
 class SymmetryRefused(UsageError):
-    """Symmetry reduction would be unsound for this problem. The message names the option --symmetry."""
+    """Symmetry reduction would be unsound for this problem.
+
+    The argument is the message without its first word, such as "does not apply: ...". That word is `option`, which a
+    caller may set to the option that the user gave.
+    """
+
+    option = "--symmetry"
+
+    def __str__(self) -> str:
+        return f"{self.option} {super().__str__()}"
 
 
 class UnknownReading(UsageError):
@@ -66,6 +75,8 @@ class PropertyError(PrecedeError):
     """A property raised, or returned something other than a Boolean, while it was evaluated."""
 
     exit_code = 76
+    misbehaviour: str | None = None
+    """What the property did, without its name, such as "returned an int"; None if the message does not name it."""
 
 
 class SpecificationError(PrecedeError):

@@ -3,6 +3,7 @@
 import pytest
 
 from precede import check
+from precede.checker.core.result import PropertyResult
 from precede.checker.search import reduction
 from precede.checker.support.errors import ModelError
 
@@ -139,3 +140,9 @@ def test_idle_replies_join_a_queue_in_every_order(tmp_path, channel):
     options = {"processes": 3, "sends": 1, "lose": 1, "channel": channel, "property": "Integrity"}
     reduced, full = (check(f"{file}:Echo", engine=each, **options).result for each in ("auto", "states"))
     assert reduced.reduced and summarize(reduced) == summarize(full)
+
+
+def test_the_note_with_more_parts_of_minimality_wins_whatever_its_words():
+    two = PropertyResult("Minimality", "violated", note="two", violated_parts=("missing", "redundant"))
+    one = PropertyResult("Minimality", "violated", note="(1 steps) (2 steps) (3 steps)", violated_parts=("missing",))
+    assert reduction._take_shorter(two, one).note == reduction._take_shorter(one, two).note == "two"

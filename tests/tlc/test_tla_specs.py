@@ -143,7 +143,7 @@ def test_a_run_is_refused_before_java_is_looked_for(monkeypatch):
         ("--duplicate 1", ("jang", "--duplicate", "1")),
         ("--set K=5: ks has no parameters", ("ks", "--set", "K=5")),
         ("--symmetry and --temporal exclude each other", ("ks", "--symmetry", "--temporal")),
-        ("--symmetry: groups tell processes apart", ("ks", "--symmetry", "--groups", "1,2;2,3")),
+        ("--symmetry does not apply: groups tell processes apart", ("ks", "--symmetry", "--groups", "1,2;2,3")),
         ("--states and --simulate exclude each other", ("ks", "--states", "--simulate", "5")),
         ("--temporal and --simulate exclude each other", ("ks", "--temporal", "--simulate", "5")),
         ("--symmetry and --simulate exclude each other", ("ks", "--symmetry", "--simulate", "5")),

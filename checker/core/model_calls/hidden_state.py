@@ -157,10 +157,14 @@ class Variable(NamedTuple):
     """A mutable container or namespace. `read` returns a shallow copy, which equals `live` until something changes."""
 
     path: str
-    """Its name in messages. That of a namespace ends with a dot or a space, and is a prefix for its members."""
+    """Its name in messages. For a namespace, the prefix of the names of its members, such as "self."."""
     live: Any
+    """The object itself, or a `_LiveView` of it."""
     read: Callable[[], Any]
     write: Callable[[Any], object]
+    """Sets the contents back to a copy from `read`."""
+    is_namespace: bool = False
+    """Whether it holds attributes or globals by name, so that messages name the members that have changed."""
 
 
 class Snapshot:
@@ -185,7 +189,7 @@ class Snapshot:
         """Return the names of the variables that have changed, such as `self.seen`."""
         paths = []
         for variable, saved in self._changed_variables():
-            if variable.path.endswith((".", " ")):  # a namespace
+            if variable.is_namespace:
                 now = variable.read()
                 names = (name for name in now | saved if now.get(name, _MISSING) is not saved.get(name, _MISSING))
                 paths += [variable.path + name for name in names]
@@ -317,7 +321,7 @@ class _VariableFinder:
         self._queue += [(f"the closure variable {free}", cell) for free, cell in cells if not free.startswith("__")]
         defaults = *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()
         self._queue += [(f"a default argument of {name}", default) for default in defaults]
-        yield _container_variable(f"{name}.", vars(function))
+        yield _container_variable(f"{name}.", vars(function), is_namespace=True)
 
     def _visit_class(self, cls: type) -> Iterator[Variable]:
         getattr(copyreg, "_slotnames", id)(cls)  # caches a list in the class, as the first `deepcopy` would do later
@@ -335,7 +339,7 @@ class _VariableFinder:
                 if members.get(name, _MISSING) is not member:
                     type.__setattr__(cls, name, member)
 
-        yield Variable(f"{cls.__name__}.", members, members.copy, write)
+        yield Variable(f"{cls.__name__}.", members, members.copy, write, is_namespace=True)
 
     def _visit_items(self, path: str, value: Any) -> Iterator[Variable]:
         if isinstance(value, dict | list | set | deque | bytearray):
@@ -362,9 +366,9 @@ class _VariableFinder:
             return
         self._queue.append(("", value_type))
         if has_dict and not isinstance(value, Enum):
-            yield _container_variable(f"{path}.", attributes)
+            yield _container_variable(f"{path}.", attributes, is_namespace=True)
         if slots := slots_of(value_type):
-            yield (variable := _slots_variable(f"{path}.", value, slots))
+            yield (variable := _slots_variable(f"{path}.", value, slots, is_namespace=True))
             attributes = attributes | variable.read()
         self._queue += [(f"{path}.{name}", part) for name, part in attributes.items()]
 
@@ -401,14 +405,14 @@ class _LiveView:
     __hash__ = None  # type: ignore[assignment]
 
 
-def _container_variable(path: str, value: Any) -> Variable:
+def _container_variable(path: str, value: Any, is_namespace: bool = False) -> Variable:
     base: Any = next(base for base in (OrderedDict, dict, list, set, deque, bytearray) if isinstance(value, base))
 
     def write(saved: Any) -> None:
         base.clear(value)
         (base.update if hasattr(base, "update") else base.extend)(value, saved)
 
-    return Variable(path, value, partial(base, value), write)
+    return Variable(path, value, partial(base, value), write, is_namespace)
 
 
 def _globals_variable(namespace: dict[str, Any], names: set[str]) -> Variable:
@@ -419,10 +423,10 @@ def _globals_variable(namespace: dict[str, Any], names: set[str]) -> Variable:
             namespace.pop(name, None)
         namespace.update(_select(saved, names))
 
-    return Variable("the global ", namespace, namespace.copy, write)
+    return Variable("the global ", namespace, namespace.copy, write, is_namespace=True)
 
 
-def _slots_variable(path: str, owner: Any, descriptors: dict[str, Any]) -> Variable:
+def _slots_variable(path: str, owner: Any, descriptors: dict[str, Any], is_namespace: bool = False) -> Variable:
     """Return the slots of an object, or the content of a closure cell, as a variable that reads as a dict."""
 
     def read() -> dict[str, Any]:
@@ -438,7 +442,7 @@ def _slots_variable(path: str, owner: Any, descriptors: dict[str, Any]) -> Varia
         for name, value in saved.items():
             descriptors[name].__set__(owner, value)
 
-    return Variable(path, _LiveView(read), read, write)
+    return Variable(path, _LiveView(read), read, write, is_namespace)
 
 
 def _library_variable(path: str, value: Any) -> Variable | None:

@@ -70,32 +70,40 @@ def event_kind(event: Event) -> str:
     return "internal" if isinstance(event, InternalEvent) else "joint"
 
 
-def describe(event: Event, message: Message | None = None, called: str = "", names: DisplayNames = NO_NAMES) -> str:
+def describe(
+    event: Event,
+    message: Message | None = None,
+    called: str = "",
+    names: DisplayNames = NO_NAMES,
+    signal: str = "signal",
+) -> str:
     """Describe an event: "send 1.1 to 2,3", "receive signal from 2 at 3", "process 2: pass the token".
 
     `message` is the message sent, or carried by the packet; `called` the model's name for an internal or joint step.
+    `signal` is the word for a packet without a message, such as "ack".
     """
     if called and isinstance(event, SendEvent | ReceiveEvent):  # a program's clock jumps
-        return f"{describe(event, message, '', names)}, {called}"
+        return f"{describe(event, message, '', names, signal)}, {called}"
     if isinstance(event, SendEvent):
         number = f" {names.message(id_of(message))}" if message else ""
         return f"send{number} to {','.join(map(names.place, sorted(event.dests)))}"
     if isinstance(event, ReceiveEvent):
-        return f"receive {_describe_packet(event.message, event.sender, names)} at {names.place(event.process)}"
+        packet = _describe_packet(event.message, event.sender, names, signal)
+        return f"receive {packet} at {names.place(event.process)}"
     if isinstance(event, InternalEvent):
         return f"{names.process(event.process)}: {called or 'internal step'}"
     if isinstance(event, FaultEvent):
         if event.kind in ("crash", "restart"):
             return f"{event.kind} {names.process(event.process)}{' while it transmits' if event.place else ''}"
-        packet = _describe_packet(id_of(message) if message else None, event.sender, names)
+        packet = _describe_packet(id_of(message) if message else None, event.sender, names, signal)
         return f"{event.kind} {packet} to {names.place(event.process)}"
     return f"all processes: {called or 'joint step'}"
 
 
-def _describe_packet(message: MessageId | None, sender: int | None, names: DisplayNames) -> str:
+def _describe_packet(message: MessageId | None, sender: int | None, names: DisplayNames, signal: str) -> str:
     """Name a packet, adding the transmitting process unless the message id implies it."""
     from_whom = "" if sender is None or (message and message[0] == sender) else f" from {names.place(sender)}"
-    return names.message(message) + from_whom
+    return (signal if message is None else names.message(message)) + from_whom
 
 
 def clarify_quiescence(explanation: str) -> str:

@@ -10,7 +10,7 @@ from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG
 from ..bounds import Bounds, ReplicaBounds, describe_send_atomicity
 from ..departures import credit_title, qualify_title, readings_suffix
-from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, format_message_id
+from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, describe, format_message_id
 from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
 from .lifetimes import in_transit_at_end
 from .signals import name_packet
@@ -143,7 +143,7 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket |
     names = trace.names
     label = trace.label(step)
     if taken is not None and taken.message is None:
-        label = label.replace("signal", name_packet(trace, taken), 1)
+        label = describe(step.event, step.message, step.called, names, signal=name_packet(trace, taken))
     lines = [f"{number:>3}  {printable(label)}{_format_alternative(step)}"]
     if trace.is_of_log:
         return [*lines, *(f"       {format_record(state.state)}" for state in step.states if state.state)]

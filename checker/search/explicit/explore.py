@@ -248,9 +248,10 @@ def build_property_result(run: Search, name: str, bits: int) -> PropertyResult:
     if not violated_bits:
         return PropertyResult(name, Verdict.HOLDS if run.complete else Verdict.INCOMPLETE, counts=counts)
     counterexamples = {bit: build_counterexample(run, bit, name) for bit in violated_bits}
-    notes = [f"{part}: {counterexamples[bit].explanation} ({run.violations[bit].steps} steps)"
-             for part, bit in MINIMALITY_PARTS.items() if bit in counterexamples]  # fmt: skip
-    return PropertyResult(name, Verdict.VIOLATED, counterexamples[violated_bits[0]], counts, "; ".join(notes))
+    notes = {part: f"{part}: {counterexamples[bit].explanation} ({run.violations[bit].steps} steps)"
+             for part, bit in MINIMALITY_PARTS.items() if bit in counterexamples}  # fmt: skip
+    shortest, note = counterexamples[violated_bits[0]], "; ".join(notes.values())
+    return PropertyResult(name, Verdict.VIOLATED, shortest, counts, note, violated_parts=tuple(notes))
 
 
 def _select_cycle_finders(run: Search, bits: dict[str, int]) -> dict[str, CycleFinder]:

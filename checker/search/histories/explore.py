@@ -152,7 +152,7 @@ class HistoriesCheck:
         self._compute_closure(needs_transmissions(self.calls, self.bounds, self.scenario))
         if isinstance(self.closure, Closure) and self.closure.complete and may_miss_runs(self.closure):
             if self.by_symmetry:
-                raise SymmetryRefused("--symmetry does not apply: on FIFO channels a causal past must fix what is sent")
+                raise SymmetryRefused("does not apply: on FIFO channels a causal past must fix what is sent")
             self._compute_closure(by_transmissions=True)
         self.is_exact = is_exact_closure(self.closure)
         if self.failure is not None:
@@ -161,7 +161,7 @@ class HistoriesCheck:
             self.unreduced_states = self.closure.count_unreduced()
             if self.unreduced_states is None:
                 reason = "the model behaves differently when its processes are renamed"
-                raise SymmetryRefused(f"--symmetry does not apply: {reason}")
+                raise SymmetryRefused(f"does not apply: {reason}")
         self._confirm()
         all_real = all(found.witness is not None for found in self.confirmed.values())
         # Needless delays prevent a verdict on Delivery, and full pasts may show that they are in no run.
@@ -260,10 +260,11 @@ class HistoriesCheck:
         found = {bit: self.confirmed[bit] for bit in self._violated_bits(self.bits[name]) if bit in self.confirmed}
         witnesses: dict[int, Counterexample] = {bit: c.witness for bit, c in found.items() if c.witness is not None}
         if witnesses:
-            notes = [f"{part}: {witnesses[bit].explanation} ({len(witnesses[bit].schedule)} steps)"
-                     for part, bit in MINIMALITY_PARTS.items() if bit in witnesses]  # fmt: skip
+            notes = {part: f"{part}: {witnesses[bit].explanation} ({len(witnesses[bit].schedule)} steps)"
+                     for part, bit in MINIMALITY_PARTS.items() if bit in witnesses}  # fmt: skip
             shortest = min(witnesses.values(), key=lambda witness: len(witness.schedule))
-            return PropertyResult(name, Verdict.VIOLATED, shortest, counts, "; ".join(notes))
+            note = "; ".join(notes.values())
+            return PropertyResult(name, Verdict.VIOLATED, shortest, counts, note, violated_parts=tuple(notes))
         if found:
             total = sum(int(self.closure.violations.met[bit.bit_length() - 1]) for bit in found)
             searched = sum(c.searched for c in found.values())
@@ -326,7 +327,7 @@ def explore_histories(
     if reason := explain_unsupported(calls, bounds, scenario):
         raise UsageError(f"--engine histories does not apply: {reason}; --engine states does")
     if by_symmetry and (reason := explain_no_symmetry(calls, bounds)):
-        raise SymmetryRefused(f"--symmetry does not apply: {reason}")
+        raise SymmetryRefused(f"does not apply: {reason}")
     checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
     by_transmissions = needs_transmissions(calls, bounds, scenario)
     levels = (FULL,) if by_transmissions else applicability.select_abstraction_levels(calls, checked)

@@ -26,7 +26,7 @@ import numpy as np
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.properties import UserProperty, require_local
+from precede.checker.core.properties import UserProperty, explain_global_property
 from precede.checker.core.scenario import Scenario
 from precede.checker.support.errors import SymmetryRefused
 from precede.models import Model
@@ -58,8 +58,8 @@ UNREDUCED_STATES = 5_000
 SAMPLE_WALKS = 300
 """The number of random walks through the unreduced states after the search."""
 
-SYMMETRY_OPTION = "--symmetry"
-NOT_APPLICABLE = f"{SYMMETRY_OPTION} does not apply"
+SYMMETRY_OPTION = SymmetryRefused.option
+NOT_APPLICABLE = "does not apply"
 NUMBERS_MATTER = "process numbers matter to the model"
 REASONS = {
     SEMANTIC: "the order of messages is semantic",
@@ -77,30 +77,33 @@ def require_symmetric_problem(
     uses process numbers is refused here.
     """
     model, model_class = calls.model, type(calls.model)
-    require_local(properties, SYMMETRY_OPTION, SymmetryRefused)
+    if refusal := explain_global_property(properties):
+        raise SymmetryRefused(refusal)
     if scenario is not None:
-        raise SymmetryRefused("--symmetry and --scenario exclude each other: a scenario tells processes apart")
+        raise SymmetryRefused("and --scenario exclude each other: a scenario tells processes apart")
     if bounds.processes > MAX_PROCESSES:
         raise SymmetryRefused(
-            f"--symmetry: {bounds.processes} processes have too many renamings; at most {MAX_PROCESSES}"
+            f"does not apply: {bounds.processes} processes have too many renamings; at most {MAX_PROCESSES}"
         )
     if bounds.dests == "groups":
-        raise SymmetryRefused("--symmetry: groups tell processes apart")
+        raise SymmetryRefused("does not apply: groups tell processes apart")
     if any(bounds.faults):
-        raise SymmetryRefused("--symmetry does not apply with faults: causal pasts then do not identify states")
+        raise SymmetryRefused("does not apply with faults: causal pasts then do not identify states")
     has_own_steps = model_class.internal is not Model.internal or model_class.joint is not Model.joint
     if model.semantic or not model.direct or has_own_steps:
         raise SymmetryRefused(
-            f"--symmetry does not apply to {calls.loaded.name}: it supports only direct models with causal "
+            f"does not apply to {calls.loaded.name}: it supports only direct models with causal "
             "order, whose states are identified by their causal pasts"
         )
     for item in properties:
         if isinstance(item, UserProperty):
-            raise SymmetryRefused(f"--symmetry: {item.name} is a property in Python, which may tell processes apart")
+            raise SymmetryRefused(
+                f"does not apply: {item.name} is a property in Python, which may tell processes apart"
+            )
     for name in model.parameters():
         value = getattr(model, name)
         if not isinstance(value, int) and value:
-            raise SymmetryRefused(f"--symmetry: {name} tells processes apart")
+            raise SymmetryRefused(f"does not apply: {name} tells processes apart")
     from precede.checker.core.tla_specs import SPEC_MODULES, require_symmetry
 
     loaded = calls.loaded
