@@ -1,4 +1,9 @@
-"""One execution (a recorded run of a system) as a struct of arrays, with no Python object per event."""
+"""The in-memory form of one *execution*, a recorded run of a system, on which the audit's algorithms work.
+
+The readers give a log as an Arrow table with one row per event (the schema `tables.EVENTS`). `execution_from_table`
+replaces the names of processes and messages by numbers from 0, and stores each column as a NumPy array. So there is no
+Python object per event, and compiled functions (*kernels*) can read the arrays.
+"""
 
 from __future__ import annotations
 
@@ -16,20 +21,21 @@ Array = np.ndarray[Any, Any]
 class Execution:
     """The events of one execution, each process's in program order. Arrays have one entry per event unless noted."""
 
-    name: str
+    name: str  # of the execution: usually that of its log file
     processes: pa.Array  # the name of each process number
     messages: pa.Array  # the log's id of each message number
-    process: Array
-    kind: Array  # send, deliver, receive or other; see `tables`
-    message: Array  # -1: none
+    process: Array  # the number of the process at which the event happens
+    kind: Array  # `tables.SEND`, DELIVER (to the application), RECEIVE (a mere arrival) or OTHER
+    message: Array  # the number of its message; -1: none
     dest_start: Array  # send e goes to dest[dest_start[e]:dest_start[e + 1]]
     dest: Array  # the destinations of all sends, concatenated
     known: Array  # whether the log names a send's destinations; if not, they are the processes that deliver it
-    time: Array  # NaN: unknown
-    file: Array
-    line: Array
-    text: pa.ChunkedArray | None = None  # per log row
-    source: Array | None = None  # the event's log row; None if events and rows are the same
+    time: Array  # in the log's own unit; NaN: unknown
+    file: Array  # the index of its log among those that are audited
+    line: Array  # its line in that log, from 1
+    text: pa.ChunkedArray | None = None  # what the log says of the event, for each log row; None if no row has a text
+    source: Array | None = None
+    """The event's log row, where one row is split into a delivery and a send. None if each row is one event."""
 
     @property
     def events(self) -> int:

@@ -1,6 +1,11 @@
-"""Audit one execution: a pure function from its events to all its results, run locally or in a Spark worker.
+"""Audit one *execution*, a recorded run of a system, and define the options and the combined result of an audit.
 
-An *execution* is one recorded run of a system. `EVENTS` and `PARTS` (see `tables`) are the schemas of input and result.
+`audit` is a pure function from the events of an execution to everything that is reported about it: its JSON *document*,
+rows for the tables of --out, and diagrams. So the same code runs in this process and in a Spark worker. `runner` calls
+it for each execution, and adds the documents up to an `AuditOutcome`.
+
+A delivery is *early* if it comes before that of a message whose send causally precedes its own. A *problem* is a defect
+of the log that leaves the answer open. `tables` has the schemas of the input (`EVENTS`) and of the result (`PARTS`).
 """
 
 from __future__ import annotations
@@ -26,39 +31,42 @@ from .replay.conformance import ModelChoice, check_conformance
 LOCAL_ENGINE = "one process"
 """The JSON field `engine` of an audit without Spark."""
 LONG_LOG_EVENTS = 100_000
-"""Above this number of events, the compiled algorithms compute the costs instead of the Python models."""
+"""A document also says how many bytes each ordering algorithm would have added to the messages. Above this number of
+events, compiled versions of the algorithms compute that, instead of the Python models."""
 
 
 @dataclass
 class AuditOutcome:
-    """The result of a whole audit: the JSON documents of the executions (limited by `MAX_DOCUMENTS`), totals over all
-    executions, the exit code, and the engine that ran."""
+    """The result of a whole audit, over all its executions."""
 
     documents: list[dict[str, Any]]
+    """The JSON object of each execution. Of very many, only the worst `runner.MAX_DOCUMENTS` are kept."""
     verdicts: dict[str, int]
-    executions: int
+    """How many executions have each verdict: the strongest order that they satisfy ("synchronous", "causal", "fifo" or
+    "none"), "race" if handlers of one key overlap, or "incomplete"."""
+    executions: int  # this and the next two count over all logs
     events: int
     problems: int
     resumed: int
     """The number of executions whose results an earlier audit had already stored."""
-    engine: str
-    notes: list[str]
+    engine: str  # where the audit ran, in words
+    notes: list[str]  # remarks that do not affect the verdict
     doubts: list[str] = field(default_factory=list)
     """The reasons why the audit is incomplete, each with advice."""
-    logs: list[dict[str, Any]] = field(default_factory=list)
+    logs: list[dict[str, Any]] = field(default_factory=list)  # for each file, how it was read (`ReadStats.as_json`)
     deliveries: int = 0
     deviation: dict[str, Any] | None = None
     """The first event that the model (--model) does not allow."""
     traces: dict[str, list[str]] = field(default_factory=dict)
     """For each execution, the excerpts around its violations, as the contents of trace files."""
-    rules: OrderRules = field(default_factory=OrderRules)
+    rules: OrderRules = field(default_factory=OrderRules)  # what had to be in order: --key, --skew and so on
     totals: Counter[str] = field(default_factory=Counter)
-    """The sums over all executions of `early_deliveries`, `races`, `ordered_pairs`, and each count of `not_compared`
-    and `within_key`; `clocks` counts the executions that compare replicas."""
-    evidence: Evidence = field(default_factory=Evidence)
+    """Sums of the documents' fields `early_deliveries`, `races` and `ordered_pairs`, and of each count in their
+    `not_compared` and `within_key`. `clocks` counts the executions in which replicas were compared by their times."""
+    evidence: Evidence = field(default_factory=Evidence)  # how many pairs of deliveries were compared
     key_field: str | None = None
     """Without --key: the field that seems to hold keys."""
-    command: str = "precede audit LOG"
+    command: str = "precede audit LOG"  # the command line that repeats this audit, for hints
     unread: Sequence[str] = ()
     """Why each file that seems to be no log was not read."""
     uses_spark: bool = False
@@ -77,18 +85,17 @@ class AuditOutcome:
 
 
 class AuditOptions(NamedTuple):
-    """Options for auditing each execution. `files`: the log names. `diagrams`: the most diagrams to draw. `is_stored`:
-    the results go to --out. `is_long`: the logs are long enough to justify the compiled cost algorithms."""
+    """The options for auditing each execution."""
 
-    files: Sequence[str]
-    diagrams: int
-    is_stored: bool
-    is_long: bool = False
-    words: Vocabulary = Vocabulary()
+    files: Sequence[str]  # the names of the logs, by index
+    diagrams: int  # the most diagrams to draw
+    is_stored: bool  # whether the results go to the folder of --out
+    is_long: bool = False  # whether there are more than `LONG_LOG_EVENTS` events in all
+    words: Vocabulary = Vocabulary()  # the log's verbs for send, receive and deliver
     rules: OrderRules = OrderRules()
     partly_read: frozenset[int] = frozenset()
     """The indices of the logs that were only partly understood."""
-    algorithm: ModelChoice | None = None
+    algorithm: ModelChoice | None = None  # the model that the log should follow (--model)
 
 
 def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
@@ -99,6 +106,8 @@ def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     drawn = draw_diagrams(builder, options.diagrams) if needs_diagrams else []
     document = builder.document(options.is_long)
     document["model"] = options.algorithm and check_conformance(analysis, options.algorithm, options.files)
+    # "No violation" means little if lines were not understood, or if nothing could be compared. A *copy* is a message
+    # on its way to one destination.
     is_partly_read = not options.partly_read.isdisjoint(table["file"].unique().to_pylist())
     is_empty = document["copies"] == document["undelivered"] or document["processes"] < 2
     is_unchecked = is_empty or hides_pairs(analysis.why_no_pairs)

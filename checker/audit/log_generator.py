@@ -40,8 +40,11 @@ class PlantedViolation(NamedTuple):
 
 
 class Traffic(NamedTuple):
-    """A generated execution. Per event, in order: `process`, `kind` (see `tables`), `message` (-1: none), `time`. Per
-    message: `sender`, `number`, `dests` (one column per destination, -1: none)."""
+    """A generated *execution*, that is one run of a system.
+
+    Per event, in order of time: `process`, `kind` (see `tables`), `message` (-1: none), `time`. Per message: `sender`,
+    `number` (among that sender's, from 1), `dests` (one column per destination, -1: none).
+    """
 
     process: Array
     kind: Array
@@ -61,17 +64,19 @@ def generate_traffic(events: int, processes: int, max_dests: int, violations: in
     mean_deliveries = (1 + max_dests) / 2
     per_message = 1 + mean_deliveries + LOCAL_EVENTS_PER_MESSAGE
     count = max(1, int(events / per_message))
+    # The messages. All that go to process p take the time `delay[p]`.
     sent = np.sort(random.uniform(0, SEND_INTERVAL * count / processes, count))
     sender = random.integers(0, processes, count, dtype=np.int32)
     dests = _draw_destinations(random, sender, processes, max_dests)
     delay = random.uniform(0.1, 1.0, processes)
-    m, column = np.nonzero(dests >= 0)
-    to = dests[m, column]
+    # The events: all sends, then all deliveries, then some local events. They are sorted by time afterwards.
+    delivered, column = np.nonzero(dests >= 0)
+    to = dests[delivered, column]
     others = int(LOCAL_EVENTS_PER_MESSAGE * count)
     process = np.concatenate([sender, to, random.integers(0, processes, others, dtype=np.int32)])
-    kind = np.repeat(np.array([SEND, DELIVER, OTHER], np.int8), [count, len(m), others])
-    message = np.concatenate([np.arange(count), m, np.full(others, -1)]).astype(np.int32)
-    time = np.concatenate([sent, sent[m] + delay[to], random.uniform(0, sent[-1] + 1, others)])
+    kind = np.repeat(np.array([SEND, DELIVER, OTHER], np.int8), [count, len(delivered), others])
+    message = np.concatenate([np.arange(count), delivered, np.full(others, -1)]).astype(np.int32)
+    time = np.concatenate([sent, sent[delivered] + delay[to], random.uniform(0, sent[-1] + 1, others)])
     order = np.argsort(time, kind="stable")
     process, kind, message, time = process[order], kind[order], message[order], time[order]
     planted = _plant_violations(random, process, kind, message, time, sender, sent, dests, delay, violations)
@@ -101,14 +106,19 @@ def _plant_violations(
     random: np.random.Generator, process: Array, kind: Array, message: Array, time: Array, sender: Array, sent: Array,
     dests: Array, delay: Array, max_swaps: int,
 ) -> list[PlantedViolation]:  # fmt: skip
-    """Swap pairs of consecutive deliveries at a process, in place. No message takes part in two swaps."""
-    at = np.nonzero(kind == DELIVER)[0]
-    at = at[np.argsort(process[at], kind="stable")]
-    first_event, second_event = at[:-1], at[1:]
+    """Swap pairs of consecutive deliveries at a process, in `message`. No message takes part in two swaps.
+
+    The arrays are those of `Traffic`. `sent` has the send time of each message, and `delay` the transit time to each
+    process. Half of the swaps violate FIFO, and the others only causal order.
+    """
+    deliveries = np.nonzero(kind == DELIVER)[0]
+    deliveries = deliveries[np.argsort(process[deliveries], kind="stable")]
+    first_event, second_event = deliveries[:-1], deliveries[1:]
     first, second = message[first_event], message[second_event]
     # The second message can take the place of the first only if it has been sent by then.
     can_swap = (process[first_event] == process[second_event]) & (sent[second] < time[first_event])
     can_swap &= sent[first] < sent[second]
+    # The swap is a violation if the first message precedes the second: by one sender, or by a delivery in between.
     same_sender = sender[first] == sender[second]
     is_addressed = (dests[first] == sender[second][:, None]).any(axis=1)
     has_seen_first = is_addressed & (sent[first] + delay[sender[second]] < sent[second])

@@ -1,6 +1,13 @@
-"""Audit all executions in a set of logs, locally or on Spark. Both ways call `execution_audit.audit` for each one.
+"""Run `precede audit` on whole logs: read them, audit each execution, and combine the results.
 
-An *execution* is one recorded run of a system, and its *document* is its result as JSON.
+An *execution* is one recorded run of a system; a log may hold several. `run_audit` detects the formats, and then calls
+`execution_audit.audit` for each execution, in this process or on Spark. That returns a row (schema `tables.PARTS`) with
+the execution's *document*, its result as JSON, and with *excerpts*, the events around each violation as trace files.
+With --out, the rows are stored batch by batch, so that an interrupted audit can resume. Finally the documents are added
+up to an `AuditOutcome`, which also has the *reasons* why the audit is incomplete, if it is.
+
+In a document, a *copy* is a message on its way to one destination, a *problem* is a defect of the log, and an *ordered
+pair* is two deliveries that had to be in order. A `LogSurvey` counts how much of each log was understood.
 """
 
 from __future__ import annotations
@@ -40,7 +47,8 @@ if TYPE_CHECKING:
 MAX_BATCH_EVENTS = 2_000_000
 MAX_BATCH_EXECUTIONS = 1000
 MAX_TRACES = 101
-"""The most trace excerpts on an HTML page: the violations that a document lists, plus one crown."""
+"""The most trace excerpts on an HTML page: the 100 violations that a document lists, and one that shows why the
+execution is not synchronous."""
 NO_MESSAGE_HINT = (
     "no message has both a send and a delivery, so nothing was checked; add the other processes' logs with "
     "--together NAME, or say how to read the log with --field, --send and --deliver, or --parser"
@@ -64,10 +72,10 @@ class AuditRequest:
     read_options: ReadOptions
     out: StoragePath | None = None
     master: str | None = None
-    memory: int = 2 * 2**30
-    diagrams: int = 5
+    memory: int = 2 * 2**30  # of each Spark executor, in bytes
+    diagrams: int = 5  # the most to store for each execution
     rules: OrderRules = field(default_factory=OrderRules)
-    algorithm: ModelChoice | None = None
+    algorithm: ModelChoice | None = None  # the model that the logs should follow (--model)
     traces: int = 0
     """How many trace excerpts around violations the result should include, for an HTML page."""
     spark: SparkSession | None = None
@@ -79,6 +87,7 @@ class AuditRequest:
 
 
 VERDICTS = ("synchronous", "causal", "fifo", "none", "incomplete")
+"""The strongest order that an execution satisfies, or that the log does not tell."""
 RowBatches = Iterator[list[dict[str, Any]]]
 """Batches of `PARTS` rows."""
 
@@ -93,6 +102,7 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
     cluster.require_order(logs, request.rules.order)
     rules = request.rules._replace(has_row_order=cluster.has_row_order(logs, request.rules.order))
     request = replace(request, rules=rules)
+    # Spark reads spans (OpenTelemetry's traces) itself. Here, all their files are read together, before the others.
     uses_spark = cluster.is_needed(logs)
     if not uses_spark:
         logs = read_spans(logs, request.read_options)
@@ -219,7 +229,11 @@ def _guess_key_field(survey: LogSurvey) -> str | None:
 
 
 def _choose_reasons(result: AuditOutcome, survey: LogSurvey, by_code: dict[str, str]) -> list[str]:
-    """Return why the audit is incomplete. Only the likeliest root cause is named, since it explains the others."""
+    """Return why the audit is incomplete. Only the likeliest root cause is named, since it explains the others.
+
+    `by_code` is the result of `_collect_executions`. Lines that were not understood come first, then the problems in
+    the order of `PROBLEM_CODES`, and last the lack of any pair to compare.
+    """
     if "no-message" in by_code and all(log.format == SPANS for log in survey.logs):
         has_sends = any(stats.sends for stats in survey.stats)
         advice = "; if they are only the producers', name the consumers' files too" if has_sends else ""
@@ -311,6 +325,7 @@ def _audit_locally(
     options = options._replace(partly_read=survey.count(table.select(STATS_COLUMNS).to_batches()))
     if any(stats.skipped.count for stats in survey.stats):
         table = table.filter(pc.not_equal(table["kind"], IGNORED))
+    # Files that each hold one process of the same run form one execution.
     if survey.joined:
         indices = pc.index_in(table["execution"], pa.array(list(survey.joined)))
         names = pc.coalesce(pc.take(list(survey.joined.values()), indices), table["execution"])

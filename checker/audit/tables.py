@@ -1,7 +1,12 @@
-"""Arrow schemas of the audit's tables. Each column carries its description as metadata.
+"""The Arrow schemas of the audit's tables, and the codes in their columns. Each column carries its description.
 
-The readers convert every log to `EVENTS`. `--out` stores each finished execution as a row of `PARTS`, and derives
-`EXECUTIONS`, `PROBLEMS` and `VIOLATIONS` from those rows. All four are Parquet files.
+The readers convert every log to `EVENTS`, with one row per event. Most columns are optional, and a plain log needs only
+the first ten. An *execution* is one recorded run of a system. A *handler* is the code that works on a delivered
+message. The columns from `sequence` to `is_presumed` are for *spans*, the timed operations of OpenTelemetry's traces:
+they say which events of a process may have run at the same time, and how long a handler may have run.
+
+`--out` stores each finished execution as a row of `PARTS`, and derives `EXECUTIONS`, `PROBLEMS` (defects of the log)
+and `VIOLATIONS` from those rows. These four are Parquet files.
 """
 
 from __future__ import annotations
@@ -13,6 +18,8 @@ import pyarrow as pa
 from precede.checker.core.trace.values import printable
 
 OTHER, SEND, DELIVER, RECEIVE = range(4)
+"""The values of the column `kind`. A message is *received* when it arrives, and *delivered* when the application gets
+it. `OTHER` is a local event."""
 BROKEN = -1
 """The kind of a line that looks like an event but cannot be parsed; the column `text` says why."""
 IGNORED = -2
@@ -20,11 +27,11 @@ IGNORED = -2
 UNCLEAR = 4
 """The kind of an event that has a message id, but an unknown or missing verb."""
 UNMATCHED = "unmatched consumer"
-"""The `word` of a consumer span whose message comes from outside the log."""
+"""The value in the column `word` for a consumer's span whose message comes from outside the log."""
 UNHANDLED = "received, not handled"
 """The `word` of a receive span whose message no span of its service handles, although others of its topic are."""
 UNUSABLE_BITS = {"time": 1, "destinations": 2, "partition": 4, "channel": 8, "group": 16, "status": 32}
-"""The bit of each optional field in the column `unusable`."""
+"""The bit that is set in the column `unusable` if a line's value for this optional field cannot be used."""
 MAX_DISPLAY_LENGTH = 60
 KIND_NAMES = ("other", "send", "deliver", "receive")
 MAX_NAME_LENGTH = 1000

@@ -1,5 +1,8 @@
-"""Spark sessions and storage (local or HDFS) for all distributed jobs, and the jobs `explore` and `query`.
+"""Spark sessions and storage (local, HDFS or an object store) for all distributed jobs, and two such jobs.
 
-Every job reads and writes Parquet with documented schemas, runs on `local[*]` or on any cluster, and gives the same
-result with any number of workers.
+`session` provides a job's session, with `configuration`, `connect`, `internals` and `cluster_diagnostics`. `storage`,
+`hdfs` and `remote_files` give access to files. `explore` writes a model's state space as Parquet tables, on which
+`precede query` runs SQL, through Spark or `duckdb_sql`.
+
+Every job runs on `local[*]` or on any cluster, and gives the same result with any number of workers.
 """

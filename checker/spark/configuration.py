@@ -97,7 +97,10 @@ def is_on_this_machine(master: str) -> bool:
 
 
 def choose_settings(job: str, master: str, memory: int, scratch: Path, user: dict[str, str]) -> dict[str, str]:
-    """Return the settings that precede adds to the `user`'s. Writes the Log4j configuration into `scratch`."""
+    """Return the settings that precede adds to the `user`'s. Writes the Log4j configuration into `scratch`.
+
+    `job` is a name such as "audit", `memory` the heap of an executor in bytes, and `scratch` a temporary folder.
+    """
     log4j_file = scratch / "log4j2.properties"
     log4j_file.write_text(LOG4J_PROPERTIES, encoding="utf-8")
     java = f"-Dlog4j2.configurationFile={log4j_file.as_uri()} -Djava.io.tmpdir={scratch}"
@@ -110,7 +113,9 @@ def choose_settings(job: str, master: str, memory: int, scratch: Path, user: dic
         "spark.sql.warehouse.dir": f"file://{scratch / 'warehouse'}",
         "spark.driver.extraJavaOptions": java,
     }
-    if checks_every_call():  # a cluster's workers do not inherit the environment
+    # A cluster's workers do not inherit the environment, so pass on two switches for debugging: that for checking every
+    # call of a model, and that for how the compiled functions (kernels) run.
+    if checks_every_call():
         defaults[f"spark.executorEnv.{FULL_CHECKS_VARIABLE}"] = "1"
     if kernel_mode := os.environ.get("PRECEDE_KERNELS"):  # not so PRECEDE_CACHE_DIR, a path on this machine
         defaults["spark.executorEnv.PRECEDE_KERNELS"] = kernel_mode

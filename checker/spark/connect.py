@@ -1,4 +1,10 @@
-"""Sessions over Spark Connect, which offers DataFrames and SQL but no SparkContext."""
+"""Sessions over Spark Connect, which offers DataFrames and SQL but no SparkContext.
+
+With Spark Connect, Python is only a client of a remote server, at a URL such as sc://HOST:PORT/;token=SECRET. `session`
+uses this module for the jobs that need no more than DataFrames. It opens a new session, or copies the caller's, so that
+a job's settings and views do not leak. It also gives up quickly on a server that does not answer, and keeps tokens out
+of messages.
+"""
 
 from __future__ import annotations
 

@@ -4,13 +4,13 @@ Each process keeps a vector clock that counts the sends in its causal past. Supp
 q delivers b first. If the send of a names q, the monitor reports the violation at once: a is in `Monitor.undelivered`
 and in the past of b. Otherwise it reports it when q delivers a, which is in the past of b in `_Process.newest`.
 
-This is the check of `precede audit --follow`. Events of different processes may be read in any order, so a delivery
-whose send is still unknown waits, together with the later events of its process. Only the last `window` sends are
-remembered; `EVENTS` is the table of parsed log lines (see `tables`).
+This is the check of `precede audit --follow` for plain logs. Events of different processes may be read in any order, so
+a delivery whose send is still unknown waits, together with the later events of its process. Only the last `window`
+sends are remembered. `EVENTS` is the table of parsed log lines (see `tables`).
 
-`window` could give the same verdicts, but it repeats a whole audit of the latest lines. With a full window of the
-default size that takes about a second, followed by a pause of four times that, and it cannot count the ordered pairs.
-This monitor reports a violation with the line that shows it.
+The module `window` checks all other logs, by repeating a whole audit of the latest lines. It is no substitute for this
+monitor: with a full window of the default size, it reports a violation up to several seconds late, and once the window
+has moved it cannot count the pairs that it has compared.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ class _SentMessage:
     event: Event
     number: int
     past: array[int]
-    dests: list[str] = field(default_factory=list)
+    dests: list[str] = field(default_factory=list)  # as the log names them; empty if it does not
     delivered: list[str] = field(default_factory=list)
 
 
@@ -80,7 +80,7 @@ class _Delivery(NamedTuple):
 class _Process:
     """A monitored process. `past` is its vector clock, and `addressed_as` has the names that sends use for it."""
 
-    index: int
+    index: int  # its entry in every vector clock
     past: array[int]
     addressed_as: set[str]
     waiting: deque[Event] = field(default_factory=deque)
@@ -92,12 +92,18 @@ class _Process:
 
 
 class Monitor:
-    """Monitors one execution. It remembers the last `window` messages, and lets as many events wait for their sends."""
+    """Monitors one *execution*, a run of a system. `observe` takes each event, and `finish` ends the log.
+
+    It remembers the last `window` messages, and lets as many events wait for their sends. `verb` is the word for a
+    delivery in its findings. A *receipt* is the arrival of a message, which may be logged apart from its delivery.
+    """
 
     def __init__(self, window: int, verb: str = "delivered") -> None:
         self.window, self.verb = window, verb
-        self.deliveries = self.waiting = 0
-        self.pairs = 0  # of a delivery and a remembered predecessor at its process; exact if there is no violation
+        self.deliveries = 0  # those that were checked
+        self.waiting = 0  # the events in `_Process.waiting`, of all processes
+        self.pairs = 0
+        """How many pairs of deliveries at one process had to be in order. It is exact if there is no violation."""
         self.processes: dict[str, _Process] = {}
         self.recent: deque[_SentMessage] = deque()  # the remembered sends, oldest first
         self.by_id: dict[str, list[_SentMessage]] = {}  # the same by id; senders and topics may share an id

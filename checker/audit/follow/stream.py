@@ -1,12 +1,16 @@
-"""`precede audit --follow`: monitor a growing log file, or standard input, and check each line as it arrives.
-
- A monitor remembers the last `window` messages.
+"""`precede audit --follow`: check a growing log file, or standard input, for causal order as its lines arrive.
 
 `follow` decodes chunks of bytes into lines, and feeds them to a `_Follower`. That detects the format from the first
-lines, parses each line into a row of `tables.EVENTS`, and checks it in one of two ways. Plain sends and deliveries go
-to a `Monitor`, which checks each event at once with vector clocks. Logs with keys, replicas, failures or spans go to a
-`Window`, which repeats the ordinary audit on the latest lines. "Holds" also needs an *ordered pair*: two deliveries
-that had to be in order (see `evidence`).
+lines, parses each line into a row of `tables.EVENTS`, and checks it in one of two ways:
+
+- Plain sends and deliveries go to a `Monitor`, which checks each event at once with vector clocks.
+- Logs with keys (--key), replicas, failed attempts or *spans* (OpenTelemetry's timed operations) go to a `Window`,
+  which repeats the ordinary audit on the latest lines.
+
+Both remember only about the last `window` messages, so the memory is bounded. Violations are printed as they are found,
+and a verdict at the end. "Holds" needs an *ordered pair*: two deliveries that had to be in order. An *execution* is one
+recorded run; a log may interleave several. A *receipt* is the arrival of a message, as opposed to its delivery to the
+application.
 """
 
 from __future__ import annotations
@@ -73,7 +77,7 @@ MAX_WINDOWS = 4
 MAX_UNPAIRED_EVENTS = 10_000
 """The most events that are kept to explain why no pair was compared. A longer log gets a general explanation."""
 MAX_PROBLEMS_SHOWN = 20
-MAX_MATCHED_LENGTH = 10_000
+MAX_MATCHED_LENGTH = 10_000  # of a line that is matched against --parser, or sampled to detect the format
 
 
 def stream_stdin() -> Iterator[bytes]:
@@ -187,6 +191,7 @@ class _Follower:
         self, name: str, options: ReadOptions, window: int, emit: Callable[[str], None], rules: OrderRules
     ) -> None:
         self.name, self.options, self.window, self.emit, self.rules = name, options, window, emit, rules
+        # the format; this one stands for "not detected yet"
         self.form = LogFormat(SHIVIZ, replace(STANDARD_LAYOUT, words=options.words))
         if options.parser:
             self.form = parser_format(options.parser, options)
@@ -194,23 +199,25 @@ class _Follower:
             if self.form.lines_per_event > 1 or "(?P<message>" not in expression or delimiter:
                 groups = "(?<kind>...) and (?<message>...)"
                 raise UsageError(f"--follow needs a --parser for one line, with {groups}, and no --delimiter")
-        self.stats = ReadStats(Log(Path(name), 0, self.form, name))
+        self.stats = ReadStats(Log(Path(name), 0, self.form, name))  # how much was understood
         self.sample: list[Line] = []  # the first lines, from which the format is detected
         self.pending: list[Line] = []  # lines not parsed yet
         self.monitors: dict[str, dict[int, Monitor]] = {}  # by execution, then RECEIVE or DELIVER
-        self.checked_kind = RECEIVE
-        self.processes_by_kind: dict[int, set[str]] = {RECEIVE: set(), DELIVER: set()}
-        self.line = self.violations = self.problems = self.deliveries = self.pairs = 0
+        self.checked_kind = RECEIVE  # whose monitors count; DELIVER from the log's first delivery on
+        self.processes_by_kind: dict[int, set[str]] = {RECEIVE: set(), DELIVER: set()}  # who logs each
+        self.line = 0  # the number of the last line read
+        self.violations = self.problems = self.deliveries = self.pairs = 0  # a problem is a line that was not checked
         self.remembered = 0  # messages in all monitors
         self.latest: Window | None = None  # the window over the latest lines, once the log needs one
         self.tables: list[pa.Table] = []  # the events in that window
         self.spans: list[Span] = []  # or its spans
-        self.serials = count(1)
-        self.held = self.analysed = 0  # how many of them, and the last line that was analysed
+        self.serials = count(1)  # numbers for the spans, of which one line may have many
+        self.held = 0  # how many events or spans the window has
+        self.analysed = 0  # the last line that the window has analysed
         self.unpaired: list[pa.Table] | None = []
         """The events so far, while the monitors have compared no pair; None once there are too many to keep."""
-        self.unpaired_rows = 0
-        self.field_error: UsageError | None = None
+        self.unpaired_rows = 0  # how many events `unpaired` has
+        self.field_error: UsageError | None = None  # raised at the end, if no span has had a field that was named
         self.reads: deque[_Read] = deque()  # the recent ones, for SEND_TIMEOUT
 
     def feed(self, lines: list[Line]) -> None:
@@ -223,8 +230,9 @@ class _Follower:
                 self._read_spans()
             elif self.options.parser or self._update_format(lines):
                 self._check_pending()
-        # A message has about two events, so the window is full at twice --window messages. A quarter of the events
-        # stays open, since later lines may complete them, and another quarter stays as their context.
+        # A message has about two events, so the window is full at twice --window messages. Then the older three
+        # quarters are counted for good (`settle`), and the older half is dropped (`keep`). The newest quarter stays
+        # open, since later lines may complete its messages.
         if self.latest and self.held > 4 * self.window:
             numbers = sorted([span.line for span in self.spans] or self._read_window()["line"].to_pylist())
             self.analyse_window(settle=numbers[-self.window], keep=numbers[-2 * self.window])
@@ -320,12 +328,14 @@ class _Follower:
         self.pending = []
         self.stats.add(table)
         self.stats.executions.clear()
+        # The first way: the window, which analyses its events later.
         if self._needs_window(table) or (len(self.sample) < SAMPLE_LINES and not self.deliveries):
             self.tables.append(table)  # a field that needs the window may come with the first delivery
         if self._needs_window(table):
             self._open_window()
             self.held, self.monitors = sum(table.num_rows for table in self.tables), {}
             return
+        # The second way: the monitors, one event at a time.
         if self.checked_kind == RECEIVE and DELIVER in table["kind"].to_pylist():
             if self.violations:
                 self.emit(f"{self.name}: the log has deliveries too, so the receipts above violate nothing")

@@ -1,10 +1,13 @@
-"""Follow a log with the rules of a whole audit (keys, replicas, attempts, spans), by analysing its latest part anew.
+"""Check a growing log (--follow) with all rules of a whole audit, by analysing its latest lines again and again.
 
-The window holds the events or spans of one to two times --window messages. When it is full, the older half is dropped.
-A line's problems are counted only once later lines could have resolved them: a send may be logged after its delivery.
+This serves the logs that the incremental `monitor` cannot check: those with keys, replicas, retries or OpenTelemetry's
+spans. `stream` owns the lines, and calls `Window.analyse` from time to time. The window holds one to two times --window
+messages. When it is full, its older half is dropped.
 
-Such a line is *settled*. A violation is reported at once, and *withdrawn* if it is gone when its line is settled.
-`stream` owns the lines and calls `Window.analyse`. `EVENTS` is the table of parsed lines (see `tables`).
+The newest lines can mislead: a delivery without a send may only be waiting for the line of that send. So the *problems*
+(defects of the log) in a line are counted only once enough later lines have come. Such a line is *settled*. A violation
+is reported at once, and *withdrawn* if it is gone when its line is settled. A violation is a delivery that is *early*,
+ahead of a causal predecessor, or a *race*, in which two handlers of one key overlap.
 """
 
 from __future__ import annotations
@@ -33,8 +36,11 @@ IDLE_FACTOR = 4
 
 
 class Window:
-    """Reports each finding in the latest lines once. `read` returns their `EVENTS`; `drop(n)` forgets lines to n;
-    `withdraw(n)` takes back the violation in line n, which later lines have overturned."""
+    """Reports each finding in the latest lines once.
+
+    `read()` returns the events of these lines, as a table of `tables.EVENTS`. `drop(n)` forgets the lines up to n.
+    `withdraw(n)` takes back the violation in line n. `words` has the log's verbs, and `rules` what must be in order.
+    """
 
     def __init__(
         self,
@@ -45,15 +51,15 @@ class Window:
         rules: OrderRules,
     ) -> None:
         self.read, self.drop, self.withdraw, self.words, self.rules = read, drop, withdraw, words, rules
-        self.reported: dict[tuple[str, str, str], int] = {}  # (execution, process, message): its line
-        self.confirmed: set[tuple[str, str, str]] = set()  # those whose evidence may have been dropped
+        self.reported: dict[tuple[str, str, str], int] = {}  # each violation's line, by (run, process, message)
+        self.confirmed: set[tuple[str, str, str]] = set()  # violations that stand, since their causes may be dropped
         self.settled = 0  # the last line whose problems and deliveries are counted
-        self.next_analysis = 0.0
-        self.totals: Counter[str] = Counter()
-        self.evidence = Evidence(rules.key)
-        self.incomplete_reasons: dict[str, str] = {}
-        self.processes = 0
-        self.has_dropped = False
+        self.next_analysis = 0.0  # on the monotonic clock
+        self.totals: Counter[str] = Counter()  # the deliveries, and what was not compared, by cause
+        self.evidence = Evidence(rules.key)  # the pairs of deliveries that were compared
+        self.incomplete_reasons: dict[str, str] = {}  # by problem code
+        self.processes = 0  # the most that one analysis has seen
+        self.has_dropped = False  # whether any line has left the window
 
     @property
     def is_due(self) -> bool:
@@ -109,8 +115,9 @@ class Window:
             # Only the first problems of each code are listed, so the others have no line to be settled by.
             if count > len(lines) and code not in ("never-sent", "unmatched-span"):  # those also come from dropping
                 self.incomplete_reasons.setdefault(code, PROBLEM_CODES[code])
-        if (handlers := analysis.handlers) is None:
+        if (handlers := analysis.handlers) is None:  # no event was usable
             return
+        # Count the newly settled deliveries, and notice the messages that the edge of the window cuts in two.
         execution, paired = handlers.execution, handlers.paired
         is_new = (execution.line > self.settled) & (execution.line <= settle)
         self.totals["deliveries"] += int(is_new[handlers.attempts].sum())
@@ -119,6 +126,8 @@ class Window:
         undelivered_sends = paired.send[(paired.send >= 0) & (paired.deliveries == 0)]
         if lacks_send.any() or (keep and (execution.line[undelivered_sends] <= keep).any()):
             self.incomplete_reasons.setdefault("window", "a message's send and delivery are not both within --window")
+        # Without --key, the analysis has also tried the field that looks like a key. A finding there is no violation,
+        # but makes the audit incomplete.
         by_likely_key = analysis.key_check
         if by_likely_key and len(join_pairs(by_likely_key.early, by_likely_key.races, by_likely_key.undecided).event):
             self.incomplete_reasons.setdefault(

@@ -1,15 +1,20 @@
-"""Weaken the order of a process's events where its spans show that requests ran at the same time.
+"""Remove the false order between the events of concurrent requests in one process, for logs of OpenTelemetry's spans.
 
-A *request* is a span without a parent in its process, with all spans below it; its events are in order. An event is
-*settled* once it is over: a send when its span or its request ends, any other event at once. Each request runs on one
-of its process's *threads*, which learn of each other's settled events through messages from a *hub*. The result is a
-`CausalFlow` in which threads and hubs are the processes.
+A *span* is a timed operation in a distributed trace. Example: a web server handles two requests at once, and each sends
+a message. The log lists one send first, but neither caused the other, so it is no violation if they are delivered in
+reverse. A third request that starts after both have ended does follow them.
 
-A *span* is a timed operation in a distributed trace, as in OpenTelemetry. Example: a web server handles two requests at
-once, and each sends a message. The log lists one send first, but neither caused the other, so it is no violation if
-they are delivered in reverse. Putting the requests on two threads removes that false order. A third request that starts
-after both have ended does follow them, because its thread first hears from the hub.
-A *tick* is the rank of a time among all times of the log.
+`split_threads` takes a `CausalFlow` (the sends and deliveries, in an order that respects causality), and returns one
+that expresses just this. It splits each process into *threads* and one *hub*, which count as processes of their own:
+
+- A *request* is a span without a parent in its process, with all spans below it. It runs on a thread that is free, so
+  its own events stay in order.
+- An event is *settled* once it is over: a send when its span or its request ends, any other event at once. The hub then
+  learns of it, through an added delivery.
+- A request that starts first gets an added message from the hub, and so follows all that has settled.
+
+Times are *ticks*: ranks among all times of the log. Functions marked `@kernel` are compiled, and get their working
+memory as arguments.
 """
 
 from __future__ import annotations
@@ -30,13 +35,16 @@ MAX_THREADS = 64
 NUMBERS_PER_PROCESS = MAX_THREADS + 1
 """Each process owns this many consecutive numbers: for its threads, and the last one for its hub."""
 SETTLES, STARTS = 0, 1
+"""What may be due at a process: an event settles, or the request of an event starts."""
 EVENT_BITS = 30
-"""An entry of an agenda is one integer, which sorts by its half-tick, then by `SETTLES` or `STARTS`, then by event."""
+"""What is due is encoded as one integer, which sorts by time, then by `SETTLES` or `STARTS`, then by event. The time is
+in half-ticks, so that 2 t + 1 can mean "just after tick t"."""
 Order = Literal["possible", "certain"]
 
 
 class _Events(NamedTuple):
-    """The sends and deliveries. The times are ticks; see the columns of the same names in `tables.EVENTS`."""
+    """The sends and deliveries. `tick` is when each happens, `request_start` when its request started, and `settled`
+    when it is over."""
 
     process: Int32s
     message: Int32s
@@ -50,7 +58,7 @@ class _Events(NamedTuple):
 class _Schedule(NamedTuple):
     """The state of the scheduler. The *agenda* of a process is a binary heap of what settles or starts there."""
 
-    agendas: Int64s
+    agendas: Int64s  # the heaps of all processes, one after the other
     agenda_start: Int64s  # by process: where its heap begins
     agenda_size: Int64s  # by process
     unsettled: Int32s  # by request: its events that have not settled
@@ -60,7 +68,11 @@ class _Schedule(NamedTuple):
 
 
 class _NewFlow(NamedTuple):
-    """The columns of the result, with room to grow. `size` counts its rows, and its messages."""
+    """The arrays of the new `CausalFlow`, with room to grow. `size` is (rows used, messages used).
+
+    Each row is an event, with its `process` (a thread or hub), `message` and `is_send`. Each message has its `sender`,
+    and a `number` that grows with that sender's sends.
+    """
 
     process: Int32s
     message: Int32s
@@ -159,6 +171,7 @@ def _run_agenda(events: _Events, schedule: _Schedule, new: _NewFlow, e: int) -> 
 
 @kernel
 def _take_idlest_thread(schedule: _Schedule, process: int) -> int:
+    """Give a new request to the thread of the process that has the fewest, and return that thread."""
     idlest = process * NUMBERS_PER_PROCESS
     for thread in range(process * NUMBERS_PER_PROCESS, process * NUMBERS_PER_PROCESS + MAX_THREADS):
         if schedule.load[thread] < schedule.load[idlest]:

@@ -58,10 +58,11 @@ def split_replicas(table: pa.Table) -> pa.Table:
 def find_consumers(
     execution: Execution, table: pa.Table, attempts: Array, succeeded: Array, topic: Array, key: Array
 ) -> tuple[Array, list[str]]:
-    """Return the consumer number of each event (for `attempts`, the delivery events), and the names of the consumers.
+    """Return the consumer number of each event, and the name of each consumer.
 
-    `succeeded` is a mask of `attempts`, and `topic` and `key` have numbers for each message. Replicas without a group
-    that all handle most messages of a topic are subscribers of a broadcast, so each is a consumer of its own.
+    `execution` and `table` have the same events, as arrays and as `EVENTS` rows. `attempts` lists the delivery events,
+    and `succeeded` is a mask of that list. `topic` and `key` have a number for each message (-1: none). A *group* is a
+    consumer group that the log names, as in Kafka.
     """
     process, message = execution.process[attempts], execution.message[attempts]
     processes = execution.processes.to_pylist()
@@ -89,6 +90,7 @@ def find_consumers(
     groups, group = dictionary_encode(table["group"])
     grouped = attempts[group[attempts] >= 0]
     if len(grouped):
+        # Each distinct (group, service, topic) is a candidate for a consumer, and related candidates are merged.
         rows = np.stack(
             [group[grouped], service_of[execution.process[grouped]], topic[execution.message[grouped]]], axis=1
         )
@@ -112,7 +114,9 @@ def _find_broadcasts(
 ) -> Array:
     """Return whether each attempt belongs to a broadcast. All arguments have one entry for each attempt.
 
-    The attempts of one key at a service must stay comparable, so if their topics differ in this, the service decides.
+    A topic is a broadcast at a service if most of its messages are handled by several replicas. But the attempts of one
+    key must stay comparable. So if a key has topics of both sorts, the majority of the whole service decides.
+    `combine(a, b)` numbers the distinct pairs (a[i], b[i]).
     """
     # One success per message and process. Then count, for each message and service, the replicas that handled it.
     done = np.flatnonzero(succeeded)

@@ -1,4 +1,13 @@
-"""Describe the results of `handler_order` for an execution's JSON document: groups with examples, and keys."""
+"""Describe the findings of `handler_order` with the names of the log, for the JSON and the text of an audit.
+
+A *finding* is two deliveries that are not in order. Its kind is "early" (one overtakes a causal predecessor), "race"
+(two handlers of one key overlap) or "undecided" (the times do not tell). `Pairs` holds the findings of one kind as
+parallel arrays: the delivery `event`, the other `message`, and that one's delivery `other` (-1: it has none).
+
+`handlers` translates the numbers. Its `execution` has the events, `consumer` has a number for each event, `key` and
+`topic` have one for each message (-1: none), and `consumers`, `keys` and `topics` are the names. `files` names the
+logs.
+"""
 
 from __future__ import annotations
 
@@ -17,18 +26,20 @@ MAX_KEYS = 100_000
 
 def describe_finding(handlers: Handlers, pairs: Pairs, index: int, files: Sequence[str]) -> dict[str, Any]:
     """Return one of `pairs` with the names of the log."""
-    e, (event, other, message) = handlers.execution, (int(column[index]) for column in pairs)
-    key, traces = handlers.key[e.message[event]], handlers.table["trace"]
+    execution, trace_ids = handlers.execution, handlers.table["trace"]
+    event, other, other_message = (int(column[index]) for column in pairs)
+    message = int(execution.message[event])
+    key = handlers.key[message]
     return {
-        "message": e.message_name(int(e.message[event])),
-        "process": e.process_name(int(e.process[event])),
-        "file": files[int(e.file[event])],
-        "line": int(e.line[event]),
+        "message": execution.message_name(message),
+        "process": execution.process_name(int(execution.process[event])),
+        "file": files[int(execution.file[event])],
+        "line": int(execution.line[event]),
         "key": handlers.keys[key].as_py() if key >= 0 else None,
-        "trace": traces[event].as_py() or traces[int(handlers.paired.send[e.message[event]])].as_py(),
-        "other": e.message_name(message) if message >= 0 else None,
-        "other_process": e.process_name(int(e.process[other])) if other >= 0 else None,
-        "other_line": int(e.line[other]) if other >= 0 else None,
+        "trace": trace_ids[event].as_py() or trace_ids[int(handlers.paired.send[message])].as_py(),
+        "other": execution.message_name(other_message) if other_message >= 0 else None,
+        "other_process": execution.process_name(int(execution.process[other])) if other >= 0 else None,
+        "other_line": int(execution.line[other]) if other >= 0 else None,
     }
 
 

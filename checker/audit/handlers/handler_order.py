@@ -1,27 +1,23 @@
-"""Check the order of handlers: per process, or per key across the replicas of a consumer (see `consumers`).
+"""Check the order of *handlers*, the code that works on a delivered message: per process, or per key across replicas.
 
-An *attempt* is one delivery event, with the time at which its handler ended if the log has it; one attempt of each
-message counts. For messages a and b, where the send of a causally precedes that of b, b is *early* if it was handled
-before a. Handlers of one key that overlap are a *race*. Different processes are compared by their clocks, and a pair
-that lies within the skew is *undecided*.
+Example: "create" and then "cancel" are sent for order 17, the *key*. The service that takes them, the *consumer*, runs
+as two replicas. If replica 2 handles "cancel" from 10.0 s to 10.1 s, and replica 1 handles "create" from 10.5 s, then
+"cancel" is *early*: it is handled before a message whose send causally precedes its own. If the *skew* (the error of
+the clocks, --skew) could explain the gap, the pair is *undecided*. Handlers of one key that overlap are a *race*.
 
-A *handler* is the code that processes a delivered message. Example: "create" and then "cancel" are sent for order 17,
-the *key*. If replica 2 handles "cancel" from 10.0 s to 10.1 s, and replica 1 handles "create" from 10.5 s, then
-"cancel" is early, unless the *skew* (the error of the clocks, --skew) could explain the gap.
-
-Every check has the same shape:
+An *attempt* is one delivery event, with the time at which its handler ended if the log has it. A message may be
+retried, and only one of its attempts counts. Every check has the same shape:
 
 - `Handlers.choose` picks the attempts that count.
 - Each gets an *ordering group*, a number shared by the deliveries that must be in order: its process, or its consumer
-  and key.
-- `OrderingGroups.find_latest` (see `ordered_pairs`) gives each delivery the causal predecessor in its group that was
-  handled last. The delivery is early if that one came after it. `build_pairs` turns the answer into `Pairs`.
+  and key. `combine(a, b)` makes such numbers from two arrays.
+- `OrderingGroups.find_latest(value)` gives each delivery that of its causal predecessors in its group which has the
+  greatest value, such as the latest start. The delivery is early if that one came after it. `build_pairs` turns the
+  answer into `Pairs`.
 
-Spark has already checked each key with DataFrames, and only those that failed are compared (see `ordered_runs`).
-
-`EVENTS` is the table of parsed log lines (see `tables`). A *span* is a timed operation of a distributed trace, a
-*batch* is a set of messages sent or handled at once, and a *call* is a remote call, which carries causality but is not
-checked.
+A *copy* is a message on its way to one destination, and an *ordered pair* is two deliveries that had to be in order. A
+*span* is a timed operation in a trace of OpenTelemetry. A *batch* is a set of messages sent or handled at once, without
+an order. A *call* is a remote call, which carries causality but need not be in order.
 """
 
 from __future__ import annotations
@@ -46,16 +42,13 @@ from .ordered_runs import NO_ORDERED_RUN, read_ordered_runs
 
 
 class OrderRules(NamedTuple):
-    """What must be in order. `key`: the field of --key, or None. `skew` is in seconds. `order`: see --order.
+    """The options that say what must be in order."""
 
-    `has_row_order`: whether the lines order the events with equal times. The rows of a Spark DataFrame do not.
-    """
-
-    key: str | None = None
-    attempt: str = "successful"
-    skew: float = 0.0
-    order: str | None = None
-    has_row_order: bool = True
+    key: str | None = None  # the field of --key; without one, each process must be in order as a whole
+    attempt: str = "successful"  # which attempt of a message counts: the "first", "last" or first "successful" one
+    skew: float = 0.0  # in seconds
+    order: str | None = None  # what orders the events of a process: "lines", "time", or None if both must agree
+    has_row_order: bool = True  # whether lines order the events with equal times; the rows of a Spark DataFrame do not
 
 
 class Pairs(NamedTuple):
@@ -85,20 +78,19 @@ class Undelivered(NamedTuple):
 
 @dataclass
 class OrderCheck:
-    """The result of one check. `skipped` has the deliveries with a predecessor that the log never handles there, and
-    `concurrent` those that are early only if concurrent requests, or events with equal times, are in order.
-    `reversed` has those ahead of a much older message of their key that is no predecessor (see `unordered_pairs`)."""
+    """The result of one check."""
 
-    pairs: int = 0
+    pairs: int = 0  # how many ordered pairs were compared
     early: Pairs = field(default_factory=Pairs)
-    early_fifo: Pairs = field(default_factory=Pairs)
+    early_fifo: Pairs = field(default_factory=Pairs)  # the early ones that overtake a message of the same sender
     races: Pairs = field(default_factory=Pairs)
     undecided: Pairs = field(default_factory=Pairs)
-    skipped: Pairs = field(default_factory=Pairs)
-    concurrent: Pairs = field(default_factory=Pairs)
-    not_compared: dict[str, int] = field(default_factory=dict)
-    uses_clocks: bool = False
+    skipped: Pairs = field(default_factory=Pairs)  # deliveries with a predecessor that is never handled there
+    concurrent: Pairs = field(default_factory=Pairs)  # early only if concurrent requests, or equal times, have an order
+    not_compared: dict[str, int] = field(default_factory=dict)  # how much was left out, by cause
+    uses_clocks: bool = False  # whether the times of different processes were compared
     reversed: Pairs = field(default_factory=Pairs)
+    """Deliveries ahead of a much older message of their key that is no causal predecessor (see `unordered_pairs`)."""
 
 
 def find_attempts(execution: Execution, paired: Pairing) -> Array:
@@ -115,22 +107,28 @@ def _to_mask(column: pa.ChunkedArray) -> Array:
 
 
 class Handlers:
-    """The attempts of an execution, with its `EVENTS` rows in `table`. Arrays have one entry per event unless noted."""
+    """The attempts of one recorded run, and the checks on them. Arrays have one entry per event unless noted.
+
+    `execution` and `table` have the same events, as arrays and as rows of `tables.EVENTS`. `paired` links each message
+    to its send, copies and deliveries. `failed` marks the attempts that are already known to have failed.
+    """
 
     def __init__(
         self, execution: Execution, table: pa.Table, paired: Pairing, failed: Array, rules: OrderRules
     ) -> None:
         self.execution, self.table, self.paired, self.rules = execution, table, paired, rules
+        # Which events are attempts, and which of them failed. `attempts` and `calls` list event numbers.
         self.failed = failed | _to_mask(table["failed"])
         self.is_call = _to_mask(table["call"])
         attempts = find_attempts(execution, paired)
         self._mark_failures(attempts)
         self.role = paired.role.copy()  # every attempt carries causality, also one that does not count
         self.role[attempts] = DELIVER
-        self.order = order_events(execution, paired._replace(role=self.role))
+        self.order = order_events(execution, paired._replace(role=self.role))  # one that respects causality
         attempts = attempts[self.order.rank[attempts] >= 0]
         self.attempts, self.calls = attempts[~self.is_call[attempts]], attempts[self.is_call[attempts]]
         is_repeated = (paired.fault[attempts] == DELIVERED_TWICE).any()
+        # When each handler ran. `position` is an event's index within its process.
         self.has_ends = table["end"].null_count < table.num_rows
         self.start, self.end = self._find_intervals(attempts)
         self.has_batches = table["batch"].null_count < table.num_rows
@@ -140,9 +138,10 @@ class Handlers:
         self.flow = build_flow(
             self.order.events, execution.process, execution.message, self.role, paired.send, self.position
         )
-        self.sender = self.flow.sender
+        self.sender = self.flow.sender  # of each message; `flow` has the sends and deliveries that define causal order
         self.has_spans = table["sequence"].null_count < table.num_rows
-        # `keys`, `topics` and `consumers` are names. `key` and `topic` number them for each message (-1: none).
+        # `keys`, `topics` and `consumers` are names. `key` and `topic` number them for each message (-1: none), and
+        # `consumer` for each event.
         self.keys, self.key = self._per_message(table["key"])
         channel = table["channel"]
         if channel.null_count < len(channel):
@@ -151,8 +150,9 @@ class Handlers:
         succeeded = ~self.failed[self.attempts]
         self.consumer, self.consumers = find_consumers(execution, table, self.attempts, succeeded, self.topic, self.key)
         self.names_consumers = min(table[name].null_count for name in ("group", "service")) < table.num_rows
-        self.unit = units_per_second(np.fmax.reduce(execution.time, initial=0))
-        self.contradiction = self._find_contradiction(attempts)
+        self.unit = units_per_second(np.fmax.reduce(execution.time, initial=0))  # 1000 for milliseconds
+        self.contradiction = self._find_contradiction(attempts)  # a lower bound on the skew, in seconds
+        # On Spark, the stretches of deliveries that are already known to be in order (`ordered_runs`); else None.
         is_as_logged = (self.start == execution.time) & (self.position == paired.position)
         self.ordered_run = read_ordered_runs(execution, table, paired, self.flow, is_as_logged)
 
@@ -359,6 +359,7 @@ class Handlers:
             check.early_fifo = find_early(
                 group * n + sender[execution.message[events]], to.astype(np.int64) * n + sender[lost]
             )
+        # A predecessor that always failed, or was only fetched, leaves the answer open.
         check.not_compared["failed"] = len(failures)
         check.skipped = join_pairs(
             self._find_overtakers(

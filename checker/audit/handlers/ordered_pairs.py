@@ -23,9 +23,10 @@ from ..tables import DELIVER, SEND
 
 
 class CausalFlow(NamedTuple):
-    """The events that carry causality, in a topological order, and the sender of each message m."""
+    """The sends and deliveries, in an order that respects causality. The first four arrays have one entry for each of
+    these events, and the last two one for each message m."""
 
-    event: Array  # its number in the execution; empty if the flow has other events too
+    event: Array  # its index among all events of the log; empty if `concurrency` has added events
     process: Array
     message: Array
     is_send: Array
@@ -34,7 +35,11 @@ class CausalFlow(NamedTuple):
 
 
 def build_flow(order: Array, process: Array, message: Array, role: Array, send: Array, position: Array) -> CausalFlow:
-    """Return the flow of the events in `order`. `send` has the send event of each message; the others are per event."""
+    """Return the flow of the events that `order` lists.
+
+    `send` has the send event of each message. The others have an entry for each event: `role` is SEND, DELIVER or
+    neither, and `position` is the event's index within its process.
+    """
     events = order[(role[order] == SEND) | (role[order] == DELIVER)]
     columns = (process[events], message[events], role[events] == SEND, process[send], position[send] + 1)
     return CausalFlow(events, *(column.astype(np.int32) for column in columns))
@@ -56,7 +61,8 @@ class _Runs(NamedTuple):
 
 
 class _Entries(NamedTuple):
-    """The entries of all ordering groups, sorted by group, sender and number."""
+    """The entries of all ordering groups, sorted by group, sender and number. The first three arrays are as in
+    `CausalFlow`, and the last two are the arguments of `find_latest`."""
 
     message: Int32s
     sender: Int32s
@@ -76,6 +82,7 @@ class OrderingGroups:
         # Two sorts by a single integer key are faster than one `np.lexsort` by ordering group, sender and number.
         sends = flow.sender[message[entries]].astype(np.int64) << 32 | flow.number[message[entries]]
         entries = entries[np.argsort(sends, kind="stable")]
+        # The indices of the remaining entries in that order, and below their messages.
         self.entries = entries[np.argsort(group[entries].astype(np.int64) * len(entries) + np.arange(len(entries)))]
         self.message = message[self.entries].astype(np.int32)
         self.runs = _find_runs(group[self.entries], flow.sender[self.message])
@@ -83,7 +90,8 @@ class OrderingGroups:
     def find_latest(self, value: Array, owner: Array | None = None) -> tuple[Array, int]:
         """Return each entry's predecessor with the greatest `value` (-1: none), and the number of ordered pairs.
 
-        With `owner`, only a predecessor with another owner is returned.
+        `value` and `owner` have an item for each entry. With `owner`, such as the replica that handles the message,
+        only a predecessor with another owner is returned.
         """
         found, flow = np.full(self.size, -1), self.flow
         if not len(self.entries):
@@ -124,7 +132,10 @@ def _find_runs(group: Array, sender: Array) -> _Runs:
 def _find_latest(
     flow: CausalFlow, runs: _Runs, entries: _Entries, known_at_process: Int32s, known_at_send: Int32s, latest: Int32s
 ) -> int:
-    """Fill `latest` with each entry's best predecessor, and return the number of ordered pairs."""
+    """Fill `latest` with each entry's best predecessor, and return the number of ordered pairs.
+
+    A `@kernel` is compiled, and gets its working memory as arguments: here the two arrays of `_spread_sends`.
+    """
     pairs, current_sender = 0, -1
     for run in range(len(runs.begin)):
         if entries.sender[runs.begin[run]] != current_sender:

@@ -5,7 +5,10 @@ have passed through a database or a customer, which the log does not show. So a 
 violates nothing that the log can prove. Such pairs are counted, and the audit is incomplete if one of them is
 *reversed*: handled against the order of its send times, although these lie too far apart for an error of the clocks.
 
-Time is O(n log n) for n deliveries, however many of them share a key.
+`handlers` has the events of the run, with the `consumer` (the service that takes it), `start` time and `position`
+within its process for each, and the `key` of each message. `chosen` lists the delivery events that count, one for each
+message and consumer. A *group* is the deliveries of one consumer and key. `check` is the result of comparing the
+causally ordered pairs. Time is O(n log n) for n deliveries, however many of them share a key.
 """
 
 from __future__ import annotations
@@ -27,6 +30,7 @@ def add_unordered_pairs(check: OrderCheck, handlers: Handlers, chosen: Array) ->
     message = handlers.execution.message
     events, _ = handlers.split_failures(chosen[handlers.key[message[chosen]] >= 0])
     group = combine(handlers.consumer[events], handlers.key[message[events]])
+    # All pairs within the groups, minus those with a causal order.
     sizes = np.bincount(group)
     ordered = check.pairs + sum(check.not_compared.get(cause, 0) for cause in ("batches", "concurrent"))
     check.not_compared["unordered"] = max(0, int((sizes * (sizes - 1) // 2).sum()) - ordered)
@@ -53,8 +57,10 @@ def _find_reversed(handlers: Handlers, events: Array, group: Array) -> Pairs:
     limit, process = sent - skew - MARGIN_SECONDS * handlers.unit, execution.process
 
     def find_last_handled(groups: Array, handled: Array) -> Pairs:
+        """Pair each delivery with the last one `handled` among those of its group that were sent before its `limit`."""
         return handlers.build_pairs(events, _find_greatest_before(groups, latest, limit, handled[events]))
 
+    # Within a process, the positions give the order of handling. Between replicas, only the clocks do.
     local = find_last_handled(combine(group, process[events]), handlers.position)
     local = local.select(handlers.position[local.other] > handlers.position[local.event])
     remote = find_last_handled(group, np.nan_to_num(handlers.start, nan=-np.inf))
@@ -65,6 +71,8 @@ def _find_reversed(handlers: Handlers, events: Array, group: Array) -> Pairs:
 def _find_greatest_before(group: Array, time: Array, limit: Array, value: Array) -> Array:
     """Return for each entry that of its group with the greatest `value` and a `time` below its `limit`; -1 for none."""
     size = len(group)
+    # Make (group, time) and (group, limit) single integers, so that one binary search finds each entry's last
+    # candidate.
     rank = np.unique(np.concatenate([time, limit]), return_inverse=True)[1]
     own, wanted = group * 2 * size + rank[:size], group * 2 * size + rank[size:]
     by_time, by_value = np.argsort(own, kind="stable"), np.lexsort((value, group))

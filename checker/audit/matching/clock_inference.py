@@ -124,6 +124,7 @@ class Inference:
     """The events whose clocks learn nothing new, at hosts that have already heard from others."""
     problems: list[LogProblem] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
+    """How often the clocks left messages unclear, by cause. The keys appear in the JSON field `not_told`."""
 
     def report(self, event: ClockEvent, code: str, text: str) -> None:
         """Record a problem in the line of `event`."""
@@ -214,7 +215,7 @@ def _infer_host_receipts(events: list[ClockEvent], inference: Inference) -> None
             for other_host, count in event.clock.items()
             if other_host != event.host and count > known.get(other_host, 0)
         }
-        if news and before is None and event.own > 2:  # an appended run of GoVector begins at 2
+        if news and before is None and event.own > 2:  # the logger GoVector starts an appended run at 2
             inference.counts["known before the log begins"] += len(news)
         elif news:
             if before and event.own > before.own + 1:
@@ -232,6 +233,7 @@ def _infer_host_receipts(events: list[ClockEvent], inference: Inference) -> None
 
 
 def _check_clock_step(event: ClockEvent, before: ClockEvent | None, inference: Inference) -> None:
+    """Count or report what is odd about the step from the previous event of a host, `before`, to `event`."""
     if before is None:
         if event.own > 1:
             inference.counts["first events missing"] += 1
@@ -250,7 +252,10 @@ def _check_clock_step(event: ClockEvent, before: ClockEvent | None, inference: I
 
 
 def _find_sources(event: ClockEvent, news: dict[str, int], inference: Inference) -> list[ClockEvent]:
-    """Return the events that `event` received from: the newly known events that no other of them already knew."""
+    """Return the events that `event` received from: the newly known events that no other of them already knew.
+
+    `news` maps each host q whose entry grew to its new value k, which names event k of q.
+    """
     hosts, events = inference.hosts, {q: inference.by_own.get((q, k)) for q, k in news.items()}
     known = {q: source.clock for q, source in events.items() if source is not None}
 
@@ -336,7 +341,11 @@ def _pack_execution(
     table: pa.Table, events: list[tuple[int, int, int, int]], numbers: dict[str, int], names: list[str],
     receivers: dict[int, list[str]],
 ) -> Execution:  # fmt: skip
-    """Convert (row, process, kind, message) events to arrays. `receivers` has the destinations of each sending row."""
+    """Convert (row, process, kind, message) events to arrays.
+
+    `numbers` has the number of each host, `names` the name of each message, and `receivers` the destinations of each
+    sending row.
+    """
     rows, process, kind, message = (np.array(column) for column in zip(*events, strict=True))
     dests = [[numbers[name] for name in receivers[row]] if k == SEND else [] for row, _, k, _ in events]
     starts = np.zeros(len(events) + 1, np.int64)

@@ -3,6 +3,11 @@
 The analysis needs one id and one send per message, but real logs reuse ids. The id 1 may be sent on two topics (it
 becomes "orders 1"), by two senders or for two keys ("a#1"), or to two destinations: as two messages ("1 to b"), or as
 one multicast logged line by line. `EVENTS` is the table of parsed log lines (see `tables`).
+
+`build_execution` turns that table into an `Execution`, which has the same events as arrays. There, `process[e]` and
+`message[e]` (-1: none) are indices into the names `processes` and `messages`. Send e goes to
+`dest[dest_start[e]:dest_start[e + 1]]`, and `known[e]` says whether the log names its destinations. A *channel* is a
+topic or queue, and a *receipt* here is any event at the receiving end.
 """
 
 from __future__ import annotations
@@ -87,7 +92,7 @@ def _resolve_destinations(table: pa.Table, notes: list[str]) -> pa.Table:
 
 def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
     """Prefix ids with their topic ("orders 17"), unless the ids are unique and receivers name topics differently."""
-    has_only_spans = not table["sequence"].null_count  # their ids are unique
+    has_only_spans = not table["sequence"].null_count  # the reader of OpenTelemetry's spans has made their ids unique
     if has_only_spans or table["channel"].null_count == table.num_rows:
         return table
     is_send, plain = pc.equal(table["kind"], SEND), table["message"]
@@ -149,6 +154,7 @@ def _split_ids_by_destination(execution: Execution, notes: list[str]) -> Executi
     are_numbers = pc.all(pc.match_substring_regex(execution.messages, r"(^|#)\d+$")).as_py()
     if not are_numbers or (np.diff(execution.dest_start)[sends] != 1).any():
         return execution
+    # `to` gets the destination of each event: of a send, or the process of a receipt.
     by_sender = execution.message[sends[np.argsort(execution.process[sends], kind="stable")]]
     to = execution.process.copy()
     to[sends] = execution.dest[execution.dest_start[sends]]
@@ -182,14 +188,12 @@ def _merge_multicast_lines(execution: Execution, notes: list[str]) -> Execution:
     _, firsts, inverse = np.unique(execution.message[sends], return_index=True, return_inverse=True)
     first = np.arange(execution.events)  # for each send, the first send of its id
     first[sends] = sends[firsts[inverse]]
-    send_of = np.repeat(
-        np.arange(execution.events), np.diff(execution.dest_start)
-    )  # for each entry of `dest`, its send event
+    send_of = np.repeat(np.arange(execution.events), np.diff(execution.dest_start))  # for each entry of `dest`
     is_merged = np.zeros(execution.events, bool)  # the sends that only add a destination to the first one
     # Mark each send that is the first to name some destination of its id; any other is a mere repetition.
-    is_merged[send_of[np.unique(first[send_of] * len(execution.processes) + execution.dest, return_index=True)[1]]] = (
-        True
-    )
+    _, new_entries = np.unique(first[send_of] * len(execution.processes) + execution.dest, return_index=True)
+    is_merged[send_of[new_entries]] = True
+    # It must also come after the first send of that id, from the same process, and that one must name destinations.
     is_merged &= (
         (first != np.arange(execution.events))
         & (execution.process == execution.process[first])

@@ -1,7 +1,12 @@
-"""Pair each delivery of an execution with its send, and sort the events topologically (as native code).
+"""Pair each delivery of a recorded run with its send, and sort the events so that sends precede their deliveries.
+
+Every check of an audit starts from these two results: the `Pairing` of `pair_messages`, and the `EventOrder` of
+`order_events`. The input is an `Execution`, which has the log's events as arrays.
 
 A *copy* is a message on its way to one destination. A log may record both the arrival of a copy (a receive event) and
-its delivery to the application. Throughout, `e` is an event, `m` a message, `c` a copy and `p` a process.
+its delivery to the application. If a process logs only arrivals, these count as its deliveries. Throughout, `e` is an
+event, `m` a message, `c` a copy and `p` a process. Functions marked `@kernel` are compiled, and write their results
+into arrays that the caller provides.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -18,6 +23,7 @@ from ..execution import Array, Execution
 from ..tables import DELIVER, OTHER, RECEIVE, SEND
 
 SENT_TWICE, NEVER_SENT, DELIVERED_TWICE, NOT_ADDRESSED, RECEIVED_TWICE = range(1, 6)
+"""The *faults*: why an event cannot be paired, and is ignored."""
 ARRIVAL = RECEIVE
 """The role of a receive event if the same process also logs a deliver event for the message."""
 
@@ -57,7 +63,7 @@ class _LoggedEvents(NamedTuple):
     process: Int32s
     message: Int32s
     known: Bytes  # whether the log names the destinations of a send
-    dest_start: Int64s
+    dest_start: Int64s  # send e goes to dest[dest_start[e]:dest_start[e + 1]]
     dest: Int32s  # ascending within each send
 
 
@@ -75,6 +81,7 @@ def pair_messages(execution: Execution) -> Pairing:
     position = np.zeros(events, np.int32)
     _number_events(log.process, np.zeros(len(execution.processes), np.int32), position)
     role, fault = np.zeros(events, np.int8), np.zeros(events, np.int8)
+    # Each message gets room for as many copies as it may have. Some of that room may stay unused.
     send, capacity = np.full(messages, -1), np.zeros(messages, np.int64)
     _find_sends(log, role, fault, send, capacity)
     copy_start, copies = np.cumsum(capacity) - capacity, int(capacity.sum())

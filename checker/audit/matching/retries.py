@@ -1,4 +1,12 @@
-"""Recognise sends that repeat a message id as retries, in logs of events. For spans, see `readers.span_messages`."""
+"""Recognise the sends that repeat a message id as retries, so that they are not reported as "sent twice".
+
+There are two kinds. A producer sends m again after a timeout. Or a consumer's *handler*, the code that works on m,
+fails and publishes m again for its own service. In both cases only the first send says where m belongs in causal order,
+so the later ones become local events (`OTHER`). In the second case, that delivery has failed.
+
+`execution` has the events as arrays, and `table` has the same as rows of `tables.EVENTS`. For OpenTelemetry's spans,
+`readers.span_messages` does this job.
+"""
 
 from __future__ import annotations
 
@@ -25,31 +33,32 @@ def merge_retries(execution: Execution, table: pa.Table) -> tuple[Execution, Arr
 
     A retry comes from the first sender, or from a handler whose service then gets the message again.
     """
-    e, failed = execution, np.zeros(execution.events, bool)
-    is_repeated = np.bincount(e.message[e.kind == SEND], minlength=len(e.messages) + 1) > 1  # index -1: no message
-    events = np.flatnonzero(is_repeated[e.message] & ((e.kind == SEND) | (e.kind == DELIVER))).tolist()
+    message, kind, failed = execution.message, execution.kind, np.zeros(execution.events, bool)
+    # The extra entry at the end is for the index -1, which means no message.
+    is_repeated = np.bincount(message[kind == SEND], minlength=len(execution.messages) + 1) > 1
+    events = np.flatnonzero(is_repeated[message] & ((kind == SEND) | (kind == DELIVER))).tolist()
     if not events:
-        return e, failed
+        return execution, failed
     rows = dict(zip(events, table.select(["key", "service", "message"]).take(events).to_pylist(), strict=True))
-    service = {event: row["service"] or int(e.process[event]) for event, row in rows.items()}
-    last_delivery = {(e.message[event], service[event]): event for event in events if e.kind[event] == DELIVER}
-    kind = e.kind.copy()
-    for event, first, handler in _find_resends(e, events):
-        has_new_destination = not set(_destinations(e, event)) <= set(_destinations(e, first))
+    service = {event: row["service"] or int(execution.process[event]) for event, row in rows.items()}
+    last_delivery = {(message[event], service[event]): event for event in events if kind[event] == DELIVER}
+    kind = kind.copy()
+    for event, first, handler in _find_resends(execution, events):
+        has_new_destination = not set(_destinations(execution, event)) <= set(_destinations(execution, first))
         if has_new_destination or not _is_same_message(rows[first], rows[event]):
             continue
         if handler is None:
             if service[first] == service[event]:
                 kind[event] = OTHER
-        elif last_delivery[e.message[event], service[event]] != handler:  # else the handler only forwards it
+        elif last_delivery[message[event], service[event]] != handler:  # else the handler only forwards it
             kind[event], failed[handler] = OTHER, True
-    return replace(e, kind=kind), failed
+    return replace(execution, kind=kind), failed
 
 
 def _find_resends(execution: Execution, events: list[int]) -> list[_Resend]:
     """Return the sends among `events` that are not the origin of their message."""
     handlers: dict[tuple[int, int], int] = {}  # the latest delivery by message and process
-    origins: dict[int, int] = {}
+    origins: dict[int, int] = {}  # the first send of each message, outside any handler of it
     repeats = []
     for event in events:
         message, process = execution.message[event], execution.process[event]

@@ -1,8 +1,16 @@
-"""The other readings of spans that do not show when a handler ran, or whether it failed.
+"""Rewrite a log's events under the other interpretations (*readings*) of spans that leave something open.
 
-The audit first takes such spans in the way that is most favourable to the system: a receive span that may be a poll is
-one, and a handler whose end is not recorded ends at once. If another reading gives another answer, the audit is
-incomplete. `tables.EVENTS` has the columns for these readings.
+A *span* is a timed operation in a trace of OpenTelemetry. A "receive" span may cover only the wait for a message (a
+*poll*), or the application's work on it (a *handler*). It may also hide when that work ended, and whether it failed.
+The audit first takes the reading that is most favourable to the system: such a span is a poll, and a handler ends at
+once. It then checks the tables that this module returns. If they give another answer, the audit is incomplete.
+
+The readers leave the alternatives in columns of `tables.EVENTS`, which are null where a span is clear:
+
+- `earliest_time` and `earliest_tick`: when the delivery happened if the span is a handler. A *tick* is the rank of a
+  time, and `settled` is the tick at which an event is over.
+- `latest_end`: until when the handler may have run.
+- `is_presumed`: the handler counts as `failed` only because its message came again.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Where an audit runs: in this process, or on which Spark."""
+"""Decide whether an audit runs in this process or on Spark, and on which session.
+
+Spark is used if the user names a master or passes a session or a DataFrame, or if the logs are very large. The rows of
+a Spark DataFrame have no order of their own, unlike the lines of a file, so the checks for that are here too. `order`
+is the user's choice of what orders the events: "lines", "time" or None.
+"""
 
 from __future__ import annotations
 
@@ -19,15 +24,12 @@ SPARK_THRESHOLD = 2**30
 
 
 class Cluster(NamedTuple):
-    """--master, --memory in bytes, and the caller's session. `frame` is the Spark DataFrame to audit, if there is one.
+    """The user's options for Spark."""
 
-    The only log is then a sample of its rows.
-    """
-
-    master: str | None = None
-    memory: int = DEFAULT_MEMORY
-    spark: SparkSession | None = None
-    frame: DataFrame | None = None
+    master: str | None = None  # such as local[4] or spark://HOST:PORT
+    memory: int = DEFAULT_MEMORY  # of each executor, in bytes
+    spark: SparkSession | None = None  # the caller's session
+    frame: DataFrame | None = None  # the DataFrame to audit; the only log is then a sample of its rows
 
     def is_needed(self, logs: Sequence[Log]) -> bool:
         """Return whether to audit these logs on Spark. Raises UsageError if so and the options do not suit it."""
@@ -44,7 +46,7 @@ class Cluster(NamedTuple):
         [log] = logs
         layout = log.form.layout
         if log.format == SPANS or (layout.sampled_fields("clock") and not layout.sampled_fields("message")):
-            return  # spans are ordered by their times, and events with vector clocks by these
+            return  # OpenTelemetry's spans are ordered by their times, and events with vector clocks by these
         if order is None:
             raise UsageError(
                 'the rows of a Spark DataFrame have no order; give order="time" if a column says when each event '

@@ -1,9 +1,13 @@
-"""Check the order of each execution in a task of its own, with the code of a local audit.
+"""The last step of an audit on Spark: check each *execution* (recorded run) in one task, with the code of a local
+audit.
 
-Causality passes through all keys and processes of an execution, so one task must see all its events. Those of a large
-execution arrive with numbers in place of their strings (see `numbering`), and with their keys already checked by
-DataFrame operations (see `key_windows`). The driver gets only the results.
-`docs/reference/spark.md` states the memory for each event.
+The input is a DataFrame of all events (schema `tables.EVENTS`). The output is one row for each execution
+(`tables.PARTS`), with its verdict and its findings. The driver gets only these rows, in batches that it can store.
+
+Causality passes through all keys and processes of an execution, so one task must see all its events. For a large
+execution, Spark relieves that task in two ways. It checks the keys by their timestamps first (`key_windows`), and it
+replaces ids and texts by 64-bit *numbers* (`numbering`). The task uses a placeholder, a *stand-in*, for each number. If
+its result shows some, their strings are looked up, and the task runs again with those.
 """
 
 from __future__ import annotations
@@ -30,7 +34,7 @@ TASK_EVENTS = 250_000
 TASK_EXECUTIONS = 50
 """A task gets about this many events, or this many executions if that is less work."""
 RESULTS = PARTS.append(pa.field("shown", pa.list_(pa.int64())))
-"""`shown` has the numbers whose strings a result lacks."""
+"""What a task returns: a row of `PARTS`, and in `shown` the numbers whose stand-ins appear in it."""
 
 
 def audit_executions(
@@ -110,7 +114,8 @@ def _audit_batch(
             row = audit(name, table, options)
             yield pa.Table.from_pylist([row | {"shown": stand_ins.find_shown(row)}], RESULTS)
 
-    # The analysis puts the events of spans in their `sequence`. Spark can do that on disk, and without a second copy.
+    # The analysis needs the events of OpenTelemetry's spans sorted by the column `sequence`, and all others by line.
+    # Spark can sort on disk, and without a second copy.
     order = ("execution", F.asc_nulls_last("sequence"), "file", "line", "serial")
     columns = [*EVENTS.names, ORDERED_RUN] if ORDERED_RUN in events.columns else EVENTS.names
     ordered = events.repartition(tasks, "execution").sortWithinPartitions(*order).select(*columns)

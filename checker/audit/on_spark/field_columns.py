@@ -1,7 +1,11 @@
 """Read the fields of Parquet, DataFrames, NDJSON and CSV as Spark columns, without Python on the executors.
 
-Logs come in more variants than Spark's functions read as precede's own readers do. So each row says whether it is
-*plain*, which here means that both would get the same values from it.
+This is the fast path of an audit with --sequence (see `sequence_columns`). `read_fields` takes some logs and the names
+of their fields, in which "a.b" is nested, and returns a DataFrame with a column expression for each.
+
+precede's own readers understand more variants than Spark's functions do, such as a record inside a string, and the
+audit must give the same result with either. So each row also says whether it is *plain*: both would get the same values
+from it. If one row is not, the caller falls back on precede's readers.
 """
 
 from __future__ import annotations
@@ -29,6 +33,7 @@ if TYPE_CHECKING:
     from pyspark.sql import Column, DataFrame
 
 CORRUPT = "precede_corrupt"
+"""The field in which `from_json` puts a line that it cannot parse."""
 STRICT_JSON = {"allowSingleQuotes": "false", "allowNonNumericNumbers": "false", "columnNameOfCorruptRecord": CORRUPT}
 JSON_SURPRISE = r"^[\[{]|^-?\d+[.eE][\d.eE+-]*$"
 """Matches the values that Spark and Python spell differently as strings: objects, arrays and fractions."""
@@ -37,12 +42,12 @@ CSV_SURPRISE = r'^# |["{=\x1b\x1a\ufeff]'
 
 
 class Fields(NamedTuple):
-    """The rows of some logs, with `FILE` and `LINE`, and expressions for their fields."""
+    """The rows of some logs, and expressions for their fields."""
 
-    frame: DataFrame
+    frame: DataFrame  # with the columns `FILE` (the index of the log) and `LINE`
     columns: dict[str, Column]
-    """By the names of the layout. A field that the logs cannot have is missing."""
-    is_plain: Column
+    """The expression for each field, by name. A field that the logs cannot have is missing."""
+    is_plain: Column  # true for each plain row
     is_text: bool
     """Whether the rows are lines, all of whose fields are strings."""
 
@@ -74,7 +79,7 @@ def _select_schema(log: Log, names: Sequence[str]) -> pa.Schema:
 
 
 def _read_table(rows: DataFrame, names: Sequence[str]) -> Fields | None:
-    """A field is a column, or lies in a column of structs."""
+    """Return the fields of a table, each a column or a part of a struct; None if one lies in a map or a string."""
     from pyspark.sql import functions as F
     from pyspark.sql.types import StructType
 
@@ -91,6 +96,7 @@ def _read_table(rows: DataFrame, names: Sequence[str]) -> Fields | None:
 
 
 def _read_csv(lines: DataFrame, header: CsvHeader, names: Sequence[str]) -> Fields | None:
+    """Cut the lines below the header at its separator. Return None for spaces, whose runs count as one."""
     from pyspark.sql import functions as F
 
     if header.separator == " ":
@@ -105,7 +111,10 @@ def _read_csv(lines: DataFrame, header: CsvHeader, names: Sequence[str]) -> Fiel
 
 
 def _read_json(lines: DataFrame, names: Sequence[str]) -> Fields | None:
-    """A field with dots in its name is either spelled so, or lies in nested objects."""
+    """Parse each line as a JSON object with strings in these fields; None if their names do not allow that.
+
+    A field with dots in its name is either spelled so, or lies in nested objects. The schema has both forms.
+    """
     from pyspark.sql import functions as F
 
     paths = {name: name.split(".") for name in names}

@@ -1,4 +1,8 @@
-"""DataFrame operations that the steps of an audit share. All of them work over Spark Connect too."""
+"""The DataFrame operations that the steps of an audit on Spark share.
+
+They cache results, convert Arrow's types to Spark's, run Python functions on Arrow tables in the executors, and fetch
+small results. All of them work over Spark Connect too, which offers no SparkContext and so no RDDs.
+"""
 
 from __future__ import annotations
 
@@ -98,9 +102,10 @@ def map_tables(frame: DataFrame, function: TableFunction, schema: pa.Schema) -> 
 
 
 def map_events(events: DataFrame, function: TableFunction, schema: pa.Schema) -> DataFrame:
-    """Like `map_tables`, for `EVENTS` or drafts. Unknown destinations arrive as an empty list, which means the same.
+    """Like `map_tables`, for rows with the columns of `tables.EVENTS`.
 
-    Spark takes quadratic time in the rows of a batch to convert a column of lists that are all null.
+    Unknown destinations arrive as an empty list in place of null, which means the same. Spark takes quadratic time in
+    the rows of a batch to convert a column of lists that are all null.
     """
     from pyspark.sql import functions as F
 

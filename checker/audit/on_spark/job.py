@@ -1,4 +1,10 @@
-"""Run an audit on Spark: open the session, run the steps, and explain a failure in one line."""
+"""Run an audit on Spark: open the session, run the steps, and explain a failure in one line.
+
+`audit_on_spark` checks causal order. It parses the logs into a DataFrame of events (`tables.EVENTS`), replaces long
+strings by numbers, and audits each *execution* (recorded run) to a row of `tables.PARTS`. `open_sequence_check` does
+the same for --sequence, which checks that a consumer's offsets rise. Both fill in the `survey`, the counts of how much
+of each log was understood. Logs of *spans*, the timed operations in OpenTelemetry's traces, take steps of their own.
+"""
 
 from __future__ import annotations
 
@@ -85,6 +91,7 @@ def audit_on_spark(
         events = parsed.build_events(context.caches, numbering)
         options = options._replace(partly_read=survey.adopt(survey_events(survey.logs, events)))
         events = events.where(f"kind != {IGNORED}")
+        # Files that each hold one process of the same run form one execution.
         if survey.joined:
             events = events.replace(list(survey.joined), list(survey.joined.values()), ["execution"])
         yield from audit_executions(context, events, numbering, options, done)
@@ -96,6 +103,7 @@ def open_sequence_check(
 ) -> Iterator[Callable[[SequenceRules], SequenceCounts]]:
     """Fill in `survey`, and provide a function that checks all records. Raises EnvironmentProblem or UsageError."""
     with _open_context(cluster, survey.options, progress) as context:
+        # Spark's own functions can read most logs, which is much faster. Other logs are parsed in Python.
         if (plain := read_plain_rows(context, survey)) is None:
             events = _parse(context, survey).build_events(context.caches, Numbering())
             survey.adopt(survey_events(survey.logs, events))

@@ -1,12 +1,16 @@
-"""Match sends with deliveries, and check each key, with DataFrame operations and no Python on the executors.
+"""Find the keys whose deliveries are in order by their timestamps, with DataFrame operations on all executors.
 
-A join gives each delivery the time and the key of its send. A window then goes through the deliveries of one consumer
-and key. A delivery passes if its handler starts after all earlier ones have ended, and its message was sent later than
-theirs. Those that pass form an *ordered run*. A key that lies within one run is in order, provided that the times
-agree with causality. The task that follows causality checks that proviso, and compares only the remaining keys (see
-`audit.handlers.ordered_runs`).
+With --key, the messages that share a key, such as an order id, must be handled in causal order. Only a single task that
+sees all events of an *execution* (recorded run) can follow causality. This step takes most keys off that task.
 
-Spark sorts a key on disk if need be, so a very frequent one costs time but no memory.
+A join gives each delivery the time and the key of its send. A window then goes through the deliveries of one key at one
+*consumer*, a service with all its replicas. A delivery passes if its *handler* (the work on it) starts after all
+earlier ones have ended, and its message was sent later than theirs. Those that pass form an *ordered run*. A key that
+lies within one run is in order, provided that the times agree with causality. The single task checks that proviso, and
+compares only the remaining keys (see `audit.handlers.ordered_runs`).
+
+The input has the columns of `tables.EVENTS`. Spark sorts a key on disk if need be, so a very frequent one costs time
+but no memory.
 """
 
 from __future__ import annotations
@@ -47,12 +51,13 @@ def _check_keys(events: DataFrame) -> DataFrame:
 
     matched = events.where(_is_delivery()).join(_list_sends(events), MESSAGE, "left")
     key = F.coalesce("key_of_send", "key")
-    # Each handler gets the longest time that any reading of its span allows.
+    # Where the log leaves open when a handler ran, take the earliest start and the latest end.
     start, end = F.least("time", "earliest_time"), F.greatest("time", "earliest_time", "end", "latest_end")
     group = Window.partitionBy("execution", key, *_guess_consumer()).orderBy(start, "message")
     earlier = group.rowsBetween(Window.unboundedPreceding, -1)
 
     def exceeds(own: Column, others: Column) -> Column:
+        """Return whether `own` is known, and greater than `others` in all earlier rows of the window."""
         return own.isNotNull() & F.coalesce(own > F.max(others).over(earlier), F.lit(True))
 
     passes = exceeds(start, end) & exceeds(F.col("sent"), F.col("sent"))

@@ -6,6 +6,9 @@ replaces each of them by a 64-bit hash, its *number*, and the memory of a task d
 The task gives each number a short *stand-in* such as `~17~`, so that it can run the code of a local audit. Its result
 then shows some stand-ins. Spark looks up those few strings, and the task runs again with them. So the result is that of
 a local audit, down to the layout of its diagrams.
+
+An *execution* is one recorded run. Its events have the columns of `tables.EVENTS`, as do *drafts*, the provisional
+events of OpenTelemetry's spans. A column keeps its strings if the audit looks inside them, or if two hashes collide.
 """
 
 from __future__ import annotations
@@ -33,8 +36,9 @@ if TYPE_CHECKING:
 MIN_EVENTS = 250_000
 """Smaller executions go to their task as they are: they fit into it anyway, and it takes a second or two."""
 COLUMNS = ("message", "key", "name", "text", "trace")
+"""The columns that may be replaced."""
 COUNTER = r"(^|#)\p{N}+$"
-"""Matches the ids that `message_ids` and `retries` may take for counters."""
+"""Matches the ids that are bare numbers, such as 17 or a#17. The audit treats these specially, since they may recur."""
 WHITESPACE = r"(?U)[\s\x1c-\x1f]+"
 SURROGATES = range(0xD800, 0xE000)
 STAND_IN = re.compile(r"~([0-9]{1,9})~")
@@ -144,6 +148,7 @@ class StandIns:
     def __init__(self, known: Mapping[int, str]) -> None:
         self.known_numbers = pa.array(list(known), pa.int64())
         self.known_strings = pa.array(list(known.values()), pa.string())
+        # The stand-ins start above any real string that looks like one.
         lookalikes = (int(found[1]) for string in known.values() if (found := STAND_IN.fullmatch(string)))
         self.first = 1 + max(lookalikes, default=-1)
         self.numbers = np.zeros(0, np.int64)  # of the stand-ins, from `first` on

@@ -1,4 +1,14 @@
-"""Have the executors parse logs. A `Parser` says what to make of lines and rows, and this module how they get there."""
+"""Have Spark's executors parse logs. A `Parser` says what to make of lines and rows, and this module how they get
+there.
+
+`parse_logs` returns one cached DataFrame for all logs. It gets their contents to the executors in one of three ways:
+
+- Logs at a URL, and a user's DataFrame, go through Spark's own readers, which have the cluster's credentials.
+- Other files are cut into *splits*, ranges that Python on an executor opens and reads by itself.
+- Standard input is parsed by the driver, which alone has a copy of it.
+
+`EventParser` gives the audit's table of events (`tables.EVENTS`). OpenTelemetry's spans have a parser of their own.
+"""
 
 from __future__ import annotations
 
@@ -34,6 +44,7 @@ ERROR = "error"
 THIS_LOG = "(this log)"
 """Stands for the log in such a message, since the executor's name for it is absolute and need not be valid Unicode."""
 COUNTS = pa.schema([("split", pa.int64()), ("lines", pa.int64()), ("has_open_cell", pa.bool_())])
+"""The result of counting the lines of a split: its index, and a `LineCount`."""
 
 
 class Context(NamedTuple):
@@ -174,6 +185,7 @@ def _use_spark_readers(spark: SparkSession, logs: list[Log], parser: Parser) -> 
     """Yield groups of logs with their parsed rows. Leave out those that turn out to need precede's readers."""
     from pyspark.sql import functions as F
 
+    # Spark reads a group of files at once: Parquet files with one schema, CSV files, or all other texts.
     tables: dict[tuple[pa.Schema, tuple[str, ...]], list[Log]] = defaultdict(list)
     texts: dict[bool, list[Log]] = defaultdict(list)
     for log in logs:
@@ -187,6 +199,7 @@ def _use_spark_readers(spark: SparkSession, logs: list[Log], parser: Parser) -> 
             yield group, _parse_rows(rows, group, parser)
     for is_csv, group in texts.items():
         lines = spark_readers.read_lines(spark, group)
+        # no row goes on in the next line
         if not is_csv or is_empty(lines.where(F.col("value").rlike(splits.OPEN_CELL))):
             yield group, _parse_lines(lines.withColumn("value", F.col("value").cast("binary")), group, parser)
 

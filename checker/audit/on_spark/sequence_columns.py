@@ -1,8 +1,16 @@
-"""Select the records of --sequence with DataFrame operations alone, if all rows are plain (see `field_columns`).
+"""The fast path of --sequence on Spark: select the records to compare with DataFrame operations alone.
 
-Only the key, the position, the time and the content differ from row to row. The other fields, such as the consumer,
-the partition and the verb, take few values. So one aggregate lists their *combinations*, the driver applies the rules
-of a local audit to one row of each, and a broadcast join gives every row the answer for its combination.
+That audit checks that a number in a consumer's records, the *position*, rises. Which lines count, and which of them
+belong together, is decided by rules in Python, which would be slow on billions of rows. But only the key, the position,
+the time and the content differ from row to row. The other, *shared* fields, such as the consumer, the partition and the
+verb, take few values. So one aggregate lists their *combinations*, the driver applies the rules to one row of each, and
+a broadcast join gives every row the answer for its combination.
+
+Example: a billion rows of two consumers and eight partitions have 16 combinations, and Python sees 16 rows.
+
+This works only if all rows are *plain*: Spark's functions get the same values from them as precede's own readers would.
+Otherwise `read_plain_rows` returns None, and `sequence_records` does the job. The `layout` lists the fields for each
+*meaning*, such as "key" or "sequence" (the position). `EVENTS` is the audit's table of parsed lines.
 """
 
 from __future__ import annotations
@@ -46,6 +54,7 @@ ISO_TIME = r"^(19[7-9]|2[01]\d)\d-\d\d-\d\d[T ]([01]\d|2[0-3]):[0-5]\d:[0-5]\d(\
 OWN = ("key", "sequence", "time")
 """The meanings whose values differ from row to row."""
 LABELS = ("consumer", "replica", "stream")
+"""The columns that say whose record it is, and in which partition. Spark gets a small integer for each name."""
 
 
 class _Value(NamedTuple):
@@ -58,7 +67,7 @@ class _Value(NamedTuple):
 class PlainRows(NamedTuple):
     """The rows of the logs, their combinations with the `count` of each, and an `EVENTS` row for each combination."""
 
-    frame: DataFrame
+    frame: DataFrame  # the result of `_select_columns`
     combinations: pa.Table
     events: pa.Table
 
@@ -80,13 +89,14 @@ def read_plain_rows(context: Context, survey: LogSurvey) -> PlainRows | None:
     if fields is None or rows is None:
         return None
     context.progress("Spark reads the logs")
+    # List the combinations, each with its number of rows, its first line, and whether all its rows are plain.
     by = [name for name in rows.columns if name not in (*OWN, "content", "details", "line", "is_plain")]
     totals = rows.groupBy(*by).agg(F.count("*").alias("count"), F.min("line").alias("first"), F.every("is_plain"))
     combinations = collect_as_arrow(totals.toDF(*by, "count", "first", "is_plain").limit(MAX_COMBINATIONS + 1))
     if not _are_plain(combinations, fields):
         return None
     events = _normalise(combinations, [name for name in shared if name in fields.columns], layout)
-    if pc.any(pc.match_substring_regex(events["message"], "[/:]")).as_py():  # it has an epoch or a subposition
+    if pc.any(pc.match_substring_regex(events["message"], "[/:]")).as_py():  # positions of several parts, as MySQL's
         return None
     survey.adopt(_survey(logs, rows, combinations.select(by), events, combinations))
     return PlainRows(rows, combinations.select([*by, "count"]), events)
@@ -101,13 +111,18 @@ def _list_shared_fields(layout: FieldLayout) -> list[str]:
 
 
 def _select_columns(fields: Fields, layout: FieldLayout, shared: list[str]) -> DataFrame | None:
-    """Return the `OWN` fields, whether a row has each, the shared ones, and `is_plain`; None for odd types."""
+    """Return the columns that the check needs; None if a field has a type that only precede's readers convert.
+
+    They are `file` and `line`; `shared_0`, `shared_1` ... for the shared fields; each of the `OWN` meanings, with
+    `has_key` and so on; the hashes `content` and `details`; and `is_plain`.
+    """
     from pyspark.sql import functions as F
 
     present = [fields.columns[name] for name in shared if name in fields.columns]
     columns = [column.alias(f"shared_{number}") for number, column in enumerate(present)]
     if any(kind not in (*INTEGERS, "string", "boolean", "void") for _, kind in fields.frame.select(*columns).dtypes):
         return None
+    # Convert each of the `OWN` meanings, and collect the conditions for a plain row in `tests`.
     tests = [fields.is_plain]
     for meaning, convert in zip(OWN, (_convert_key, _convert_position, _convert_time), strict=True):
         names = [name for name in layout.fields.get(meaning, ()) if name in fields.columns]
@@ -129,16 +144,18 @@ def _select_columns(fields: Fields, layout: FieldLayout, shared: list[str]) -> D
             tests.append(~F.coalesce(column.rlike(JSON_SURPRISE), F.lit(False)))
         if fields.is_text and names and (meaning == "sequence" or any("." in name for name in names)):
             tests.append(column.isNotNull())  # else the line may be an envelope around a record
+    # Hash the fields that tell messages apart. JSON in them is not plain, since its keys would have to be sorted.
     columns += _hash_identities(fields, layout)
     compared = (name for meaning in IDENTITY_MEANINGS for name in layout.fields.get(meaning, ()))
     texts = (fields.columns[name].cast("string") for name in compared if name in fields.columns)
-    tests += [~F.coalesce(text.contains(JSON_OBJECT_MARK), F.lit(False)) for text in texts]  # its keys must be sorted
+    tests += [~F.coalesce(text.contains(JSON_OBJECT_MARK), F.lit(False)) for text in texts]
     is_plain = F.coalesce(reduce(and_, tests), F.lit(False)).alias("is_plain")
     return fields.frame.select(F.col(FILE).alias("file"), F.col(LINE).alias("line"), *columns, is_plain)
 
 
 def _hash_identities(fields: Fields, layout: FieldLayout) -> list[Column]:
-    """Return hashes that stand for the columns `content` and `details` of `EVENTS`."""
+    """Return two hashes that tell messages apart: of the payload (`content`), and of the fields that may or may not
+    belong to the message (`details`). If a row has a message id, both are the hash of that."""
     from pyspark.sql import functions as F
 
     def list_values(meaning: str) -> list[Column]:
@@ -177,7 +194,7 @@ def _convert_position(position: Column, kind: str) -> _Value | None:
 
 
 def _convert_time(time: Column, kind: str) -> _Value | None:
-    """The result orders the rows as the readers' times do, which are floats."""
+    """Return times as floats, which order the rows as those of precede's readers do. `kind` is Spark's type."""
     from pyspark.sql import functions as F
 
     if kind == "timestamp":
@@ -211,7 +228,7 @@ def _are_plain(combinations: pa.Table, fields: Fields) -> bool:
 
 
 def _normalise(combinations: pa.Table, shared: list[str], layout: FieldLayout) -> pa.Table:
-    """Return one `EVENTS` row for each combination, whose index is its `line`."""
+    """Return one `EVENTS` row for each combination, whose index is its `line`. An own field gets the value 1."""
     columns = dict(zip(shared, _list_shared(combinations), strict=True))
     for meaning in OWN:
         for name in layout.fields.get(meaning, [])[:1]:
@@ -252,7 +269,7 @@ def _attach(rows: DataFrame, combinations: pa.Table, chosen: Any, answers: dict[
 def _survey(
     logs: Sequence[Log], rows: DataFrame, combinations: pa.Table, events: pa.Table, totals: pa.Table
 ) -> list[ReadStats]:
-    """Return the statistics of each log."""
+    """Return how much of each log was understood. `totals` has the `count` and `first` line of each combination."""
     answers = {name: events[name] for name in ("kind", "word", "unusable")} | {"is_keyed": pc.is_valid(events["key"])}
     columns = [events["file"], *answers.values(), totals["count"], totals["first"]]
     grouped = pa.table(columns, [*GROUP.names, "count", "first"]).group_by(GROUP.names)
@@ -267,6 +284,7 @@ def _select_records(rows: DataFrame, combinations: pa.Table, events: pa.Table, r
     """Decide which combinations are records and in which ordering groups, and return their rows."""
     from pyspark.sql import functions as F
 
+    # Apply the rules to the combinations, and count the rows of those that are left out, by cause.
     delivering, left_out = list_delivering_processes(events), Counter[str]()
     records, _ = select_records(events, rules, delivering)
     sizes = combinations["count"].to_pylist()
@@ -276,6 +294,7 @@ def _select_records(rows: DataFrame, combinations: pa.Table, events: pa.Table, r
     compared = [row for row in records.to_pylist() if row["key"] is not None or not rules.key]
     count = sum(sizes[row["line"]] for row in compared)
     left_out.update(unusable=0, keyless=sum(sizes[index] for index in records["line"].to_pylist()) - count)
+    # Give each row the answers for its combination.
     codes = {name: code for code, name in enumerate({one for label in LABELS for one in records[label].to_pylist()})}
     answers = {label: pa.array([codes[name] for name in records[label].to_pylist()], pa.int32()) for label in LABELS}
     frame = _attach(rows, combinations.drop_columns("count"), records["line"], answers | {"shared_key": records["key"]})

@@ -1,4 +1,10 @@
-"""Select the records of --sequence from parsed events. This serves every format, with Python on the executors."""
+"""Select the records that --sequence compares, on Spark, from events that precede's readers have parsed.
+
+That audit checks that a number in a consumer's records, the *position*, rises. Sends, failed attempts and other lines
+must be left out first. Here the executors run the selection of a local audit on each batch of events (`tables.EVENTS`).
+That serves every format, but is slower than `sequence_columns`, which needs no Python. The result goes to
+`sequence_windows`, with the facts that say which groupings of the records it must compare.
+"""
 
 from __future__ import annotations
 
@@ -25,11 +31,15 @@ MAX_DIGITS = 36
 ROWS = pa.schema(
     [*RECORDS, ("position", pa.string()), ("number", pa.string()), ("left_out", pa.string()), ("count", pa.int64())]
 )
-"""A record with its position, or else the `count` of some events that are `left_out` for one cause."""
+"""A row is either a record, with its `position` in a form that sorts and its `number` if it is a whole one, or else the
+`count` of some events that are `left_out` for one cause."""
 
 
 def encode_position(position: Position) -> str:
-    """Return a string that sorts as the position does: for each number its length, and then its digits."""
+    """Return a string that sorts as a tuple of integers does: for each number 500 + its length, and then its digits.
+
+    So (9,) gives "5019", and (10,) gives "50210". A negative number has 500 - its length, and its digits complemented.
+    """
     parts = []
     for number in position:
         length = len(str(abs(number)))
@@ -41,6 +51,7 @@ def select_parsed_records(context: Context, events: DataFrame, rules: SequenceRu
     """Return the records among all `EVENTS`."""
     from pyspark.sql import functions as F
 
+    # A process that logs deliveries may also log mere receipts, which do not count.
     deliverers = events.where(F.col("kind") == DELIVER).select("process").distinct()
     delivering = [row["process"] for row in collect_rows(deliverers)]
 
@@ -50,13 +61,16 @@ def select_parsed_records(context: Context, events: DataFrame, rules: SequenceRu
             yield _add_positions(records)
             yield pa.Table.from_pylist([{"left_out": cause, "count": n} for cause, n in left_out.items()], ROWS)
 
+    # Select the records. `serial` tells apart those that share a line.
     rows = map_events(events.select(*EVENTS.names), select, ROWS)
     rows = context.caches.keep(rows.withColumn("serial", F.monotonically_increasing_id()))
+    # Count what is left out, by cause. The rows without a cause are compared.
     cause = F.when(F.col("position").isNull(), "unusable").when(F.col("key").isNull() & bool(rules.key), "keyless")
     rows = rows.withColumn("left_out", F.coalesce("left_out", cause))
     totals = collect_rows(rows.groupBy("left_out").agg(F.sum(F.coalesce("count", F.lit(1))).alias("count")))
     left_out = Counter({row["left_out"]: row["count"] for row in totals})
     compared = left_out.pop(None, 0)
+    # Find out which columns vary.
     groups = rows.where("left_out IS NULL").agg(
         (F.min("file") < F.max("file")).alias("has_files"),
         (F.count_distinct("consumer", "replica") > F.count_distinct("consumer")).alias("has_replicas"),

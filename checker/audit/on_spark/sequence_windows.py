@@ -1,8 +1,15 @@
-"""Check --sequence with window functions, without Python on the executors. `sequences.rules` defines the terms.
+"""Check on Spark that the positions in a consumer's log rise (--sequence), with window functions and no Python.
 
-One window over all records finds the *suspects*: those not above the highest earlier position of their group. Only for
-these does a join look up the first records of their own position and of that highest one, which tell a repeat from a
-regression. Spark sorts a group on disk if need be, so a very frequent key costs time but no memory.
+A *record* is one message that a consumer took, and its *position* is its offset or version. Positions must rise within
+each *ordering group*, such as the records of one consumer, *stream* (partition) and key. In 0, 2, 1, 2, 5, the 1 is a
+*regression*, the second 2 is a *repeat*, and 3 to 4 is a *gap*. Different messages with one position are a *tie*. A log
+may not say which records share a group, so several groupings (*comparisons*) are tried, from the narrowest to the
+widest. A finding in a grouping that is only a guess is *undecided*. The counts equal those of `sequences.check`.
+
+One window over all records finds the *suspects*: those not above the highest earlier position of their group. They are
+usually few. Only for these does a join look up the first records of their own position and of that highest one, which
+tell a repeat from a regression. Spark sorts a group on disk if need be, so a very frequent key costs time but no
+memory.
 """
 
 from __future__ import annotations
@@ -50,11 +57,11 @@ class Records(NamedTuple):
     frame: DataFrame
     compared: int
     """How many are compared: with --key, those that have one."""
-    left_out: Counter[str]
-    has_files: bool
-    has_replicas: bool
-    has_streams: bool
-    has_consumers: bool
+    left_out: Counter[str]  # how many lines are no records, by cause
+    has_files: bool  # whether there are several
+    has_replicas: bool  # whether some consumer has several
+    has_streams: bool  # whether there are several
+    has_consumers: bool  # likewise
     shares_replicas: bool
     """Whether a replica belongs to several consumers, so that its ordering groups are not within theirs."""
     has_numbers: bool
@@ -82,9 +89,8 @@ def check_records(records: Records, rules: SequenceRules, caches: Caches) -> Seq
     comparisons = rules.list_comparisons(
         records.has_files, records.has_replicas, records.has_streams, records.has_consumers
     )
-    if not (
-        records.has_replicas or records.shares_replicas
-    ):  # then both form the same ordering groups, and share a window
+    if not (records.has_replicas or records.shares_replicas):
+        # Replicas and consumers then form the same groups, so their comparisons can share a window.
         comparisons = [one._replace(columns=_name_consumers(one.columns)) for one in comparisons]
     findings = checker.compare(counts, compared, comparisons, rules)
     if rules.gaps:
@@ -107,13 +113,14 @@ class _Suspects(NamedTuple):
 
     frame: DataFrame
     suspects: int
-    groups: int
-    has_falling_times: bool
-    has_equal_times: bool
+    groups: int  # all groups, with or without suspects
+    has_falling_times: bool  # whether the times contradict the order of the lines in some group
+    has_equal_times: bool  # whether two positions of a group have one time, and nothing else orders them
 
 
 class _Checker(NamedTuple):
-    """The steps of the check. `order` has the columns by which an ordering group's records are sorted."""
+    """The steps of the check. `order` has the columns by which a group's records are sorted. `place` and
+    `shares_replicas` are as in `Records`."""
 
     order: list[str]
     place: Sequence[str]
@@ -128,6 +135,8 @@ class _Checker(NamedTuple):
         from pyspark.sql import Window
         from pyspark.sql import functions as F
 
+        # The totals come from the main grouping. `lanes` counts its groups, and `pairs` their positions after the
+        # first.
         main = self.find_suspects(records, rules.group_columns, counts.records)
         counts.lanes, counts.pairs = main.groups, counts.records - main.groups
         counts.has_contrary_times, counts.has_equal_times = main.has_falling_times, main.has_equal_times
@@ -144,6 +153,7 @@ class _Checker(NamedTuple):
             [totals] = collect_rows(sums.toDF("known", "same", "late"))
             counts.has_late_repeats = totals["late"] > 0
             counts.pairs, counts.ties = counts.pairs - totals["known"], totals["known"] - totals["same"]
+        # Find the suspects of each comparison, and reuse those of the main grouping where possible.
         for priority, comparison in enumerate(comparisons):
             columns = comparison.columns
             is_within_consumer = "consumer" in columns or ("replica" in columns and not self.shares_replicas)
@@ -161,7 +171,7 @@ class _Checker(NamedTuple):
             else:
                 own = self.explain(affected, self.find_suspects(affected, columns, size).frame, columns)
             found.append(_name_findings(own, comparison, rules).withColumn("priority", F.lit(priority)))
-        if len(found) > 1:
+        if len(found) > 1:  # each record keeps the finding of its first comparison
             rank = F.row_number().over(Window.partitionBy(*self.place).orderBy("priority"))
             found = [_unite(found).withColumn("rank", rank).where("rank = 1").drop("rank")]
         return [frame.drop("priority") for frame in found]
@@ -182,10 +192,10 @@ class _Checker(NamedTuple):
             is_tied = (previous["time"] == F.col("time")) & (previous["position"] != F.col("position"))
         marked = hashed.withColumns({"highest": F.max("position").over(earlier), "falls": falls, "is_tied": is_tied})
         is_first, is_suspect = F.col("highest").isNull(), F.col("position") <= F.col("highest")
-        # Each suspect forms a group of its own, and the other records that count fall into the one group null.
-        suspect = F.when(is_suspect, F.struct(*dict.fromkeys([*group, *self.place]), "position", "highest")).alias(
-            "suspect"
-        )
+        # One aggregate both lists the suspects and counts the rest: each suspect gets a row of its own, and all other
+        # records share the row null.
+        description = F.struct(*dict.fromkeys([*group, *self.place]), "position", "highest")
+        suspect = F.when(is_suspect, description).alias("suspect")
         marked_groups = marked.where(is_first | is_suspect | F.col("falls") | F.col("is_tied")).groupBy(suspect)
         flags = [F.bool_or(name).alias(name) for name in ("falls", "is_tied")]
         kept = self.caches.keep(marked_groups.agg(F.count_if(is_first).alias("groups"), *flags))
@@ -212,6 +222,7 @@ class _Checker(NamedTuple):
             firsts[name] = F.first(F.struct("position", "value", *self.place)).over(window)
         earlier = Window.partitionBy(*group).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, -1)
         marked = relevant.withColumns(firsts).withColumn("highest", F.max("first").over(earlier))
+        # A position is known, or a message repeated, if its first record is in another place than this one.
         is_known, is_repeat = (
             reduce(or_, (F.col(f"{first}.{name}") != F.col(name) for name in self.place)) for first in firsts
         )

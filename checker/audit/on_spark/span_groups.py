@@ -1,8 +1,16 @@
-"""Turn the spans of a whole log into events, without any task that holds more than a part of the spans.
+"""Turn the spans of a whole log into events on Spark, without any task that holds more than a part of the spans.
 
-A join on span ids and message ids finds the traces that refer to each other, as a send and its deliveries do. The
-connected components of that graph are the *groups*. The executors interpret each group with the rules of a local audit
-(`readers.spans`). A *unit* is the set of files that form one execution.
+A *span* is a timed operation in a trace of OpenTelemetry. A consumer's span refers to its message's send, which is
+often in another trace, and one task must see both to match them. So `interpret_spans` takes these steps:
+
+1. Parse the spans into rows (`span_parsing`), and merge the *surveys* of their attributes into facts about the log.
+2. Join on span ids and message ids, to find the traces that refer to each other. The connected components of that graph
+   are the *groups*.
+3. Interpret each group with the rules of a local audit. That gives *drafts* (`DRAFTS`), provisional rows of the audit's
+   table of events (`EVENTS`).
+
+`InterpretedSpans.assemble` later sorts and finishes the drafts of each *unit*: the files that form one *execution*, or
+recorded run. All files are one unit, unless they repeat each other's ids.
 """
 
 from __future__ import annotations
@@ -44,6 +52,8 @@ ALL_FILES = -1
 
 
 class _Unit(NamedTuple):
+    """The name of a unit's execution, and what is known about all its spans."""
+
     execution: str
     facts: SpanFacts
 
@@ -88,7 +98,7 @@ def interpret_spans(context: Context, logs: Sequence[Log]) -> tuple[InterpretedS
     unit = (F.lit(ALL_FILES) if is_one else F.col("file")).alias("unit")
     context.progress(f"Spark matches the sends and deliveries of {sum(counts.values()):,} spans")
     grouped = _group_spans(spans.withColumn("unit", unit), tasks=2 + sum(counts.values()) // TASK_SPANS)
-    has_positions = bool(options.fields.get("sequence"))
+    has_positions = bool(options.fields.get("sequence"))  # --sequence needs no drafts: each span gives its final rows
     schema = EVENTS if has_positions else DRAFTS
     drafts = _interpret(grouped, units, schema).unionByName(_list_broken_lines(rows, schema))
     drafts = context.caches.keep(drafts if has_positions else drafts.withColumn("unit", unit))
@@ -155,10 +165,13 @@ def _link_traces(spans: DataFrame) -> DataFrame:
     """Return pairs of a `trace` and an `other` that share an id, enough to connect all that do."""
     from pyspark.sql import functions as F
 
+    # A message id that is a bare number counts within its topic, and is stored as "ID TOPIC". If one has no topic, all
+    # are compared without theirs.
     counters: Column = F.col("counters")
     if not is_empty(spans.where(F.exists(counters, lambda counter: counter.endswith(" ")))):
-        counters = F.transform(counters, lambda counter: F.substring_index(counter, " ", 1))  # it may be of any topic
+        counters = F.transform(counters, lambda counter: F.substring_index(counter, " ", 1))
     references = spans.select("unit", "trace", F.explode(F.concat("references", counters)).alias("id"))
+    # Link each trace that uses an id to the lowest trace that does.
     uses = references.select("trace", F.xxhash64("unit", "id").alias("id"))
     shared = uses.groupBy("id").agg(F.min("trace").alias("other"), F.max("trace").alias("last")).where("other < last")
     return uses.join(shared, "id").where("trace != other").select("trace", "other").distinct()
@@ -184,6 +197,7 @@ def _rank_by_start(spans: DataFrame) -> DataFrame:
     from pyspark.sql import Window
     from pyspark.sql import functions as F
 
+    # One window over a whole file would run in one task. So rank within slices of time, and add the earlier slices.
     sliced = spans.withColumn("slice", F.shiftright("start", SLICE_BITS))
     earlier = Window.partitionBy("file").orderBy("slice").rowsBetween(Window.unboundedPreceding, -1)
     offsets = sliced.groupBy("file", "slice").count().withColumn("offset", F.sum("count").over(earlier))

@@ -1,4 +1,10 @@
-"""The executors' first step on spans: parse each into a row with the ids by which other spans may refer to it."""
+"""The executors' first step on OpenTelemetry's spans: parse each into a row, with the ids by which others may refer to
+it.
+
+A *span* is a timed operation in a trace. `span_groups` joins these rows on their ids, to bring each send into one task
+with its deliveries. The span itself travels as a JSON string, and is decoded only there. Each batch of spans also gets
+one row with its *survey*: the attribute names and processes that occur in it, which the driver merges.
+"""
 
 from __future__ import annotations
 
@@ -57,34 +63,38 @@ def decode_survey(text: str, overrides: Mapping[str, str]) -> SpanSurvey:
 
 @dataclass(frozen=True)
 class SpanParser:
-    """A `reading.Parser` for spans. `overrides` has the attributes that the user named."""
+    """Turns parts of logs into `SPAN_ROWS`. Its methods are those of `reading.Parser`.
+
+    `overrides` maps a meaning such as "key" to the attribute that the user named for it.
+    """
 
     overrides: Mapping[str, str]
     schema = SPAN_ROWS
 
     def has_lines(self, log: Log) -> bool:
-        """See `Parser`."""
+        """Return whether each line of a log is a whole JSON value, so that its parts can be parsed apart."""
         return span_files.has_span_lines(log.path)
 
     def list_columns(self, log: Log, stored: list[str]) -> list[str]:
-        """See `Parser`."""
+        """Return the columns of a table that hold the parts of a span."""
         return list(find_span_columns(stored).values())
 
     def parse_text(self, log: Log, blocks: Iterable[Line]) -> Iterator[pa.Table]:
-        """See `Parser`."""
+        """Parse blocks of whole lines, each with the number of its first line."""
         return self._parse(log, (value for block in blocks for value in json_documents.scan_block(log.path, *block)))
 
     def parse_rows(self, log: Log, rows: pa.Table, lines: Any) -> Iterator[pa.Table]:
-        """See `Parser`."""
+        """Parse the rows of a table, which the array `lines` numbers."""
         batches = rows.to_batches(parquet_logs.SPAN_BATCH_ROWS)
         records = (record for batch in batches for record in parquet_logs.convert_span_batch(batch))
         return self._parse(log, zip(lines.tolist(), records, strict=True))
 
     def parse_whole(self, log: Log) -> Iterator[pa.Table]:
-        """See `Parser`."""
+        """Read and parse a whole log."""
         return self._parse(log, span_files.read_span_values(log.path))
 
     def _parse(self, log: Log, values: Iterable[tuple[int, Any]]) -> Iterator[pa.Table]:
+        """Yield tables of `SPAN_ROWS`, given JSON values or rows with their line numbers."""
         usual = {meaning: list(names) for meaning, names in ATTRIBUTES.items()}
         named = {meaning: [name] if name else [] for meaning, name in self.overrides.items()}
         graph = SpanGraph([], SpanFacts(usual | named, {}, False, []))  # only to read ids and topics
@@ -112,6 +122,7 @@ def _list_spans(values: Iterable[tuple[int, Any]]) -> Iterator[tuple[int, Span |
 def _describe(span: Span, graph: SpanGraph) -> dict[str, Any]:
     """Return the columns of a span. Too many references do no harm: they only make the groups of spans larger."""
     references, counters = {span.id, span.parent}, set()
+    # A message id may be in the span's attributes, in those of a link, or spread over both.
     holders: list[tuple[Attributes, ...]] = [(span.attributes,)]
     for _, target, link in span.links:
         references.add(target)

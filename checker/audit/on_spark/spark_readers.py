@@ -1,4 +1,9 @@
-"""Read logs with Spark's own readers, without Python on the executors, and number each line or row."""
+"""Read logs with Spark's own readers, without Python on the executors, and number each line or row.
+
+An audit reports each finding with its file and line, and relies on the order of the lines. Spark's readers give
+neither, so this module adds the columns `FILE` and `LINE`. They also skip or decompress files by their names, and know
+only UTF-8. `choose_readable` picks the logs for which that makes no difference; the others are read through `splits`.
+"""
 
 from __future__ import annotations
 
@@ -91,6 +96,7 @@ def read_lines(spark: SparkSession, logs: Sequence[Log]) -> DataFrame:
         F.col("_metadata.file_block_start").alias("block"),
         F.monotonically_increasing_id().alias("id"),
     )
+    # The ids are consecutive within a block. So a line's number is its id plus an offset for its block.
     blocks = collect_rows(lines.groupBy("path", "block").agg(F.min("id").alias("id"), F.count("*").alias("lines")))
     numbers = _number_files(logs, {block["path"] for block in blocks})
     offsets = []

@@ -1,7 +1,10 @@
-"""Count how much of each log was understood (see `read_stats`), with aggregates in place of rows on the driver.
+"""Count on Spark how much of each log was understood, with the same result as `ReadStats` gives in one process.
 
-A *group* is the set of a log's events that agree in all that `ReadStats` asks of one. So the statistics of a single
-event, multiplied by the size of its group, are those of the group.
+The report lists the lines that were skipped, or have unknown verbs or unusable fields, and too many of them make the
+audit incomplete. `ReadStats.add` computes that from parsed lines (`tables.EVENTS`), but the driver must not fetch them
+all. So Spark only counts *groups*: the events of a log that agree in all columns at which `ReadStats` looks. The
+statistics of a single event, multiplied by the size of its group, are those of the group. A `LineTally` is a number of
+lines with the first few line numbers.
 """
 
 from __future__ import annotations
@@ -20,6 +23,8 @@ if TYPE_CHECKING:
     from pyspark.sql import DataFrame
 
 GROUP = pa.schema([*map(EVENTS.field, ("file", "kind", "word", "unusable")), ("has_key", pa.bool_())])
+"""The columns that form a group. `word` is a verb that means no send or delivery, and `unusable` has a bit for each
+field whose value could not be used."""
 MAX_GROUPS = 10 * MAX_WORDS
 """The most groups with a word for one log and kind. A field of free text would otherwise give one for each line."""
 Group = dict[str, Any]
@@ -33,6 +38,7 @@ def survey_events(logs: Sequence[Log], events: DataFrame) -> list[ReadStats]:
 
     keyed = events.withColumn("has_key", F.col("key").isNotNull())
     groups = keyed.groupBy(*GROUP.names).agg(F.count("*").alias("count"), F.min("line").alias("first"))
+    # Beyond `MAX_GROUPS`, all words become "other".
     rank = F.row_number().over(Window.partitionBy("file", "kind").orderBy("first", "word", "unusable", "has_key"))
     kept_word = F.when(rank <= MAX_GROUPS, F.col("word")).when(F.col("word").isNotNull(), "other")
     merged = groups.withColumn("word", kept_word).groupBy(*GROUP.names)
@@ -73,6 +79,7 @@ def _list_tallies(stats: ReadStats) -> Iterator[LineTally]:
 
 def _add_group(total: ReadStats, one: ReadStats, lines: LineTally) -> None:
     """Add a group with these `lines`, given the statistics of `one` of its events."""
+    # The attributes of `ReadStats` are counts, tallies, or tallies by word.
     for name, value in vars(one).items():
         own = getattr(total, name)
         if isinstance(value, int):

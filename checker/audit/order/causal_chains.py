@@ -4,6 +4,11 @@ A *chain* is a sequence of messages, each sent after its sender delivered the pr
 b to q, q delivers b and sends c to r, and r delivers c first. Then c is *early*, a is *late* (overtaken), and the chain
 (b) shows that a precedes c. A *copy* is a message on its way to one destination; an event's *rank* is its index in
 `EventOrder.events`. Throughout, `e` is an event, `m` a message, `c` a copy and `p` a process.
+
+`paired` links these: `send[m]` is an event, the copies of m are `copy_start[m]` to `copy_end[m]`, and copy c is one of
+`message_of[c]`, goes `to[c]`, and is `delivered[c]` in that event (-1: never). `role[e]` is SEND, DELIVER or neither,
+and `position[e]` is the index of e within its process. `order.events` lists all events in an order that respects
+causality. Functions marked `@kernel` are compiled, and get their working memory as arguments.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -154,7 +159,9 @@ def _search_causal_pair(
 ) -> tuple[int, int, bool]:
     """Search backwards from each early copy's send; return (copy, overtaken message, whether the pair is minimal).
 
-    The search for `early[k]` goes back to the rank `oldest[k]`.
+    The search for `early[k]` goes back to the rank `oldest[k]`. Going backwards, a delivery gives its message a chain
+    that is one longer than that of its process, and a send passes its message's chain on to the sender. Each send of an
+    overtaken message is a candidate. After `max_steps` events, the best pair so far is returned.
     """
     best_length, best_copy, best_late = UNREACHED, early[0], -1
     steps = 0

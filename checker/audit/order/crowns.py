@@ -12,6 +12,9 @@ deliveries form one instant, and undelivered messages are ignored.
 4. `_find_any_crown` always finds one, which may not be the smallest.
 
 Throughout, `e` is an event, `m` a message, `c` a copy (a message to one destination), and `p` and `q` are processes.
+`paired` links them: `send[m]` is an event, the copies of m are `copy_start[m]` to `copy_end[m]`, `delivered[c]` is an
+event or -1, and `role[e]` is SEND, DELIVER or neither. `order.events` lists the events in an order that respects
+causality, and `order.rank[e]` is the index of e there. Functions marked `@kernel` are compiled.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -42,7 +45,7 @@ MAX_SEARCHED = 1500
 class _SynchronousReplay(NamedTuple):
     """The state of a replay in which a message is removed as soon as all its events are next at their processes."""
 
-    cursors: ProcessCursors
+    cursors: ProcessCursors  # p's next event is `events[next[p]]`, until `next[p]` reaches `end[p]`
     message: Int32s  # [e]
     is_relevant: Bools  # [e]: e is the send or a delivery of a message that is delivered somewhere
     events_missing: Int32s  # [m]: how many of its events are not yet next at their processes
@@ -195,7 +198,7 @@ class SendPrecedence(NamedTuple):
     """Which sends precede which deliveries. j may follow i in a crown if `known[j, sender[i]] >= number[i]`."""
 
     ids: Array  # [i]: the number in the execution of the i-th message considered
-    sender: Array
+    sender: Array  # [i]
     number: Array  # [i]: its number among the sends of its sender, from 1
     known: Array  # [i, q]: how many sends of process q causally precede some delivery of i
 

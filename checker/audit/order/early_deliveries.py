@@ -6,6 +6,11 @@ d, which the log tells in advance. Example: p sends a and then b to d, and d del
 
 So causal pasts need not be stored. Each process keeps a vector with, for each d, the largest position of a copy to d in
 its past. Messages carry the vector, and deliveries merge it, as with vector clocks.
+
+Below, e is an event, m a message and c a copy. `paired` links them: the copies of m are `copy_start[m]` to
+`copy_end[m]`, copy c goes `to[c]` and is `delivered[c]` in that event (-1: never), and `role[e]` is SEND, DELIVER or
+neither. `order.events` lists the events in an order that respects causality; `order.rank[e]` is the index of e there.
+Functions marked `@kernel` are compiled and cannot allocate, so the vectors in transit live in a pool of *slots*.
 """
 
 from __future__ import annotations
@@ -21,6 +26,7 @@ from ..matching.message_pairs import EventOrder, Pairing
 from ..tables import DELIVER, SEND
 
 NEVER = 2**31 - 1
+"""The position of a copy that is never delivered: later than any other."""
 MAX_BYTES = 2 * 2**30
 """The memory limit for the vectors of messages in transit."""
 

@@ -1,12 +1,17 @@
-"""Decide whether an audit without a violation may say "holds", and explain why it compared no ordered pair.
+"""Decide whether an audit that found no violation may say "holds", and if it compared nothing, explain why.
 
-An *ordered pair* is two deliveries that had to be in order. These pairs are the evidence for "holds": a log without one
-could not have shown a violation. The exceptions are small, complete logs, in which the absence of pairs is a fact about
-the run, and no gap in what the audit saw.
+An *ordered pair* is two deliveries that had to be in order: they go to one receiver, and the send of one message
+causally precedes that of the other. These pairs are the evidence for "holds". A log without one could not have shown a
+violation, so its audit is incomplete. The only exceptions are small, complete logs that really have no such pair.
 
-Example: with `--key id`, where every message has its own id, no two deliveries are compared. `find_cause` then returns
-"distinct-keys", and `Evidence.check` turns that into "incomplete" with the advice in `CAUSES`. `consumers` defines
-consumers and replicas, and `ordered_pairs` defines ordering groups.
+Example: with `--key id`, only messages with the same `id` must be in order. If every message has its own id, nothing is
+compared. `find_cause` then returns "distinct-keys" for that *execution* (recorded run). `Evidence` collects the pairs
+and causes of all executions, and its `check` gives "incomplete" with the advice in `CAUSES`.
+
+To find the cause, the pairs are counted again with fewer restrictions, until some appear. A *consumer* is a set of
+processes, its *replicas*, that share the work of handling messages. An *attempt* is one delivery event; it may fail and
+be repeated. A *batch* is a set of messages sent or handled at once. A *span* is a timed operation in a trace of
+OpenTelemetry. A `CausalFlow` has the sends and deliveries that define causal order.
 """
 
 from __future__ import annotations
@@ -28,16 +33,15 @@ sender of its own, which more likely means that the wrong field was taken for th
 
 
 class Cause(NamedTuple):
-    """Why an execution has no ordered pair. `reason` may mention `{key}`.
+    """Why an execution has no ordered pair, and what the user can do about it."""
 
-    `hides_pairs`: a consumer does get causally ordered messages, but they were all left out. Then the execution is
-    incomplete, however many pairs the other executions have. `excuse`: why the log may hold all the same, if it may.
-    """
-
-    reason: str
+    reason: str  # it may mention `{key}`, the field of --key
     remedy: str
     hides_pairs: bool = False
+    """Whether a consumer does get causally ordered messages, but they were all left out. Then the audit is incomplete,
+    however many pairs the other executions have."""
     excuse: str = ""
+    """Why the log may hold although nothing was compared; empty if it may not."""
 
 
 JOIN_EXECUTIONS = "if the executions are parts of one run, join them with --together NAME or --field execution="
@@ -118,17 +122,20 @@ UNKNOWN_CAUSE = Cause(
     "no consumer gets two causally ordered messages within --window",
     "give a larger --window, or audit the log without --follow to learn more",
 )
+"""The cause if --follow has seen only a part of the log at a time, so that no better one is known."""
 
 
 def find_cause(handlers: Handlers, check: OrderCheck, by_clocks: bool) -> str | None:
     """Return the code in `CAUSES` for a check without an ordered pair; None if it has a pair, or no delivery at all.
 
-    `by_clocks`: the messages were inferred from vector clocks.
+    `handlers` has the events of the execution: `attempts` lists its delivery events, `consumer` has a number for each
+    event, and `key` and `sender` have one for each message. `check.not_compared` counts what the check left out, by
+    cause. `by_clocks` says that the messages were inferred from vector clocks, and not from ids.
     """
     if check.pairs or not len(handlers.attempts):
         return None
     execution, paired = handlers.execution, handlers.paired
-    # Unlike the flow of the check, this one orders the sends of a batch, so that it shows what the batch hides.
+    # The check gives the sends of a batch no order. This flow keeps that of the log, so that their pairs show.
     flow = build_flow(
         handlers.order.events, execution.process, execution.message, handlers.role, paired.send, paired.position
     )
@@ -138,10 +145,11 @@ def find_cause(handlers: Handlers, check: OrderCheck, by_clocks: bool) -> str | 
 def _find_hiding_cause(handlers: Handlers, check: OrderCheck, flow: CausalFlow) -> str | None:
     """Return why the causally ordered messages of a consumer were left out; None if no consumer has any."""
     per_key = bool(handlers.rules.key)
-    events = handlers.choose(per_key, last=False)
+    events = handlers.choose(per_key, last=False)  # one attempt for each message and receiver
     message, consumer = handlers.execution.message[events], handlers.consumer[events]
     if check.not_compared.get("processes"):
         return "processes"
+    # Narrow the groups step by step, as the check does. The step at which the pairs vanish is the cause.
     if per_key:
         if not _has_pairs(flow, message, consumer):
             return None
@@ -151,11 +159,12 @@ def _find_hiding_cause(handlers: Handlers, check: OrderCheck, flow: CausalFlow) 
             return _blame_key(handlers.key[np.unique(message)])
     elif not _has_pairs(flow, message, handlers.execution.process[events]):
         return "replicas" if _has_pairs(flow, message, consumer) else None
+    # The check's own groups have pairs, so it has dropped them for one of three reasons.
     return next((cause for cause in ("failed", "concurrent") if check.not_compared.get(cause)), "batches")
 
 
 def _blame_key(key: Array) -> str:
-    """Return how the key separates all ordered messages. `key` has the number of each delivered message's, or -1."""
+    """Return why no two ordered messages share a key. `key` numbers the key of each delivered message (-1: none)."""
     known = key[key >= 0]
     if len(known) > 1 and len(np.unique(known)) == len(known):
         return "distinct-keys"
@@ -165,6 +174,7 @@ def _blame_key(key: Array) -> str:
 def _find_absence_cause(handlers: Handlers, check: OrderCheck, flow: CausalFlow, by_clocks: bool) -> str:
     """Return why the log shows no consumer that gets two causally ordered messages."""
     execution, omitted = handlers.execution, check.not_compared
+    # First the signs that the log lacks something. "unconsumed" counts the sends that nobody delivers.
     for cause in ("unhandled", "unmatched"):
         if omitted.get(cause):
             return cause
@@ -175,7 +185,7 @@ def _find_absence_cause(handlers: Handlers, check: OrderCheck, flow: CausalFlow,
         return "local"
     messages = np.unique(delivered)
     is_small = len(messages) <= MAX_EXCUSED_MESSAGES
-    if not _has_pairs(flow, messages, np.zeros_like(messages)):
+    if not _has_pairs(flow, messages, np.zeros_like(messages)):  # not even with all messages in one group
         return "unrelated" if is_small else "many-senders"
     # Vector clocks count every event, and each receipt was checked against them. So a short exchange of requests and
     # replies, the usual first example of such a log, provably hides no delivery. Ids alone cannot show that.
@@ -184,6 +194,7 @@ def _find_absence_cause(handlers: Handlers, check: OrderCheck, flow: CausalFlow,
 
 
 def _has_pairs(flow: CausalFlow, message: Array, group: Array) -> bool:
+    """Return whether two causally ordered messages share a group. `message[i]` is in the group number `group[i]`."""
     return OrderingGroups(flow, message, group).count_pairs() > 0
 
 
@@ -194,11 +205,11 @@ def hides_pairs(cause: str | None) -> bool:
 
 @dataclass
 class Evidence:
-    """The ordered pairs of the executions of an audit. `key` is the field of --key, and `logs` the number of files."""
+    """What an audit has compared, summed over its executions."""
 
-    key: str | None = None
-    logs: int = 1
-    pairs: int = 0
+    key: str | None = None  # the field of --key
+    logs: int = 1  # the number of files
+    pairs: int = 0  # the ordered pairs that were compared
     executions: int = 0
     executions_without_pairs: int = 0
     first_execution: dict[str, str] = field(default_factory=dict)
@@ -222,7 +233,8 @@ class Evidence:
     @property
     def excuse(self) -> str:
         """Why the audit may hold without a pair; empty if it has pairs, or if it may not."""
-        is_cut_up = self.is_partial or self.executions > self.logs  # as by a field that differs in every message
+        # A log with several executions may be one run, cut up by a field such as `run` that differs in every message.
+        is_cut_up = self.is_partial or self.executions > self.logs
         if self.pairs or is_cut_up or self._main_code is None:
             return ""
         return CAUSES[self._main_code].excuse
@@ -236,6 +248,7 @@ class Evidence:
             code = None  # what a window lacks may be just outside it
         cause = CAUSES[code] if code else UNKNOWN_CAUSE
         reason, evaluated = cause.reason.format(key=shorten(self.key or "")), self.pairs
+        # One execution with hidden pairs outweighs the pairs of all others. `require_evidence` says "incomplete" for 0.
         if code and cause.hides_pairs and self.executions > 1 and not self.is_partial:
             reason, evaluated = f"in {shorten(self.first_execution[code])}, {reason}", 0
         return require_evidence(Verdict.HOLDS, evaluated, reason=reason, remedy=cause.remedy)

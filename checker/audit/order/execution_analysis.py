@@ -11,11 +11,16 @@ at each destination. A *copy* is a message on its way to one destination. `EVENT
 - Remove unusable lines, and put the events in the order in which they happened.
 - Identify the messages, by their ids (`message_ids`) or from vector clocks (`clock_inference`).
 - Pair deliveries with sends (`message_pairs`), and find those that are *early*: ahead of a causal predecessor. A plain
-  log goes to `early_deliveries`. One with keys, retries or handlers that take time goes to `handler_order`, which
-  defines *attempts* and *races*.
+  log goes to `early_deliveries`. One with keys, retries or *handlers* (the code that works on a message) that take time
+  goes to `handler_order`. There a message may have several delivery events (*attempts*), of which one counts, and two
+  handlers of one key that overlap are a *race*.
+- Where the log allows another interpretation, such as the order of its times in place of that of its lines, check that
+  too. A violation that only one interpretation has is withdrawn.
 - Classify the execution, and find the simplest example of a violation.
 
-Whatever leaves the answer open is reported as a *problem*, with a code from `PROBLEM_CODES`.
+Whatever leaves the answer open is reported as a *problem*, with a code from `PROBLEM_CODES`. Findings are `Pairs`:
+parallel arrays of a delivery `event`, the `message` that it overtakes, and that one's delivery `other` (-1: none).
+A *span* is a timed operation in a trace of OpenTelemetry.
 """
 
 from __future__ import annotations
@@ -53,6 +58,7 @@ FAULT_MESSAGES = {
     message_pairs.DELIVERED_TWICE: ("received-twice", "message {} arrives again at {}"),
     message_pairs.NOT_ADDRESSED: ("not-addressed", "message {} is delivered at {}, to which it is not addressed"),
 }
+"""For each reason why pairing ignores an event: the problem's code, and its text."""
 MAX_PROCESSES = 4096
 MAX_EXAMPLES = 20
 """The most violations among which the one with the shortest chain is chosen, in a check of handlers."""
@@ -71,19 +77,19 @@ class Analysis:
     """The number of problems with each code."""
     ambiguities: Counter[str] = field(default_factory=Counter)
     """How often the vector clocks left messages unclear, by cause."""
-    execution: Execution | None = None
+    execution: Execution | None = None  # the events as arrays; None if the log has no usable one
     paired: Pairing | None = None  # links deliveries to sends
-    order: EventOrder | None = None
+    order: EventOrder | None = None  # the events in an order that respects causality
     held: HoldBack | None = None  # for each copy, the delivery that it should have waited for
     early: Array = field(default_factory=lambda: np.zeros(0, np.int64))  # copies delivered too early, in order
     early_fifo: Array = field(default_factory=lambda: np.zeros(0, np.int64))  # those that also violate FIFO
     overtook_undelivered: int = 0  # copies that overtook only messages that were never delivered
-    causal_pair: ViolatingPair | None = None
-    fifo_pair: ViolatingPair | None = None
-    crown: Crown | None = None
+    causal_pair: ViolatingPair | None = None  # the simplest example of a violation of causal order
+    fifo_pair: ViolatingPair | None = None  # the same for FIFO
+    crown: Crown | None = None  # a cycle of messages that rules out synchronous communication
     by_clocks: bool = False  # the messages were inferred from vector clocks
     notes: list[str] = field(default_factory=list)
-    handlers: Handlers | None = None
+    handlers: Handlers | None = None  # the attempts, with their consumers, keys and times
     check: OrderCheck = field(default_factory=OrderCheck)  # its early deliveries are those of `early`, in that order
     key_check: OrderCheck | None = None  # without --key: what it would find with the log's likeliest key
     uncertain_keys: list[str] = field(default_factory=list)  # those with a finding in only some readings of the spans
@@ -263,7 +269,10 @@ def _report_equal_times(analysis: Analysis, execution: Execution, table: pa.Tabl
 
 
 def _compare_span_readings(analysis: Analysis, table: pa.Table, rules: OrderRules) -> None:
-    """Report the findings that only some readings of the spans have (see `span_readings`). They are no violations."""
+    """Report the findings that depend on when a handler ran, where its span does not show that. They are no violations.
+
+    The check has used the most favourable times. `span_readings` gives the events under two other interpretations.
+    """
 
     def analyse(events: pa.Table) -> Analysis:
         other = Analysis(analysis.name, "incomplete")
@@ -354,6 +363,7 @@ def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
     _report_pairs(analysis, handlers, "never-handled", check.skipped, "{} is handled, but the earlier {} never is")
     text = "{} is handled before {}, which may be the earlier one"
     _report_pairs(analysis, handlers, "concurrent", check.concurrent, text)
+    # If every attempt was left out, "no violation" would say nothing.
     left_out = check.not_compared["failed"] + check.not_compared.get("keyless", 0)
     if left_out == len(chosen) > 1:
         analysis.report_at(handlers.execution, int(chosen[0]), "none-compared", "each delivery failed or lacks the key")

@@ -1,7 +1,12 @@
-"""Find the processes that have both spans and logged lines, if the order between the two may decide the verdict.
+"""Find the processes whose events come from two sources, if the unknown order between the two may decide the verdict.
 
-Nothing shows to which request a line belongs, so that order is unknown. The analysis puts a process's lines after its
-spans, and `concurrency` takes them for a request of their own. `EVENTS` is the table of parsed lines (see `tables`).
+An audit can combine *spans*, the timed operations in OpenTelemetry's traces, with ordinary log lines. If one process
+has both, nothing shows how they interleave, and the analysis simply puts its lines after its spans. Example: if a span
+shows that p delivers a, and a line that p sends b, then a seems to precede b, although it may not. `execution_analysis`
+reports such *mixed* processes as a problem, and withdraws the findings that may rest on that order.
+
+`handlers` has the events of the run as arrays (`execution`) and as a table, in which only spans have a `sequence`. A
+finding (`Pairs`) is a delivery `event` and the `other` one with which it is out of order.
 """
 
 from __future__ import annotations
@@ -17,14 +22,11 @@ from ..tables import OTHER, SEND
 
 
 class MixedProcesses(NamedTuple):
-    """`first_lines` has the first event from a line at each such process. `is_span` has an entry for each event.
+    """The processes that have both spans and lines."""
 
-    Unless `has_certain_findings`, even an early delivery may rest on the unknown order.
-    """
-
-    first_lines: Array
-    is_span: Array
-    has_certain_findings: bool
+    first_lines: Array  # for each of them, its first event that comes from a line
+    is_span: Array  # for each event of the run, whether it comes from a span
+    has_certain_findings: bool  # if false, even an early delivery may rest on the unknown order
 
     def select_known(self, pairs: Pairs) -> Pairs:
         """Return the pairs of two spans, or of two lines."""
@@ -40,6 +42,7 @@ def find_mixed_processes(handlers: Handlers) -> MixedProcesses | None:
     has_message = (execution.kind != OTHER) & (execution.message >= 0)
 
     def find_in_both(values: Array, chosen: Array) -> Array:
+        """Return the values, such as processes, that occur both in `chosen` spans and in `chosen` lines."""
         return np.intersect1d(values[chosen & is_span], values[chosen & ~is_span])
 
     mixed = find_in_both(execution.process, has_message)
@@ -52,5 +55,6 @@ def find_mixed_processes(handlers: Handlers) -> MixedProcesses | None:
         return None
     lines = np.flatnonzero(has_message & ~is_span & np.isin(execution.process, mixed))
     first_lines = lines[np.sort(np.unique(execution.process[lines], return_index=True)[1])]
+    # The check for keys and handlers treats lines and spans as concurrent, so its findings do not rest on their order.
     has_threads = bool(handlers.rules.key) or not handlers.is_plain
     return MixedProcesses(first_lines, is_span, has_threads and not shares_messages)

@@ -1,7 +1,13 @@
-"""Draw space-time diagrams of violations: the messages of a violating pair or crown, their chain, and nearby events.
+"""Draw space-time diagrams of the violations that an audit has found.
 
-An excerpt of the log becomes a trace that keeps the log's names, and `render` draws it. A *crown* is a cycle of
-messages in which each send causally precedes a delivery of the next; it rules out synchronous communication.
+A log is too long to draw. So each violation becomes a `Scene`, the few messages that show it. Their events, with a few
+nearby ones, become a `Trace` (the model checker's format for runs) with the log's names, and `render` draws that.
+
+A *copy* is a message on its way to one destination. It is *early* if it is delivered before a causal predecessor, the
+*late* message, and a *chain* of messages leads from the send of that one to its own. A *crown* is a cycle of messages
+in which each send causally precedes a delivery of the next; it rules out synchronous communication. Events, messages,
+copies and processes are numbers. `paired` links each message to its send, copies and deliveries. `order.events` lists
+the events in an order that respects causality, and an event's *rank* is its index there.
 """
 
 from __future__ import annotations
@@ -39,7 +45,7 @@ class Scene(NamedTuple):
     """The subject of a diagram: `process` (-1 for a crown) delivered `message` too early, ahead of the message
     `before`. `messages` lists all messages of the violation, including those of its causal chains."""
 
-    property: str
+    property: str  # the one that is violated: CausalOrder or Synchronous
     explanation: str
     messages: tuple[int, ...]
     message: int
@@ -94,7 +100,8 @@ def _explain_early_delivery(builder: DocumentBuilder, index: int) -> ViolatingPa
     analysis, until = builder.analysis, int(builder.delays.until[index])
     execution, paired, order = analysis.execution, analysis.paired, analysis.order
     assert execution is not None and paired is not None and order is not None
-    if analysis.held is None:  # the check of handlers has found it
+    # `until` is the delivery that it should have waited for.
+    if analysis.held is None:  # the check for keys and retries ran, which has already named the overtaken message
         return link_handlers(analysis, analysis.check.early, index)
     if until < 0:  # the overtaken message is never delivered, so it must be searched for
         return find_smallest_causal_pair(execution, paired, order, analysis.early[index : index + 1])
@@ -131,11 +138,13 @@ def _select_excerpt(
 ) -> tuple[list[int], list[int]]:
     """Return the processes and ordered events to draw: those of the scene's messages, and those in between if they
     are at most `context`."""
+    # The processes: the senders, and the one that delivers too early, or for a crown all receivers.
     copies = {m: paired.copies(m) for m in scene.messages}
     senders = {int(execution.process[paired.send[m]]) for m in scene.messages}
     receivers = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}
     receivers |= {scene.replica} - {-1}
     involved = sorted(senders | receivers if len(senders | receivers) <= MAX_PROCESSES else senders)
+    # The violation's own events. `alone` has them in order, without any context.
     own = [int(paired.send[m]) for m in scene.messages]
     own += [int(paired.delivered[c]) for m in scene.messages for c in copies[m] if int(paired.to[c]) in involved]
     ranks = sorted({int(order.rank[e]) for e in own if e >= 0 and order.rank[e] >= 0})

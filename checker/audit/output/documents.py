@@ -1,8 +1,21 @@
-"""Convert the analysis of an execution into its JSON document and table rows, using the log's names and line numbers.
+"""Describe the analysis of one execution (a recorded run) as JSON, with the names and line numbers of the log.
 
-The document includes the delay that holding back each early delivery would have caused. A *copy* is a message on its
-way to one destination; it is *early* if it was delivered before a causal predecessor (the *late* message). A *crown* is
-a cycle of messages that rules out synchronous communication.
+The `Analysis` knows events, messages and processes only as indices into arrays. `DocumentBuilder` turns it into the
+execution's *document*: its entry in the output of `precede audit --json`, from which the text report is made too. It
+also gives the rows of the tables that --out stores.
+
+Example: p sends a to r and then b to q. q delivers b and sends c to r, and r delivers c before a. Then c is *early*, a
+is *late*, the two are a *violating pair*, and the *chain* (b) shows that a precedes c. The document also has the
+*delay* that it would have cost to hold c back until a. A *copy* is a message on its way to one destination. A *crown*
+is a cycle of messages, each sent before a delivery of the next, which rules out synchronous communication.
+
+Three parts of the analysis recur below:
+
+- `execution` has the process, message, file, line and time of each event.
+- `paired` links them: `send[m]` is the send event of message m, and `copies(m)` are its copies. Copy c is one of
+  `message_of[c]`, goes `to[c]`, and is `delivered[c]` in that event (-1: never). `position[e]` is the index of event e
+  within its process.
+- `check` has the findings, each as arrays of a delivery `event` and the `other` delivery with which it is out of order.
 """
 
 from __future__ import annotations
@@ -26,21 +39,21 @@ from ..tables import shorten
 
 
 class Delays(NamedTuple):
-    """How long each copy in `Analysis.early` should have waited. `until`: the delivery to wait for (an event, or -1 if
-    it never happens). `events`: the process's events in between. `time`: the duration, NaN if unknown."""
+    """How long each early delivery should have waited. The arrays are parallel to `Analysis.early`."""
 
-    until: Array
-    events: Array
-    time: Array
+    until: Array  # the delivery event to wait for; -1 if it never happens
+    events: Array  # by how many events of its process that one is later; -1 likewise
+    time: Array  # by how much time, in the log's unit; NaN if unknown
 
 
 def compute_delays(analysis: Analysis) -> Delays:
     """Return how long each early copy would have been held back until all its predecessors were delivered."""
-    execution, paired, (here, until, _) = analysis.execution, analysis.paired, analysis.check.early
+    execution, paired = analysis.execution, analysis.paired
+    here, until = analysis.check.early.event, analysis.check.early.other
     if execution is None or paired is None or not len(analysis.early):
         nothing = np.zeros(0, np.int64)
         return Delays(nothing, nothing, np.zeros(0))
-    is_local = execution.process[until] == execution.process[here]  # the events of two replicas cannot be counted off
+    is_local = execution.process[until] == execution.process[here]  # between two processes, there is no count
     between = np.where(is_local, paired.position[until] - paired.position[here], 0)
     time = np.where(until >= 0, execution.time[until] - execution.time[here], np.nan)
     time = np.where(np.abs(execution.time[here]) > 1e9, time.round(6), time)  # the precision of seconds since 1970
@@ -49,13 +62,13 @@ def compute_delays(analysis: Analysis) -> Delays:
 
 def summarise_delays(analysis: Analysis, delays: Delays) -> dict[str, Any]:
     """Return the `delays` field of an execution's JSON document."""
-    late = delays.events[delays.events >= 0]
+    waits = delays.events[delays.events >= 0]
     time = delays.time[np.isfinite(delays.time)]
     return {
-        "held": len(late),
+        "held": len(waits),
         "held_for_ever": int((delays.events < 0).sum()),
-        "events_total": int(late.sum()),
-        "events_most": int(late.max(initial=0)),
+        "events_total": int(waits.sum()),
+        "events_most": int(waits.max(initial=0)),
         "time_total": float(time.sum()) if len(time) else None,
         "time_most": float(time.max()) if len(time) else None,
     }
@@ -63,13 +76,14 @@ def summarise_delays(analysis: Analysis, delays: Delays) -> dict[str, Any]:
 
 FROM_IDS, FROM_CLOCKS = "ids", "vector clocks"
 """The values of the JSON field `messages_from`, which says how deliveries were matched with their sends."""
-MAX_VIOLATIONS = 100_000
-SHOWN_VIOLATIONS = 100
+MAX_VIOLATIONS = 100_000  # in the stored table, for one execution
+SHOWN_VIOLATIONS = 100  # in its document
 NOTHING_COMPARED: dict[str, Any] = {
     "ordered_pairs": 0, "not_compared": {}, "compares_clocks": False,
     "uncertain_spans": 0, "races": 0, "groups": [], "keys": None,
     "within_key": None, "why_no_pairs": None, "reversed_by_time": 0,
 }  # fmt: skip
+"""The fields of `_describe_check` if no check ran. They also complete the documents that older versions stored."""
 CLOCKS_ONLY_NOTE = (
     "messages were inferred from vector clocks. An overtaken message does not change its receiver's clock, so "
     "violations of causal order and of FIFO do not show"
@@ -85,7 +99,10 @@ class DocumentBuilder:
         self.delays: Delays = compute_delays(analysis)
 
     def document(self, is_long: bool = False) -> dict[str, Any]:
-        """Return one entry of `executions` in the precede-audit JSON format (`support.formats.audit`)."""
+        """Return one entry of `executions` in the JSON of an audit; `support.formats.audit` describes each field.
+
+        `is_long` selects the faster, compiled way to compute the bytes that ordering algorithms would have added.
+        """
         analysis = self.analysis
         costs = compute_costs(analysis, is_long)
         notes = [CLOCKS_ONLY_NOTE] if analysis.by_clocks else list(analysis.notes)
@@ -114,7 +131,12 @@ class DocumentBuilder:
         }
 
     def _describe_check(self) -> dict[str, Any]:
-        """Return what was compared, and the findings by consumer and topic and by key."""
+        """Return the fields on what was compared, and the findings by consumer and topic and by key (--key).
+
+        A finding is an early delivery, a *race* (two handlers of one key overlap), or *undecided* (the log does not
+        show which of two deliveries came first). An *ordered pair* is two deliveries that had to be in order.
+        """
+        # `handlers` knows the consumer, topic and key of each delivery.
         handlers, check, by_likely_key = self.analysis.handlers, self.analysis.check, self.analysis.key_check
         if handlers is None:
             return dict(NOTHING_COMPARED)
@@ -150,6 +172,7 @@ class DocumentBuilder:
         }
 
     def _sizes(self) -> dict[str, Any]:
+        """Return the numbers of processes, events, messages, copies, and copies that are never delivered."""
         execution, paired = self.analysis.execution, self.analysis.paired
         if execution is None or paired is None:
             processes = 0 if execution is None else len(execution.processes)
@@ -175,17 +198,18 @@ class DocumentBuilder:
         execution, paired = self.analysis.execution, self.analysis.paired
         if execution is None or paired is None:
             return []
-        in_channel = set(self.analysis.early_fifo.tolist()) if len(self.analysis.early) else set()
+        against_fifo = set(self.analysis.early_fifo.tolist()) if len(self.analysis.early) else set()
         return [
-            self._describe_violation(execution, paired, i, int(copy), int(copy) in in_channel)
-            for i, copy in enumerate(self.analysis.early[:limit])
+            self._describe_violation(execution, paired, index, int(copy), int(copy) in against_fifo)
+            for index, copy in enumerate(self.analysis.early[:limit])
         ]
 
     def _describe_violation(
-        self, execution: Execution, paired: Pairing, i: int, copy: int, is_fifo: bool
+        self, execution: Execution, paired: Pairing, index: int, copy: int, violates_fifo: bool
     ) -> dict[str, Any]:
-        here, until = int(self.analysis.check.early.event[i]), int(self.delays.until[i])
-        time = float(self.delays.time[i])
+        """Return the row for `copy`, the early delivery with this index in `Analysis.early`."""
+        here, until = int(self.analysis.check.early.event[index]), int(self.delays.until[index])
+        time = float(self.delays.time[index])
         return {
             "early": execution.message_name(int(paired.message_of[copy])),
             "process": execution.process_name(int(paired.to[copy])),
@@ -193,8 +217,8 @@ class DocumentBuilder:
             "early_line": int(execution.line[here]),
             "late": None if until < 0 else execution.message_name(int(execution.message[until])),
             "late_line": None if until < 0 else int(execution.line[until]),
-            "fifo": is_fifo,
-            "held_events": None if until < 0 else int(self.delays.events[i]),
+            "fifo": violates_fifo,
+            "held_events": None if until < 0 else int(self.delays.events[index]),
             "held_time": time if isfinite(time) else None,
         }
 
@@ -214,6 +238,8 @@ class DocumentBuilder:
         execution, paired = self.analysis.execution, self.analysis.paired
         if pair is None or execution is None or paired is None:
             return None
+        # `pair.early` is a copy, and `pair.late` a message. Their deliveries are at one process, unless the pair names
+        # others.
         early = int(paired.message_of[pair.early])
         late_copies = (c for c in paired.copies(pair.late) if paired.to[c] == paired.to[pair.early])
         first, second = pair.deliveries or (int(paired.delivered[c]) for c in (pair.early, next(late_copies)))
@@ -247,6 +273,7 @@ class DocumentBuilder:
         return {"message": execution.message_name(m), "sent": self._describe_event(int(paired.send[m]))}
 
     def _describe_crown(self, crown: Crown | None) -> dict[str, Any] | None:
+        """Describe each message of a crown, with the chain from its send to a delivery of the next."""
         if crown is None:
             return None
         links = [
@@ -258,7 +285,7 @@ class DocumentBuilder:
 
 
 def format_violation(pair: dict[str, Any]) -> str:
-    """Return a sentence that explains a result of `DocumentBuilder.describe_pair`."""
+    """Return a sentence that explains a result of `describe_pair`. The wording depends on the length of its chain."""
     early, late = _display_name("message", pair["early"]), _display_name("message", pair["late"])
     sender = _display_name("process", pair["early_sent"]["process"])
     chain = [_display_name("message", link["message"]) for link in pair["chain"]]

@@ -1,11 +1,13 @@
-"""The result of an audit (`AuditResult`), as JSON and as text. A *document* is one execution's JSON object.
+"""Present the result of an audit as text and as JSON. `AuditResult` is what `precede.audit` returns.
 
-An *execution* is one recorded run of a system. A *crown* is a cycle
-of messages that rules out synchronous communication.
+The input is an `AuditOutcome`. It has totals, the reasons why the audit is incomplete (`doubts`), and a *document* for
+each *execution* (recorded run): a dict whose fields `support.formats.audit` describes. The text has a *headline* with
+the verdict, a diagram of one violation, a table of the executions, the details of each, and how the logs were read.
 
-This module only formats. `documents` builds the documents, and `support.formats.audit` describes their fields. A
-delivery is *early* if it comes before that of a causal predecessor, the *late* message; a *race* is an overlap of two
-handlers of one key.
+A delivery is *early* if it comes before that of a causal predecessor, the *late* message. A *race* is an overlap of two
+handlers of one key. An *ordered pair* is two deliveries that had to be in order. A *crown* is a cycle of messages that
+rules out synchronous communication. A *problem* is a defect of the log, and a *span* is a timed operation in a trace of
+OpenTelemetry.
 """
 
 from __future__ import annotations
@@ -38,6 +40,7 @@ from ..tables import list_some, shorten
 from .documents import FROM_CLOCKS, format_violation
 
 WORST_FIRST = ("none", "fifo", "race", "incomplete", "causal", "synchronous")
+"""The verdicts on an execution. `VERDICT_LABELS` says what they mean."""
 VERDICT_LABELS = {
     "synchronous": "realisable with synchronous communication",
     "causal": "causally ordered",
@@ -60,16 +63,19 @@ NOT_COMPARED_LABELS = {
     "keyless": ("message", "{} without the key"),
     "unconsumed": ("send", "{} that no consumer matches"),
 }
+"""For each cause why something was not compared: the noun that is counted, and the phrase around that count."""
 KEY_FINDING_LABELS = {
     "findings": "early or racing across replicas or handlers",
     "undecided": "undecided between replicas",
     "reversed": "against the order of the send times",
 }
+"""What an audit without --key may notice about the field that looks like a key, worst first."""
 GROUP_NOUNS = {
     "early": ("early delivery", "early deliveries"),
     "race": ("race", "races"),
     "undecided": ("undecided", "undecided"),
 }
+"""The singular and plural for each kind of finding."""
 COLUMNS = ("execution", "processes", "events", "messages", "early", "problems", "verdict")
 FORMAT_LABELS = {
     SHIVIZ: "matches of an expression",
@@ -90,6 +96,7 @@ UNUSABLE_EFFECTS = {
     "destinations": "the event counts without",
     "status": "no attempt counts as failed (a warning, an unknown word, a contradiction, or no position)",
 }
+"""What follows if a line's value for an optional field cannot be used."""
 SPANS_CAVEAT = "work outside the spans, as in a thread pool, is not seen"
 MAX_SHOWN = 20
 MAX_SHOWN_PROBLEMS = 5
@@ -212,6 +219,7 @@ def format_key_reason(result: AuditOutcome) -> str | None:
 
 
 def _format_share_within_key(result: AuditOutcome) -> str:
+    """Return how many early deliveries would remain with the likeliest --key; "" if no field looks like a key."""
     if not result.key_field:
         return ""
     early = counted(result.totals["early_deliveries"], "early delivery", "early deliveries")

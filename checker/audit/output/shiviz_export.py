@@ -30,9 +30,11 @@ def format_shiviz_log(analysis: Analysis) -> str | None:
     if execution.events > MAX_EVENTS or execution.events * n > MAX_CLOCK_ENTRIES:
         return None
     hosts = _safe_host_names([execution.process_name(p) for p in range(n)])
-    clocks = np.zeros((n, n), np.int64)
-    message_clocks: dict[int, Array] = {}
+    clocks = np.zeros((n, n), np.int64)  # row p is the vector clock of process p
+    message_clocks: dict[int, Array] = {}  # the clock at the send of each message
     lines = []
+    # Go through the events in an order that respects causality. `role` says whether an event counts as a send or as a
+    # delivery. Event e is at process p, and has the message m (-1: none).
     for e in order.events.tolist():
         p, m = int(execution.process[e]), int(execution.message[e])
         clocks[p, p] += 1

@@ -61,7 +61,7 @@ class ClockLine(NamedTuple):
     clock: Clock
     clock_text: str
     words: tuple[list[str], ...]
-    time: str | None
+    time: str | None  # the timestamp at the start of the line, if it has one
 
     def host(self, position: HostPosition) -> str:
         """Return the word at `position` without brackets, `host=` or a path; an empty string if there is none."""
@@ -89,7 +89,7 @@ class ClockLayout(NamedTuple):
 
     host_position: HostPosition
     lines: int
-    clock_type: type
+    clock_type: type  # dict for {"a": 1}, or list for [1, 0]
     ambiguity: str | None = None
 
 
@@ -189,7 +189,11 @@ def _score_host_position(lines: Sequence[ClockLine], position: HostPosition) -> 
 
 
 def read_entries(layout: ClockLayout, lines: Sequence[Line], words: Vocabulary, default: str) -> Iterator[Entry]:
-    """Yield the events of a log, each at the line of its clock, and the lines that belong to no event."""
+    """Yield (line number, fields) for each event, at the line of its clock, and `Skipped` for the other lines.
+
+    `words` has the verbs for sends and receipts. `default` is the name of the log's run; a file with several runs gets
+    "default: run 2" and so on.
+    """
     lines = _group_by_container(lines) if layout.lines == 2 else lines
     records, good = _parse_clock_lines(layout, lines)
     # With two lines per event, the text of the clock in line i is in line i + side.
@@ -197,7 +201,7 @@ def read_entries(layout: ClockLayout, lines: Sequence[Line], words: Vocabulary, 
     # The line beside a good clock is its text, even if that quotes a clock. Other clocks take what lines remain.
     texts = {i + side for i in good} - good
     texts |= {i + side for i in records.keys() - texts} - records.keys()
-    hosts = {records[i]["process"] for i in good}
+    hosts = {records[i]["process"] for i in good}  # those of the clocks that fit the layout well
     contents = [rest for _, rest in (split_container_prefix(line) for _, line in lines)]
     runs = _RunSplitter()
     for i, (number, line) in enumerate(lines):

@@ -1,7 +1,8 @@
 """Detect the format of a log: choose the one that parses most of its first lines as events.
 
 A *record* is the dict of one line's fields. An *entry* is a line number with its record, or with a mark that the line
-was skipped. A *layout* maps field names to their meanings.
+was skipped. A *layout* says which field has which *meaning*, such as process or message id. *Spans* are the timed
+operations in OpenTelemetry's traces, and ShiViz is a visualiser that reads logs with a regular expression.
 
 `detect_format` first tests for formats with a sure sign, such as Parquet, spans or a JSON document. Any other log is
 parsed on trial in each line format (`_candidate_formats`). For example, `node=a op=send id=1` parses as logfmt, with a
@@ -53,7 +54,7 @@ MAX_SAMPLE_SIZE = 2**20
 EMBEDDED_PARSER_LINES = 2
 """A log for ShiViz may begin with its own expression and delimiter."""
 TLC_CLOCK_MARKER = '\n/\\ Clock = "'
-"""A variable in the traces that TLC writes for ShiViz."""
+"""A variable in the traces that TLC, the model checker of TLA+, writes for ShiViz."""
 JEPSEN_MARKER = re.compile(
     r"^\[? ?(?:#jepsen[\w.]*+)?\{(?=.*:process )(?=.*:f ).*:type :(?:invoke|ok|info)\b", re.MULTILINE
 )
@@ -65,7 +66,7 @@ JEPSEN_ADVICE = (
 
 @dataclass
 class ReadOptions:
-    """The options for reading logs. Skipped files go to `notes` if harmless, else to `doubts`."""
+    """The options for reading logs, and what the readers have noted about files that they left out."""
 
     parser: shiviz.Parser | None = None
     seconds: float = 60.0
@@ -73,11 +74,13 @@ class ReadOptions:
     together: str | None = None
     """The name of the one execution that all logs form (--together), or None."""
     notes: list[str] = field(default_factory=list)
+    """Remarks on files that were left out, and seem to be no logs."""
     doubts: list[str] = field(default_factory=list)
-    """The reasons for incomplete."""
+    """The same for files that may be logs. These make the audit incomplete."""
     fields: Mapping[str, str] = field(default_factory=dict)
-    words: Vocabulary = field(default_factory=Vocabulary)
-    format: str | None = None
+    """The field that the user named for a meaning, with --field, --key or --sequence; "" for no field."""
+    words: Vocabulary = field(default_factory=Vocabulary)  # the verbs for send, receive and deliver
+    format: str | None = None  # that of --format; None: detect it
     piped: set[LogPath] = field(default_factory=set)
     """Temporary copies of standard input and of pipes."""
     fetched: dict[LogPath, HdfsPath] = field(default_factory=dict)
@@ -103,8 +106,8 @@ class LogFormat:
 
     format: str
     layout: FieldLayout = STANDARD_LAYOUT
-    header: csv_tables.CsvHeader | None = None
-    clock_layout: clock_lines.ClockLayout | None = None
+    header: csv_tables.CsvHeader | None = None  # for CSV
+    clock_layout: clock_lines.ClockLayout | None = None  # for text with vector clocks
     parser: shiviz.Parser | None = None
     skip: int = 0
 
@@ -117,7 +120,7 @@ class LogFormat:
         return self.clock_layout.lines if self.clock_layout else 1
 
     def read_entries(self, lines: Iterable[Line], default: str = "") -> Iterator[Entry]:
-        """Parse the lines into entries, for the formats that are read line by line."""
+        """Parse the lines into entries, for the formats that are read line by line. `default` names the log's run."""
         if self.header:
             return csv_tables.read_csv_entries(self.header, lines, self.layout.words)
         if self.clock_layout:
@@ -166,7 +169,7 @@ def _has_standard_parser(head: str) -> bool:
 
 
 def _detect_otlp_logs(path: LogPath, head: str, options: ReadOptions) -> LogFormat | None:
-    """Return the format of an OTLP file that has no spans, but log records with events; None for any other."""
+    """Return the format of an OpenTelemetry file that has no spans, but log records with events; else None."""
     may_be_logs = options.format is None and '"logRecords"' in head
     if may_be_logs and not any('Spans"' in chunk for chunk in encodings.read_chunks(path)):
         with suppress(EnvironmentProblem):

@@ -5,7 +5,14 @@ A *meaning* is one of the audit's standard fields, such as process, kind or mess
 Example: the record `{"svc": "shop", "op": "publish", "msgId": 7}` gives process = svc, kind = op and message = msgId. A
 name only makes a field a candidate. Where several fit, the values decide: the kind must hold known verbs, and the
 message id should occur in both sends and receipts. `infer_layout` returns the choice as a `FieldLayout`; --field
-overrides it. A *record* is the dict of one line's fields.
+overrides it. A *record* is the dict of one line's fields, in which a nested field is called "outer.inner".
+
+An audit with --sequence checks that a number in a consumer's records, the *position*, rises. It needs other meanings,
+which `_SequenceSample` assigns:
+
+- `sequence` is the position, `epoch` what it counts within, and `subposition` what orders the records that share one;
+- `status` marks a failed attempt, and `possible_status` one that may have failed;
+- `content` is surely a part of the message, while `details` may be the message's or the consumer's own.
 """
 
 from __future__ import annotations
@@ -80,6 +87,8 @@ _SPELLINGS = {
     "trace": "traceid trace",
     "key": "",
 }
+"""`kind` is the verb of an event, `channel` a topic or queue, `clock` a vector clock, `execution` the name of a run,
+`instance` a replica of a service, and `group` a consumer group. `key` is what --key names."""
 KEY_NAMES = re.compile(
     r"(?P<key>(?:.*(?:kafka|message|msg|partition|ordering|record|shard|entity|aggregate))?keys?|.*messagegroup(?:id)?)"
     r"|(?P<entity>.*(?:order|aggregate|entity|account|messaging(?:message)?conversation)id|order)|(?P<partition>.*partition(?:id)?|shard)"
@@ -115,10 +124,10 @@ class FieldLayout:
     """
 
     fields: Mapping[str, Sequence[str]]
-    words: Vocabulary = field(default_factory=Vocabulary)
+    words: Vocabulary = field(default_factory=Vocabulary)  # the verbs for send, receive and deliver
     examples: Mapping[str, Any] = field(default_factory=dict)
-    ignored: Sequence[str] = ()
-    incomplete_reasons: Sequence[str] = ()
+    ignored: Sequence[str] = ()  # the sampled fields that got no meaning
+    incomplete_reasons: Sequence[str] = ()  # warnings about fields that may change the verdict
     process: str | None = None
     is_wrapped: bool = False
     """Whether the events are inside a string field, as in Docker's logs."""
@@ -155,6 +164,7 @@ class FieldLayout:
 
 
 STANDARD_LAYOUT = FieldLayout({meaning: (meaning,) for meaning in (*FIELD_NAMES, "name") if meaning != "key"})
+"""The layout in which each field is named after its meaning."""
 
 
 def normalise_name(name: str) -> str:
@@ -216,7 +226,7 @@ class _Sample:
 
     def __init__(self, records: Sequence[Record], overrides: Mapping[str, str], words: Vocabulary) -> None:
         self.words, self.overrides = words, overrides
-        self.values: dict[str, dict[int, Any]] = {}
+        self.values: dict[str, dict[int, Any]] = {}  # [field][index of the record], without empty values
         for row, record in enumerate(records):
             for name, value in record.items():
                 is_usable = name in self.values or (len(self.values) < MAX_FIELDS and not _SURROGATE.search(name))
@@ -233,6 +243,7 @@ class _Sample:
             longer = [other for other in self.values if other.endswith(f".{name}")]
             return by_normal_name.get(normalise_name(name), longer[0] if len(longer) == 1 else name)
 
+        # The fields of each meaning. The user's come first, and `_assign` never replaces a meaning that is here.
         self.fields = {meaning: [resolve(name)] if name else [] for meaning, name in overrides.items()}
         self.key = self.fields.pop("key", None)  # the key may have another meaning too, such as the partition
         self.kinds: dict[int, int | None] = {}  # by row, for those with a kind field; None for an unknown verb
@@ -369,6 +380,7 @@ class _Sample:
         is_service = any(is_named(name, FIELD_NAMES["service"]) for name in self.fields["process"])
         is_program = any(is_named(name, PROGRAM_NAMES) for name in self.fields["process"])
         if (is_service or is_program) and "process" not in self.overrides:
+            # What identifies each record's process so far: the process field, and then each chosen field too.
             identities: dict[int, object] = dict(self._column("process"))
             candidates = [name for name in self._candidates("instance") if is_service or is_named(name, MACHINE_NAMES)]
             chosen: list[str] = []
@@ -443,11 +455,13 @@ class _SequenceSample(_Sample):
 
     def layout(self) -> FieldLayout:
         """Assign fields to the meanings that tell whose record it is, and what its position counts within."""
+        # The position and its parts.
         [name] = self.fields["sequence"]
         self.fields["clock"] = []
         self.fields["epoch"] = find_epoch(name, self.values)
         self.fields["subposition"] = find_subposition(name, self.values)
         self._choose_kind_if_telling(self.values.get(name, {}))
+        # Who took the record, from which stream, and when.
         consumers = [one for one in self._unassigned_fields() if normalise_name(one) in CONSUMER_NAMES]
         # Hosts and pods become replicas of one consumer below. An `actor` or `site` is more likely part of the data.
         services = [one for one in self._candidates("process") if _inner(one) in SERVICE_NAMES]
@@ -459,6 +473,7 @@ class _SequenceSample(_Sample):
         self._assign("time", self._list_times(self.values.get(name, {})))
         for meaning in ("execution", "group", "instance", "namespace", "service"):
             self._assign(meaning, self._candidates(meaning))
+        # Whether the attempt failed, and which message it was.
         self._choose_failure_fields()
         if self.key:
             self.fields["key"] = add_key_twin(self.key[0])
@@ -485,6 +500,7 @@ class _SequenceSample(_Sample):
         if "status" in self.overrides:
             return
         free = [name for name in self._unassigned_fields() if name not in (self.key or ()) and not PAYLOAD.search(name)]
+        # Certain signs: an error field, a log level, or a status whose values are all outcomes.
         errors = [name for name in free if is_error_field(name)]
         errors = [name for name in errors if name.rpartition(".")[0] not in errors]  # an object counts as a whole
         levels = [name for name in free if is_level_field(name) and holds_levels(name, self._distinct_values(name))]
@@ -493,6 +509,7 @@ class _SequenceSample(_Sample):
         outcomes = [name for name in statuses if holds_outcomes(self._distinct_values(name))]
         rare = [name for name in RARE_FIELDS if name not in self.values and name not in (self.key or ())]
         self.fields["status"] = list(dict.fromkeys([*outcomes, *errors, *levels, *rare]))
+        # Possible signs: any other status, and fields such as `msg` in which some value tells of a failure.
         others = [name for name in free if may_report_failures(name, self._distinct_values(name))]
         possible = dict.fromkeys([*statuses, *others])
         self.fields["possible_status"] = [name for name in possible if name not in self.fields["status"]]
@@ -506,7 +523,7 @@ class _SequenceSample(_Sample):
         ids = self.fields.setdefault("message", find_message_id(varying))
         self.fields["content"], self.fields["details"] = [], []
         rows = self.values.get(position, {}).keys() - self._list_failed_rows()
-        if "message" in self.overrides or (ids and rows <= self.values[ids[0]].keys()):
+        if "message" in self.overrides or (ids and rows <= self.values[ids[0]].keys()):  # an id settles it
             return
         free += self.fields.get("possible_status", [])
         content, details = sort_content(self.values, [name for name in free if name not in ids])

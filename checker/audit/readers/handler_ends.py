@@ -1,6 +1,15 @@
-"""Bound the end of each handler whose own span does not show it, by the other deliveries of the log.
+"""Estimate when the work on a message ended, where its span does not show that, from the other deliveries of the log.
 
-A handler certainly ran until its `end`, and may have run until its `latest_end`. `span_readings` checks both readings.
+A *span* is a timed operation in a trace of OpenTelemetry, and a *handler* is the application's work on a delivered
+message. The audit needs the handlers' ends to see whether two of one key overlap. But some libraries end the span
+before the work begins, and others long after it. So each delivery gets two bounds: its handler certainly ran until
+`end`, and may have run until `latest_end` (NaN: no later). The audit checks both, and is incomplete if they disagree.
+
+Example: a span only marks that the application took message a at 10 s, and the same process takes b at 12 s. Then the
+work on a has the `latest_end` 12 s.
+
+The input is the table of *drafts*, the provisional events of `span_assembly`. Its column `extent` says what each span
+covers (an `Extent`), `tick` is the time in nanoseconds, and `span` numbers the spans.
 """
 
 from __future__ import annotations
@@ -26,9 +35,9 @@ SAME_ACK = 0.002
 class _Deliveries(NamedTuple):
     """The deliveries that consumer spans show, in order of time. The functions below change `end` and `latest_end`."""
 
-    extent: Array
+    extent: Array  # an `Extent`
     process: Array
-    time: Array
+    time: Array  # this and the ends are in seconds
     end: Array
     latest_end: Array
 
@@ -41,7 +50,10 @@ class _Deliveries(NamedTuple):
 
 
 def bound_handler_ends(drafts: pa.Table, service: Array, process: Array) -> pa.Table:
-    """Set `end` and `latest_end` in `DRAFTS` that are in order of time. The arrays have a number for each row."""
+    """Return the drafts, which must be in order of time, with `end` and `latest_end` corrected.
+
+    `service` and `process` number the service and the process of each row.
+    """
     extent = np.array(pc.fill_null(drafts["extent"], 0))
     rows = np.flatnonzero((extent > 0) & (drafts["kind"].to_numpy() == DELIVER))
     if not len(rows):
@@ -80,9 +92,10 @@ def _shorten_shared_acks(deliveries: _Deliveries) -> None:
 
 
 def _open_buffers(deliveries: _Deliveries, group: Array, buffer: Array) -> None:
-    """Leave the end open for messages that may have waited in a buffer, if their ordering group has several buffers.
+    """Leave the end open for messages that may have waited in a buffer, if their `group` has several buffers.
 
-    One buffer keeps its order, but nothing shows how fast each of several was emptied.
+    `group` numbers each delivery's service and key, and `buffer` its process and topic. One buffer keeps its order, but
+    nothing shows how fast each of several was emptied.
     """
     first = np.unique(combine(group, buffer), return_index=True)[1]
     has_several_buffers = np.bincount(group[first])[group] > 1

@@ -1,8 +1,12 @@
-"""What a consumer span covers: the application's handler, or only the fetching of a message.
+"""Decide what a consumer's span covers: the application's work on a message, or only the fetching of it.
 
-The conventions call the first `process` and the second `receive`, but the official instrumentations differ. Each has a
-rule here, taken from its source and found by the span's instrumentation scope. Spans of other origins, and those of
-exporters that drop the scope, are decided by their kind, their parent and their children.
+A *span* is a timed operation in a trace of OpenTelemetry. The audit must know when a message reached the application,
+and how long its *handler* worked on it. OpenTelemetry's conventions call that work `process`, and the wait for a
+message (a *poll*) `receive`. But the *instrumentations*, the libraries that trace each client, differ from that.
+
+`find_extent` has a rule for each official one, taken from its source code, and chosen by the library's name in the
+span's `scope`. Spans of other origins, and those of exporters that drop the scope, are decided by their kind, their
+parent and their children. Times are in nanoseconds.
 """
 
 from __future__ import annotations
@@ -50,10 +54,12 @@ class Consumption(NamedTuple):
 
 
 def _follow_label(one: Consumption) -> Extent:
+    """Trust the conventions: `process` is a handler, and `receive` a poll."""
     return Extent.HANDLER if one.operation == "process" else Extent.POLL
 
 
 def _follow_children(one: Consumption) -> Extent:
+    """A span is a handler, unless all spans below it start after its end. Then it only hands the message over."""
     ends_before_its_work = bool(one.inside) and all(span.start >= one.span.end for span in one.inside)
     return Extent.HANDOVER if ends_before_its_work else Extent.HANDLER
 

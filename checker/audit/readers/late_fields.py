@@ -1,4 +1,13 @@
-"""Add to the layout of a log for --sequence the fields that tell of failures or of content, but first appear late."""
+"""Notice the fields that first appear after the sampled lines of a log, for --sequence.
+
+The meaning of each field is inferred from a log's first lines, and kept in its *layout*. But a field such as
+`error_code` may first occur in line 50,000, and then show that a repeated offset is the retry of a failed attempt. So
+`LateFields` reads on, collects the records with something new, infers a layout from these, and adds to the old one.
+
+Only four meanings are added. `status` marks a failed attempt, and `possible_status` may. `content` and `details` tell
+whether two records are the same message. A *record* is the dict of one line's fields, and an *entry* is a line number
+with its record.
+"""
 
 from __future__ import annotations
 
@@ -20,9 +29,9 @@ class LateFields:
     """Watches the records of one log for new fields, and for the first failure in a field such as `msg`."""
 
     def __init__(self, overrides: Mapping[str, str]) -> None:
-        self.overrides = overrides
-        self.context: list[Record] = []
-        self.noticed: set[str] = set()
+        self.overrides = overrides  # the field that the user named for each meaning
+        self.context: list[Record] = []  # some records with nothing new
+        self.noticed: set[str] = set()  # the new fields, and "NAME\0failure" for each field's first failure
 
     @property
     def is_full(self) -> bool:
@@ -31,6 +40,7 @@ class LateFields:
 
     def extend(self, layout: FieldLayout, entries: Iterable[Entry]) -> FieldLayout:
         """Return the layout with the late fields of these entries. No field loses its meaning."""
+        # `watched` has the fields that are named like an outcome, but have shown no failure so far and are not `read`.
         read = {name for meaning in _FAILURE_MEANINGS for name in layout.fields.get(meaning, ())}
         watched = [name for name in layout.examples if name not in read and has_outcome_name(name)]
         unusual: list[Record] = []
@@ -57,6 +67,7 @@ def _fails(record: Record, name: str) -> bool:
 
 
 def _merge_layouts(layout: FieldLayout, inferred: FieldLayout) -> FieldLayout:
+    """Return `layout` with the late fields of the `inferred` one. `examples` has a value of each known field."""
     fields = {meaning: list(names) for meaning, names in layout.fields.items()}
     failure_fields = {name for meaning in _FAILURE_MEANINGS for name in layout.fields.get(meaning, ())}
     for meaning, target in _LATE_MEANINGS.items():

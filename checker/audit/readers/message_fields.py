@@ -1,9 +1,13 @@
 """Choose the fields that tell whether two records with one position are the same message, for --sequence.
 
-A message id settles that. Without one, the *content* does: the fields of the message's payload. The consumer's own
-fields, such as the attempt or the time of handling, are ignored. The remaining fields are *details*, which may be of
-either sort: a consumer also writes an `id`, an `action` or a `balance`. So the audit checks whether its answer depends
-on them.
+That audit checks that a number in a consumer's log, the *position*, rises. If version 2 occurs twice, it may be one
+message that came again, or two different ones. A message id settles that. Without one, the *content* does: the fields
+of the message's payload. The consumer's own fields, such as the attempt or the time of handling, are ignored. The
+remaining fields are *details*, which may be of either sort: a consumer also writes an `id`, an `action` or a `balance`.
+So the audit checks whether its answer depends on them.
+
+All of this is guessed from the names of the fields, and from `values[name][row]`, their values in the first records. A
+nested field is called "outer.inner".
 """
 
 from __future__ import annotations
@@ -30,6 +34,7 @@ _OWN = re.compile(
     r"|deliverytag|deliveryid|receipthandle|ackid|pendingwebhooks|offset|partition|leaderepoch|broker"
     r"|host(?:name)?|pod|pid|(?:trace|span|request)id|logger(?:name)?|caller"
 )
+"""Matches the names of the consumer's own fields, which may differ between two attempts at one message."""
 _EVENT_PREFIX = re.compile(r"(?:evt|event|msg|message)[-_]", re.IGNORECASE)
 _NUMBER = re.compile(r"[-+]?[0-9][0-9.,]*")
 _OWN_OBJECTS = ("source", "schema", "headers")
@@ -86,6 +91,7 @@ def sort_content(values: Mapping[str, Mapping[int, Any]], unassigned: Collection
     An object counts by its inner fields, and a string with JSON as a whole.
     """
     objects = {name for name, column in values.items() if any(isinstance(one, dict) for one in column.values())}
+    # The objects whose inner fields are listed too, and so stand for them.
     opened = objects & {outer for name in values for outer in _list_outer_names(name)}
     has_logger = any(map(is_level_field, values)) or "@t" in values  # Serilog omits the usual level
     content: list[str] = []

@@ -1,8 +1,10 @@
-"""Read newline-delimited JSON: one object per line.
+"""Read newline-delimited JSON, with one object per line, into the audit's table of events (`tables.EVENTS`).
 
-Arrow parses whole blocks of lines. A block that it rejects is parsed line by line, so only the broken lines are lost.
-`EVENTS` is the audit's table of parsed events. `file` is the log's index, and `default` the execution name for events
-that have none.
+This is the commonest format, so it has a fast path: Arrow parses whole blocks of lines, and only the fields that the
+audit needs. A block that Arrow rejects is parsed line by line in Python, so only the broken lines are lost.
+
+The `layout` lists the fields for each *meaning*, such as process or time, and has an example value of each from the
+first lines. `file` is the log's index, and `default` the name of the run for events that name none.
 """
 
 from __future__ import annotations
@@ -39,12 +41,13 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
     paths = _find_paths(layout)
     if layout.is_wrapped or paths is None:
         return None
+    # Find the line feeds (byte 10). A line that is nested very deeply would crash Arrow.
     ends = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)
     lengths = np.diff(ends, prepend=-1) - 1
     for end, length in zip(ends[lengths > MAX_BRACKETS], lengths[lengths > MAX_BRACKETS], strict=True):
         if data.count(b"[", end - length, end) + data.count(b"{", end - length, end) > MAX_BRACKETS:
             return None
-    numbers = first_line + np.flatnonzero(lengths > 1)
+    numbers = first_line + np.flatnonzero(lengths > 1)  # Arrow skips empty lines
     schema = pa.schema(_nest_fields([(path, _arrow_type(name, layout)) for name, path in paths.items()]))
     try:
         table = arrow_json.read_json(
@@ -64,10 +67,10 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
 
 
 def _find_paths(layout: FieldLayout) -> dict[str, list[str]] | None:
-    """Return the keys that lead to each field; None if only the parser of single lines is sure to find all fields.
+    """Return the JSON keys that lead to each field; None if only the parser of single lines is sure to find all.
 
-    A name with dots may be nested, be spelled so, or lie in a string. The first lines settle that for the fields that
-    only describe a record for --sequence.
+    The field "a.b" may be nested, be a key with a dot, or lie in JSON inside the string `a`. The first lines are
+    trusted to settle that only for the fields that merely describe a record for --sequence, such as its payload.
     """
     describing = (*IDENTITY_MEANINGS, "status", "possible_status") if layout.has_sequence else ()
     essential = {name for meaning, names in layout.fields.items() if meaning not in describing for name in names}
@@ -103,10 +106,6 @@ def _arrow_type(name: str, layout: FieldLayout) -> pa.DataType:
     if isinstance(example, float) and name in (*layout.fields.get("content", ()), *layout.fields.get("details", ())):
         return pa.float64()
     if isinstance(example, int | float):
-        return (
-            pa.float64()
-            if name
-            in (*layout.fields.get("time", ()), *layout.fields.get("end", ()), *layout.fields.get("duration", ()))
-            else pa.int64()
-        )
+        is_time = any(name in layout.fields.get(meaning, ()) for meaning in ("time", "end", "duration"))
+        return pa.float64() if is_time else pa.int64()
     return pa.string()

@@ -1,4 +1,9 @@
-"""Read what the ConsoleSpanExporter of the JavaScript SDK prints: objects in Node's notation, among other output."""
+"""Read the spans (timed operations of a trace) that OpenTelemetry's JavaScript SDK prints to the console.
+
+Its ConsoleSpanExporter writes each span as an object in Node's notation, such as `{ traceId: 'ab12', id: undefined }`,
+over many lines and among the application's own output. `read_console_objects` cuts out each block from a line "{" to a
+line "}", rewrites its tokens to JSON, and parses that.
+"""
 
 from __future__ import annotations
 
@@ -18,12 +23,15 @@ _TOKEN = re.compile(
     r"|(?P<type>[A-Za-z_$][\w$]*+(?:\(\d++\))? (?=[{\[]))"
     r"|(?P<number>-?\d[\d.]*+(?:e[+-]?\d++)?)|(?P<word>[A-Za-z_$][\w$]*+)|=>"
 )
+"""Matches a token that JSON may spell differently: strings joined by +, a class name before an object, a bare word, or
+the arrow of a Map."""
 _CONSTANTS = {"undefined": "null", "null": "null", "true": "true", "false": "false"}
 ADVICE = "a span of Node's ConsoleSpanExporter is cut or mixed with other output; export OTLP to a collector's file"
 
 
 def read_console_objects(lines: Iterable[Line]) -> Iterator[tuple[int, Any]]:
     """Yield each printed span as a JSON value, or `Skipped` if it is damaged, with the number of its first line."""
+    # The block that is being collected: the number of its first line, its lines, and their total length.
     first, block, size = 0, list[str](), 0
     for number, text in lines:
         line = text.rstrip()

@@ -1,7 +1,10 @@
 """Read Parquet logs: one row per event, with columns named like the fields of any other log.
 
-`EVENTS` is the audit's table of parsed events. `file` is the log's index, and `default` the execution name for events
-that have none.
+`read_events` converts a file to the audit's table of events (`tables.EVENTS`). The `layout` says which column has which
+meaning, `file` is the log's index, and `default` names the run of events that name none. Row numbers stand for lines.
+
+A DataFrame is audited by way of a temporary Parquet file, which `write_frame` or `write_sample` writes. A table of
+*spans*, the timed operations of OpenTelemetry's traces, is read with `read_span_rows` instead.
 """
 
 from __future__ import annotations
@@ -116,6 +119,7 @@ def convert_span_batch(batch: pa.RecordBatch) -> list[Record]:
 
 
 def _convert_value(value: Any, is_map: bool) -> Any:
+    """Return a cell as JSON would have it. Arrow gives a map as a list of pairs, and absent fields as None."""
     if isinstance(value, dict) or (is_map and value):
         return {str(name): part for name, part in dict(value).items() if part is not None}
     return value.decode(errors="replace") if isinstance(value, bytes) else value

@@ -1,4 +1,8 @@
-"""Read precede's own trace files as logs. A step that receives a message without delivering it counts as an arrival."""
+"""Read precede's own trace files as logs, so that a run from the model checker can be audited like a real one.
+
+A trace is a list of steps. One step may send a message, receive one, and deliver several, and so becomes several events
+in the audit's table (`tables.EVENTS`). A step that receives a message without delivering it counts as an arrival.
+"""
 
 from __future__ import annotations
 
@@ -50,6 +54,7 @@ def read_events(path: LogPath, file: int, default: str) -> pa.Table:
 
     for number, step in enumerate(trace.steps, 1):  # noqa: B007 - `add` reads it
         before = len(rows)
+        # A message is identified by its first two parts: its sender and its number.
         if step.is_send and step.message is not None:
             add(step.process, SEND, name(step.message[:2]), [process_name(d) for d in sorted(step.message.dests)])
         delivered = [(name(message), at) for message, at in step.delivered]

@@ -1,8 +1,11 @@
-"""Statistics on how much of each log the readers understood, and detection of files that form one execution.
+"""Count how much of each log the readers understood, and find the files that belong to one run.
 
-For example, if half of the lines of a log were skipped, "no violation" would mean little. `LogSurvey` counts the parsed
-lines (`EVENTS`, see `tables`) of each log into a `ReadStats`, whose `incomplete_reasons` then make the verdict
-"incomplete".
+If half of the lines of a log were skipped, "no violation" would mean little. So `LogSurvey` counts the parsed lines
+(`tables.EVENTS`) of each log into a `ReadStats`, whose `list_incomplete_reasons` then make the verdict "incomplete",
+with advice. A log's *layout* says which of its fields has which meaning, and which needed ones are `missing`.
+
+The same counts show which files have only one process. Normally each file is an *execution*, a recorded run of its own,
+but a.log and b.log of the processes a and b are joined into one.
 """
 
 from __future__ import annotations
@@ -68,7 +71,7 @@ class ReadStats:
     broken: int = 0
     keys: int = 0
     """The number of events with a key."""
-    without_kind: LineTally = field(default_factory=LineTally)
+    without_kind: LineTally = field(default_factory=LineTally)  # events whose line has no verb
     skipped: LineTally = field(default_factory=LineTally)
     unknown: dict[str, LineTally] = field(default_factory=dict)
     other: dict[str, LineTally] = field(default_factory=dict)

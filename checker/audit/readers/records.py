@@ -4,7 +4,11 @@ A *record* is the dict of one line's fields. A *layout* maps each *meaning* (pro
 
 Example: with the layout process = node, kind = op, message = id, the record `{"node": "a", "op": "send", "id": 7}`
 becomes a row with the process "a", the kind SEND and the message "7". `tables` describes the columns of `EVENTS`.
-`normalise_table` does the work on whole Arrow columns, for speed.
+`normalise_table` does the work on whole Arrow columns, for speed. `file` is the log's index, and `default` the name of
+the *execution* (recorded run) for events that name none.
+
+With --sequence (`layout.has_sequence`), the audit checks that a consumer's offsets or versions rise. That *position*
+then takes the place of the message id, and the columns `content` and `details` tell messages apart.
 """
 
 from __future__ import annotations
@@ -55,7 +59,9 @@ BATCH_SIZE = 50_000
 MAX_DEPTH = 3
 SPACE_TRANSLATION = {0xA0: " ", 0x202F: " ", 0x200B: "", 0xFEFF: ""}
 NO_OUTCOME = -1
+"""In place of an `Outcome`, for a row that says nothing about success or failure."""
 JSON_OBJECT_MARK = '":'
+"""A string that has this may be a JSON object, whose keys must be sorted before it is compared."""
 STRING_LIST = pa.list_(pa.string())
 
 Converter = Callable[[pa.ChunkedArray], pa.ChunkedArray]
@@ -176,6 +182,7 @@ def normalise_table(
     rows = table.num_rows
     if not rows:
         return EVENTS.empty_table()
+    # Read the main fields, and take each event's kind from its verb (`word`).
     fields = _Columns(table, layout)
     word, clock = fields.read("kind"), fields.read("clock")
     message = _read_positions(fields) if layout.has_sequence else fields.read("message")
@@ -196,6 +203,7 @@ def normalise_table(
     kind[~has_id & (has_clock | (kind == UNCLEAR))] = OTHER  # a clock stands for the id; an unknown verb needs one
     # Without a process and a clock, a record is unrelated output unless its verb suggests an event.
     kind[~_valid_mask(process) & ~has_clock & ((kind == OTHER) | ~_valid_mask(word))] = IGNORED
+    # An event that lacks what it needs is broken, and its text says why.
     longest_name = pc.max_element_wise(*map(pc.utf8_length, (process, message, execution))).to_numpy()
     for is_wrong, why in (
         (~_valid_mask(process), "no process (host) is named"),
@@ -218,6 +226,8 @@ def normalise_table(
         is_about_message = has_id if key is None else has_id | _valid_mask(key)
         is_unclear = ((outcome == Outcome.UNCLEAR) & is_about_message) | ((outcome == Outcome.FAILURE) & ~has_id)
         unusable[is_unclear] |= UNUSABLE_BITS["status"]
+
+    # Assemble the table. A verb is kept only if it meant neither send, receipt nor delivery.
     other_word = pc.if_else((kind == OTHER) | (kind == UNCLEAR), word, None)
     columns = {
         "execution": execution,
@@ -248,7 +258,10 @@ def normalise_table(
 
 
 def _read_positions(fields: _Columns) -> pa.ChunkedArray:
-    """Return each row's position as "epoch/position:subposition", as far as it has these parts."""
+    """Return each row's position as "epoch/position:subposition", as far as it has these parts.
+
+    For MySQL, these are the log file, the position in it, and the row of the statement.
+    """
     position, subposition = fields.read("sequence"), fields.read("subposition")
     if fields.has("epoch"):
         position = pc.coalesce(pc.binary_join_element_wise(fields.read("epoch"), position, "/"), position)
@@ -362,6 +375,7 @@ def _join_named_values(fields: _Columns, meaning: str) -> pa.ChunkedArray | None
         if pc.any(pc.match_substring(values, JSON_OBJECT_MARK)).as_py():
             values = pa.chunked_array([[text and _sort_json_keys(text) for text in values.to_pylist()]], pa.string())
         label = "" if meaning == "message" else name  # two services may have different names for the id
+        # \x1e and \x1f are ASCII's separators for records and units.
         parts.append(pc.fill_null(pc.binary_join_element_wise(f"\x1e{label}", values, "\x1f"), ""))
     return pc.binary_join_element_wise(*parts, "") if parts else None
 

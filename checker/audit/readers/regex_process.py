@@ -2,6 +2,9 @@
 
 The child (`child`) reads a JSON request (path, expression, delimiter, lines to skip) from standard input, and prints
 one JSON list per match.
+
+The expression is that of --parser, whose named groups are the fields of an event. A log may hold several *executions*
+(recorded runs), with a line between them that matches the `delimiter`.
 """
 
 from __future__ import annotations

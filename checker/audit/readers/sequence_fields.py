@@ -1,4 +1,14 @@
-"""Recognise the names of fields that hold a position for --sequence: an offset, a version or a log position."""
+"""Recognise, by their names, the fields that matter to an audit with --sequence.
+
+That audit checks that a number in a consumer's records, the *position*, rises. What the position counts within depends
+on its sort. A Kafka *offset* counts within a partition. A *log position*, such as a database's log sequence number
+(LSN), counts within that log. A *version* counts for each key. Other functions here find the fields that refine a
+position, and those that say when the consumer took a record. Debezium is a tool that streams a database's changes.
+
+A nested field is called "outer.inner". Most tests look at its last part, in lower case and without punctuation. A name
+in parentheses is a pseudo-field that the readers add. Several functions return a list with one name or none, as a
+layout of fields stores it.
+"""
 
 from __future__ import annotations
 
@@ -12,9 +22,11 @@ LEVEL_NAMES = ("level", "levelname", "severity")
 _LOG_POSITION = re.compile(r".*(?:offset|lsn|scn)|pos|position")
 _COUNTER = re.compile(r".*(?:version|revision|sequence|sequenceno|sequencenumber|seqno|seqnum|eventnumber)|seq")
 _TIE_BREAKER = re.compile(r"i|inc|increment|ord|ordinal|counter|logical|.*(?:index|idx|nanos|nsec|serialno)")
+"""Matches the names of fields that may order the records with one position."""
 _CONSUMER_TIME = re.compile(r"(?:(applied|processed|handled)|(consumed))(?:at|on|time|timestamp|ts)(?:ms|utc)?")
 """Leaves out `received_at` and `delivered_at`, which often tell of goods, and `processing_time`, a duration."""
 _SUBPOSITIONS = {"sequencenumber": "subsequencenumber", "t": "i", "seconds": "nanos"}
+"""For the names of some positions, the field beside them that certainly does so."""
 _DEBEZIUM_CONSTANTS = ("source.version", "source.sequence", "schema.version")
 """The release of the connector, a pair of positions in a string, and the version of the schema."""
 
@@ -73,7 +85,10 @@ def add_key_twin(name: str) -> list[str]:
 
 
 def list_record_marks(name: str) -> tuple[str, ...]:
-    """Return the texts that show a record with this field. Kafka's clients log `offset=5` about themselves."""
+    """Return the texts by which a line that cannot be parsed still looks like a record with the field `name`.
+
+    `offset=5` is none of them, since Kafka's clients log that about themselves.
+    """
     inner = _fold_spelling(name.rpartition(".")[2])
     return f'"{inner}":', f"'{inner}':", "consumerrecord(topic", "\toffset:"
 

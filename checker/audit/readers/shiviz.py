@@ -1,6 +1,11 @@
 """Read text logs with a regular expression that has named groups, as the ShiViz visualiser does.
 
 Expressions are translated from JavaScript's syntax to Python's. Those of ShiViz's public example logs are built in.
+
+This is --parser. For example, `(?<host>\\w+) (?<kind>\\w+) (?<message>\\w+)` turns the line "a send m1" into a
+*record*, the dict {"process": "a", "kind": "send", "message": "m1"}. An *entry* is a line number with its record, and a
+*layout* says which field has which meaning. A log may hold several *executions* (recorded runs), between lines that
+match a *delimiter*.
 """
 
 from __future__ import annotations
@@ -107,7 +112,7 @@ def parser_layout(parser: Parser, key: str | None, words: Vocabulary) -> FieldLa
 
 
 def add_sequence_group(layout: FieldLayout, name: str, has_key: bool, parser: Parser | None = None) -> FieldLayout:
-    """Return the layout of a parser for --sequence, which names one of its groups."""
+    """Return the layout of a parser for --sequence, which checks that the numbers in the group `name` rise."""
     field = GROUP_FIELDS.get(name, name)
     groups = [group for group in re.compile(parser[0] if parser else "").groupindex if group != name]
     failures = [group for group in groups if is_error_field(group) or is_level_field(group)]
@@ -141,7 +146,10 @@ def read_embedded_parser(head: str, path: LogPath) -> Parser:
 def read_entries(
     path: LogPath, parser: Parser, seconds: float, skip: int, words: Vocabulary, default: str
 ) -> Iterator[Entry]:
-    """Yield an entry for each match after the first `skip` lines of a log, and for each unmatched line."""
+    """Yield an entry for each match after the first `skip` lines of a log, and for each unmatched line.
+
+    `seconds` limits the time of matching, `words` has the log's verbs, and `default` names its execution.
+    """
     expression, delimiter = parser
     has_ids = "(?P<kind>" in expression  # with clocks instead, a line that mentions a send may be any event's text
     for run, line, found in run_regex(path, expression, delimiter, seconds, skip):

@@ -1,10 +1,13 @@
 """Find the log files that the user named, detect the format of each, and read all their events into one table.
 
-An *execution* is one recorded run of a system.
+`find_logs` turns paths into `Log` objects, and `read_all` reads them into a table with the schema `tables.EVENTS`.
+`reading` has the user's options, and collects remarks on files. An unreadable file that the user named is an error. One
+that was only found in a folder is left out: if it is named like a log, that makes the audit incomplete
+(`reading.doubts`), and otherwise it gets a note.
 
-`find_logs` turns paths into `Log` objects, and `read_all` reads them into `tables.EVENTS`. An unreadable file that the
-user named is an error. One that was only found in a folder is left out: with a reason if it is named like a log, else
-with a note.
+Each file is normally an *execution*, one recorded run. Files of *spans*, the timed operations in OpenTelemetry's
+traces, are the exception. A span may refer to one in another file, so `read_spans` converts all of them together, ahead
+of the other logs. For that, a *survey* of each file lists its attributes and processes.
 """
 
 from __future__ import annotations
@@ -45,7 +48,9 @@ LOG_SUFFIXES = {".log", ".ndjson", ".jsonl", ".json", ".csv", ".tsv", ".parquet"
 NON_LOG_SUFFIXES = {".md", ".py", ".go", ".java", ".sh", ".html", ".svg", ".png", ".planted", ".yml", ".yaml", ".toml"}
 """Files in a folder with these suffixes are skipped: a manual or program may have lines that look like events."""
 SIDECAR = re.compile(r"\..*\.(crc|sw[a-p])|\.#.*|\.DS_Store|_(common_)?metadata|_SUCCESS", re.DOTALL)
+"""Matches the names of files that Hadoop, macOS and editors keep beside the real ones."""
 APPLE_DOUBLE = b"\0\5\x16\7"
+"""The first bytes of the files "._NAME", in which macOS keeps metadata."""
 
 
 @dataclass(frozen=True)
@@ -57,7 +62,7 @@ class Log:
 
     path: LogPath
     number: int
-    form: LogFormat
+    form: LogFormat  # its format, with the meaning of each field
     default: str
     inside: bool = False
     original: HdfsPath | None = None

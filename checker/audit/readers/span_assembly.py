@@ -1,7 +1,14 @@
-"""The last step of reading spans: join the rows of all traces, and apply the rules that need the whole log.
+"""The last step of reading OpenTelemetry's traces: sort their provisional events, and apply the rules that need them
+all.
 
-`spans.SpanEvents` writes `DRAFTS` for any group of connected traces. A draft is a row of `tables.EVENTS` whose ticks
-are still nanoseconds, with four more columns. `assemble_events` works on columns, without an object for each span.
+A *span* is a timed operation in a trace. `spans.SpanEvents` turns each group of connected traces into *drafts*,
+provisional rows of the audit's table `tables.EVENTS`. On Spark, many tasks do so at once, and none sees the whole log.
+But some questions need it, such as whether a process has *handlers* (spans for the application's work on a message)
+anywhere, so that its receive spans only fetch messages. `assemble_events` settles these, on columns and without an
+object for each span.
+
+A draft has four more columns than an event, and its exact times (`TICKS`) are still in nanoseconds. In an event they
+are *ticks*, ranks among all times of the log. A *subscription* is a service or process together with a topic.
 """
 
 from __future__ import annotations
@@ -49,8 +56,8 @@ class Role(IntEnum):
 
 
 DRAFTS = pa.schema([*EVENTS, ("rank", pa.int8()), ("span", pa.int64()), ("role", pa.int8()), ("extent", pa.int8())])
-"""`span` is `Span.number`, and `sequence` counts the drafts of that span. `channel` is set for consumers too,
-and `extent` is the `Extent` of a consumer span."""
+"""`rank` is a `Rank` and `role` a `Role`. `span` numbers the span, and `sequence` counts its drafts. `extent` says what
+a consumer's span covers (`instrumentations.Extent`). Unlike in `EVENTS`, `channel` (the topic) is set for consumers."""
 TICKS = ("tick", "request_start", "settled", "earliest_tick")
 
 
@@ -65,9 +72,11 @@ def assemble_events(drafts: pa.Table, default: str, has_executions: bool = False
     role = np.array(pc.fill_null(table["role"], 0))
     service = combine(_number(table["namespace"]), _number(table["process"]))
     process = combine(service, _number(table["instance"]))
+    # Apply the rules that need the whole log.
     problems = pa.Table.from_pylist(_report_outside_messages(table, role, service), schema)
     table = _demote_receipts(table, role, process)
     table = bound_handler_ends(_group_imprecise_times(table, role, process), service, process)
+    # Remove the values and rows that only those rules needed.
     kind = table["kind"].to_numpy()
     table = replace_column(table, "channel", pc.if_else(kind == SEND, table["channel"], None))
     is_dropped = (kind == IGNORED) | ((kind == OTHER) & has_executions & _is_null(table["execution"]))
@@ -79,6 +88,7 @@ def assemble_events(drafts: pa.Table, default: str, has_executions: bool = False
 
 
 def _number(column: pa.ChunkedArray) -> Array:
+    """Return a number for each row, equal for equal values; -1 for null."""
     return dictionary_encode(column)[1]
 
 
@@ -136,7 +146,11 @@ def _group_imprecise_times(table: pa.Table, role: Array, process: Array) -> pa.T
 
 
 def _report_outside_messages(table: pa.Table, role: Array, service: Array) -> list[Record]:
-    """Return a problem for each handler without a producer whose message may be one that its service never takes."""
+    """Return a problem for each handler without a producer, if its message may be one of the log's.
+
+    That is so if a message was sent on its topic before it, and its service never takes that message. Otherwise its
+    message comes from outside the log, which is harmless.
+    """
     outside = np.flatnonzero(role == Role.OUTSIDE)
     if not len(outside):
         return []
@@ -144,7 +158,7 @@ def _report_outside_messages(table: pa.Table, role: Array, service: Array) -> li
     tick = pc.fill_null(table["tick"], 0).to_numpy()
     sends = np.flatnonzero((kind == SEND) & _is_null(table["call"]))
     is_taken = (kind == DELIVER) | (kind == RECEIVE)
-    earliest: dict[tuple[int, int], float] = {}
+    earliest: dict[tuple[int, int], float] = {}  # by subscription: when the first such message was sent
     reported = []
     for row in outside.tolist():
         subscription = service[row], topic[row]

@@ -1,4 +1,13 @@
-"""The first step of reading spans: from a line, a row or a file to `Span` records. No span depends on another here."""
+"""The first step of reading OpenTelemetry's traces: parse a line, a row or a whole file into `Span` records.
+
+A *span* is a timed operation in a trace. Spans may be stored as JSON exports, as console output, or as the rows of a
+table in CSV, JSON or Parquet. This module recognises the container, and leaves each value to `span_formats` or
+`span_rows`. No span depends on another here, so Spark can parse the parts of a file apart. What cannot be parsed
+becomes `Skipped`, with the reason.
+
+`head` is the start of a file's text. `overrides` maps a meaning such as "key" to the attribute that the user named for
+it. A *survey* lists the attribute names and the processes that occur in some spans.
+"""
 
 from __future__ import annotations
 
@@ -151,6 +160,7 @@ def read_span_file(path: LogPath, file: int, overrides: Mapping[str, str] | None
         raise EnvironmentProblem(f"{path}:{found.broken[0].line}: {found.broken[0].cause}")
     if not found.spans:
         raise NoSpansError.for_file(path)
+    # One line may hold thousands of spans, so reports locate a span by its rank in time instead.
     found.spans.sort(key=lambda span: span.start)
     for number, span in enumerate(found.spans, 1):
         span.file, span.line = file, number

@@ -24,13 +24,17 @@ OTHER_SIDE = {SERVER: CLIENT, CONSUMER: PRODUCER}
 
 
 class SpanGraph:
-    """The distinct spans in order of their start. `names` has the attributes for each meaning."""
+    """The distinct spans in order of their start, with the `operation`, `process` and `parent` of each.
+
+    An operation is create, send, receive, process or settle; it is "" for a span that is not about messages. `facts` is
+    what is known about the whole log, and `names` has its attributes for each meaning, such as "key".
+    """
 
     def __init__(self, spans: Iterable[Span], facts: SpanFacts) -> None:
         self.names = facts.names
         self.spans = sorted(_merge_duplicates(spans), key=lambda span: (span.start, span.number))
         self.operation = {span: find_operation(span) for span in self.spans}
-        shared: dict[Process, Process] = {}
+        shared: dict[Process, Process] = {}  # equal processes become one object, which saves memory
         processes = (facts.find_process(span.attributes) for span in self.spans)
         self.process = {span: shared.setdefault(one, one) for span, one in zip(self.spans, processes, strict=True)}
         self._by_id: dict[str, list[Span]] = defaultdict(list)

@@ -36,7 +36,7 @@ class Message:
 
     context: Span
     send: Span | None
-    attributes: Attributes
+    attributes: Attributes  # those of the send span, the context and the link between them
     id: str | None
     topic: str | None
     original: Message | None = None
@@ -74,7 +74,7 @@ class MessageMatcher:
     def __init__(self, graph: SpanGraph) -> None:
         self.graph = graph
         self.messages: dict[Span, Message] = {}  # by each span to which a consumer may refer
-        self.consumed: dict[Span, Consumed] = {}
+        self.consumed: dict[Span, Consumed] = {}  # by consumer span
         self.retried: set[tuple[Span, Message]] = set()  # handlers that publish their message again
         self.outside: list[Span] = []  # handlers without any trace of a producer
         self.problems: list[SpanProblem] = []
@@ -224,7 +224,10 @@ class MessageMatcher:
         return around if len(around) == 1 else {}
 
     def _resolve(self, span: Span, target: Span | None, link: Attributes) -> Message | None:
-        """Return the message that a consumer means by a reference to `target` (None: it is not in the log)."""
+        """Return the message that the consumer `span` means by a reference to `target` (None: it is not in the log).
+
+        `link` has the attributes of the reference. `holders` are the attribute maps to search for an id, in order.
+        """
         holders = (link,) if len(span.links) > 1 else (link, span.attributes)  # a batch has no id of its own
         id = self.graph.message_id(*holders)
         message = self.messages.get(target) if target else None
@@ -265,6 +268,7 @@ class MessageMatcher:
         return self._add_message(target, target, {})
 
     def _report_missing_sends(self, span: Span, found: Consumed, has_lost_link: bool) -> None:
+        """Record a problem if a consumer span took a message whose send is not in the log, or note it as `outside`."""
         if not all(message.send for message in found):
             self.problems.append(SpanProblem(span, "unmatched-span", "its message has a create span, but no send span"))
         elif has_lost_link:

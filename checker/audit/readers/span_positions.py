@@ -1,4 +1,12 @@
-"""Read spans for --sequence: each consumer span that has a position, such as a Kafka offset, is one record."""
+"""Read OpenTelemetry's traces for --sequence, which checks that a consumer's offsets or versions (*positions*) rise.
+
+A *span* is a timed operation in a trace. Each span in which a consumer fetches or handles a message, and which has a
+position among its attributes, becomes one row of the audit's table `tables.EVENTS`. The span of a batch has a *link*
+for each of its messages, and gives a row for each. Sends are not needed.
+
+`graph` knows the process, the operation and the enclosing spans of each span. `graph.value(meaning, *maps)` looks up an
+attribute by its meaning, such as "sequence" for the position, in the first map that has it.
+"""
 
 from __future__ import annotations
 
@@ -25,12 +33,15 @@ def build_position_events(graph: SpanGraph, broken: Iterable[BrokenLine]) -> pa.
 def _describe_records(graph: SpanGraph, span: Span) -> Iterator[Record]:
     """Yield the records of a span: one for each link with a position, as in a batch, or else its own."""
     process, is_handler = graph.process[span], graph.operation[span] == "process"
+    # An offset counts within its partition, but the versions of a key count across partitions.
     has_partitions = is_offset(graph.names["sequence"][0]) or not graph.names["key"]
     same_operation = (outer for outer in graph.local_ancestors(span) if graph.operation[outer] == graph.operation[span])
     around = {graph.value("sequence", outer.attributes) for outer in same_operation}
     for link in [link for _, _, link in span.links if graph.value("sequence", link)] or [{}]:
         position = graph.value("sequence", link, span.attributes)
-        if position in around or not (position or is_handler):  # a framework and its client both trace it; a poll
+        is_traced_twice = position in around  # by a framework, and again by its client library
+        is_empty_poll = not (position or is_handler)
+        if is_traced_twice or is_empty_poll:
             continue
         partition = graph.value("partition", link, span.attributes) if has_partitions else None
         yield {

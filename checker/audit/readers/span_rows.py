@@ -1,7 +1,11 @@
-"""Parse spans that are stored as rows, as in the table `otel_traces` of the collector's exporter for ClickHouse.
+"""Parse spans that are stored as the rows of a table, as in `otel_traces` of OpenTelemetry's exporter for ClickHouse.
+
+A *span* is a timed operation in a distributed trace, and may have *links* to other spans. `find_span_columns` tells
+whether a table holds spans, and `parse_span_row` turns a row into a `Span`.
 
 A row comes from JSON, CSV, Parquet or a DataFrame. The case and punctuation of column names do not matter, so that
 `SpanId` and `span_id` are the same. A map is an object, a list of pairs, or a string in JSON or ClickHouse's syntax.
+Times are taken modulo 2**63, so that a nonsensical one still fits into a column.
 """
 
 from __future__ import annotations
@@ -86,7 +90,10 @@ def parse_span_row(row: Mapping[str, Any], columns: Mapping[str, str]) -> Span:
 
 
 def _parse_links(cells: Record) -> list[tuple[str, str, Record]]:
-    """ClickHouse stores a nested column as parallel arrays, and exports it so or as an array of objects."""
+    """Return the trace id, span id and attributes of each link.
+
+    ClickHouse stores a nested column as parallel arrays, and exports it so or as an array of objects.
+    """
     ids = _decode(cells.get("link ids")) or []
     traces, attributes = (_decode(cells.get(part)) or [None] * len(ids) for part in ("link traces", "link attributes"))
     links = list(zip(traces, ids, attributes, strict=True))

@@ -1,8 +1,13 @@
-"""What the rules for spans must know about a whole log before they look at one trace: attributes and replicas.
+"""Collect what must be known about a whole log of OpenTelemetry's spans before any one trace can be interpreted.
 
-Spans name only a service, so its replicas are told apart by further attributes: if the spans of "shop" have two pod
-names but one host name, they come from two processes, named after the pods. A *meaning* is one of the audit's standard
-fields, such as process or key. A survey does not grow with the number of spans, and surveys of parts can be merged.
+A *span* is a timed operation in a trace, with attributes. A `SpanSurvey` notes two things, and `conclude` turns them
+into `SpanFacts`:
+
+- Which attributes occur. That decides which one has each *meaning*, such as the process, the message id or the key.
+- Which attributes tell the replicas of a service apart. If the spans of "shop" have two pod names but one host name,
+  they come from two processes, named after the pods.
+
+A survey does not grow with the number of spans, and surveys of parts can be merged, so Spark makes them in parallel.
 """
 
 from __future__ import annotations
@@ -61,11 +66,11 @@ class SpanFacts(NamedTuple):
 
 @dataclass
 class SpanSurvey:
-    """The attribute names, in the order of their first use, and the origins of some spans. `overrides`: of --field."""
+    """The attribute names and the origins of some spans. The dicts are sets, in the order of first use."""
 
-    overrides: Mapping[str, str]
-    names: dict[str, None] = field(default_factory=dict)
-    messaging_names: dict[str, None] = field(default_factory=dict)
+    overrides: Mapping[str, str]  # the attribute that the user named for each meaning
+    names: dict[str, None] = field(default_factory=dict)  # of all spans
+    messaging_names: dict[str, None] = field(default_factory=dict)  # of those that send or consume messages
     origins: set[Origin] = field(default_factory=set)
 
     def add(self, spans: Iterable[Span]) -> SpanSurvey:
@@ -112,7 +117,7 @@ class SpanSurvey:
         replicas: dict[Service, list[Attributes]] = defaultdict(list)
         for origin in map(dict, self.origins):
             replicas[_find_service(names, origin)].append(origin)
-        telling = {service: _choose_telling_attributes(all_, names["instance"]) for service, all_ in replicas.items()}
+        telling = {service: _choose_telling_attributes(own, names["instance"]) for service, own in replicas.items()}
         used = {name for chosen in telling.values() for name in chosen}
         names["instance"] = [name for name in names["instance"] if name in used]
         has_messaging_key = any(name in self.messaging_names for name in names["key"])

@@ -1,13 +1,17 @@
-"""The second step of reading spans: interpret the spans of some traces as sends, deliveries and calls.
+"""The second step of reading OpenTelemetry's traces: interpret their spans as sends, deliveries and calls.
 
-A *span* is a timed operation of a distributed trace. A send span sends at its start, and `instrumentations` tells when
-a consumer span delivers. A span whose parent is in another process is a *call*: it carries causality there and back,
-but need not be in order.
+A *span* is a timed operation of a trace. A send span sends at its start. A consumer has *receive* spans that fetch
+messages, *process* spans (*handlers*) that work on them, or both. What such a span really covers, its *extent*, decides
+when it delivers. A span whose parent is in another process is a *call*: it carries causality there and back, but need
+not be in order.
 
-`span_files` parses spans, and `span_survey` collects the few facts about the whole log. Here, `span_graph` finds the
-parents, `span_messages` matches senders with consumers, and `SpanEvents` writes drafts of events, which `span_assembly`
-joins. The drafts are the same however the spans are divided, if spans that share a trace, a link or a message id (with
-its topic, if `counts_within_topic`) stay together.
+Before this step, `span_files` has parsed the spans, and `span_survey` has collected the `facts` about the whole log.
+Here, `SpanGraph` finds the parents, `MessageMatcher` matches senders with consumers, and `SpanEvents` writes *drafts*:
+provisional rows of the audit's table of events. `span_assembly` then sorts and finishes them. A draft's `rank` orders
+events with equal times, and its `role` says what the assembly must still decide.
+
+The drafts are the same however the spans are divided among Spark's tasks, if spans that share a trace, a link or a
+message id stay together.
 """
 
 from __future__ import annotations
@@ -45,17 +49,18 @@ class SpanEvents:
     """Converts the spans of some connected traces to events."""
 
     def __init__(self, spans: Iterable[Span], facts: SpanFacts) -> None:
-        self.names = facts.names
+        self.names = facts.names  # the attributes for each meaning, such as "key"
         self.graph = SpanGraph(spans, facts)
         self.matcher = MessageMatcher(self.graph)
+        # The key of each send or handler, if only the application's own spans around it have one.
         self.keys_nearby = {} if facts.has_messaging_key else _find_keys_nearby(self.matcher)
-        self.inside = _find_spans_inside_receipts(self.graph)
+        self.inside = _find_spans_inside_receipts(self.graph)  # the spans below each receive span
         consumers = (span for span, messages in self.matcher.consumed.items() if messages)
         self.extents = {span: find_extent(self._describe_consumption(span)) for span in consumers}
         self.send_rows: dict[Message, Record] = {}  # consumers may still add to these
-        self.rows: list[Record] = []
+        self.rows: list[Record] = []  # all other drafts
         self.tables: list[pa.Table] = []  # of earlier `rows`, which take much more memory
-        self.row_counts: Counter[Span] = Counter()
+        self.row_counts: Counter[Span] = Counter()  # how many drafts each span has so far
 
     def build_table(self, default: str, broken: Iterable[BrokenLine] = ()) -> pa.Table:
         """Return the `EVENTS` of a whole log. `default` names the execution; `broken` lists unreadable lines."""
@@ -84,7 +89,11 @@ class SpanEvents:
             self.rows = []
 
     def _build_row(self, span: Span, time: int, kind: int, rank: Rank, **columns: Any) -> Record:
-        """Return an event of a span. `concurrency` explains requests, and when an event is settled."""
+        """Return the draft of an event of `span`, at `time` in nanoseconds.
+
+        Its *request* is the outermost span around it in its process, and it is *settled* once it is over. With these,
+        `handlers.concurrency` later decides which events of a process ran at the same time.
+        """
         graph, process = self.graph, self.graph.process[span]
         request = graph.find_request(span)
         request_start = settled = time
@@ -171,6 +180,8 @@ class SpanEvents:
             process = graph.process[span]
             columns = self._describe_delivery(attempt) | {"batch": span.number, "channel": message.topic}
             columns["extent"] = self.extents[span]
+            # A handler is the delivery. A receive span is one only if its process has no handler for the message, and
+            # otherwise marks the arrival.
             if graph.operation[span] == "process":
                 self._add_handler(attempt, zipkin_handlers.get(span), columns | {"role": Role.HANDLER})
             elif (process, message) not in handled:
@@ -221,7 +232,11 @@ class SpanEvents:
         return self.graph.has_failed(attempt.span) or (attempt.span, attempt.message) in self.matcher.retried
 
     def _add_receipt(self, attempt: Attempt, comes_again: bool, columns: Record) -> None:
-        """Add the delivery of a receive span whose message has no process span."""
+        """Add the delivery of a receive span whose message has no process span.
+
+        `comes_again` says that the process gets the message once more. `latest_end`, `earliest_*` and `is_presumed`
+        record what the span leaves open, so that the audit can try the other interpretation too.
+        """
         span, extent = attempt.span, self.extents[attempt.span]
         time, end = span.start, find_certain_end(span) / NANOSECONDS
         if extent != Extent.POLL:

@@ -1,4 +1,9 @@
-"""Recognise the verbs with which logs say that a message is sent, received or delivered."""
+"""Recognise the verbs with which logs say that a message is sent, received or delivered.
+
+A word's *kind* is SEND, RECEIVE (the message arrives), DELIVER (the application gets it), or OTHER for an event that
+does none of these. A compound such as "MessageSent" has the kind of its one verb, unless a part negates it, as in
+"send_failed". The user adds words with --send, --receive, --deliver and --other.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +28,7 @@ MAX_SCANNED_LENGTH = 2000
 
 
 def _inflect(verbs: str) -> set[str]:
+    """Return the verbs in a string with their regular endings. Wrong forms, such as "sendded", do no harm."""
     stems = {stem for verb in verbs.split() for stem in (verb.removesuffix("e"), verb + verb[-1])}
     plain = {verb + ending for verb in verbs.split() for ending in ("", "s")}
     return plain | {stem + ending for stem in stems for ending in ("es", "ed", "ing")}

@@ -1,8 +1,13 @@
-"""Check that a logged system follows its algorithm: replay the log through a model, up to the first deviation.
+"""`precede audit --model`: check that a logged system follows its algorithm, by replaying the log through a model.
 
-The model sends when the log sends. A delivery is *too early* if the model would still wait. A message is *held without
-need* if it has arrived and the model would deliver it, but its process first sends, first delivers a later arrival, or
-never delivers it. The replay ignores messages to their own sender. `p` is a process and `m` a message of the log.
+A *model* is the algorithm as a Python class. Its `send` and `receive` return the possible steps, or none if it would
+wait. The model sends when the log sends. A delivery is *too early* if the model would still wait. A message is *held
+without need* if it has arrived and the model would deliver it, but its process first sends, first delivers a later
+arrival, or never delivers it. The replay stops at the first deviation, and ignores messages to their own sender.
+
+`p` is a process and `m` a message of the log, from 0; the model numbers its processes from 1. `execution` has the log's
+events as arrays. `paired` gives each event's `role` (SEND, DELIVER or ARRIVAL), and links it to the other events of its
+message.
 """
 
 from __future__ import annotations
@@ -26,6 +31,7 @@ from ..tables import DELIVER, SEND, shorten
 
 MAX_PROCESSES = 62
 FOLLOWS, UNDECIDED = "follows", "not judged"
+"""The two verdicts of a replay that are no deviation."""
 
 
 class ModelChoice(NamedTuple):
@@ -33,8 +39,8 @@ class ModelChoice(NamedTuple):
 
     model: Any
     """A name, a path, a class or an instance."""
-    readings: tuple[str, ...] = ()
-    settings: tuple[str, ...] = ()
+    readings: tuple[str, ...] = ()  # interpretations of ambiguous steps in the algorithm's paper, such as KS-1b
+    settings: tuple[str, ...] = ()  # parameters, as NAME=VALUE
 
     @property
     def name(self) -> str:
@@ -97,11 +103,12 @@ class _Replay:
         by_name = sorted(range(len(names)), key=lambda p: (len(names[p]), names[p]))
         self.number = {p: number for number, p in enumerate(by_name, 1)}  # the model's number of each process
         self.calls = ModelCalls(model, Bounds(processes=len(names)))
+        # the model's state of each process
         self.states = {p: self.calls.start(number) for p, number in self.number.items()}
-        self.sent: Counter[int] = Counter()
+        self.sent: Counter[int] = Counter()  # how many messages each process has sent
         self.deliveries = 0  # those that were put to the model
         self.packets: dict[tuple[int, int], Packet] = {}  # in transit, by (message, destination's number)
-        self.channels: dict[tuple[int, int], deque[int]] = {}  # their messages in order, for FIFO models
+        self.channels: dict[tuple[int, int], deque[int]] = {}  # by (sender, destination), if the model needs FIFO
         self.arrived: dict[int, dict[int, int]] = {p: {} for p in by_name}  # [p][m]: the event of the arrival
         self.ready: dict[int, dict[int, int]] = {p: {} for p in by_name}
         """For each process and message, the event since which the model would deliver the message."""
@@ -127,7 +134,7 @@ class _Replay:
 
     def _send(self, event: int, p: int, m: int) -> None:
         """Let the model send `m`. Raise `_Deviation` if it would wait, or does not support these destinations."""
-        me, load = self.number[p], self.model.model.load
+        me, load = self.number[p], self.model.model.load  # load: the sends that it is made for, such as "broadcast"
         others = frozenset(self.number.values()) - {me}
         dests = others & {self.number[d] for d in self.paired.destinations(m)}
         if load == "broadcast" and not self.execution.known[event]:
@@ -149,6 +156,7 @@ class _Replay:
                 self.channels.setdefault((me, packet.to), deque()).append(m)
 
     def _deliver(self, event: int, p: int, m: int) -> None:
+        """Let the model deliver `m`, and note which held messages that releases. Raise `_Deviation` if it waits."""
         self.deliveries += 1
         steps = self._delivery_steps(p, m)
         if not steps:

@@ -1,11 +1,17 @@
-"""Compute how much control information each algorithm would have attached to the messages of a log.
+"""Compute how much control information each ordering algorithm would have attached to the messages of a log.
 
-The log drives the algorithms: they send when it sends, a copy arrives when the log delivers it, and they hold it back
+This tells a user what enforcing causal order would cost on their own traffic. The log drives the `ALGORITHMS`: they
+send when it sends, a *copy* (a message to one destination) arrives when the log delivers it, and they hold it back
 until their delivery condition allows it. Messages to their own sender are ignored, as not all algorithms support them.
-Short logs use the Python models. Long logs become a `Schedule` for the compiled algorithms of the simulation studies,
-which are cross-checked against the models; there, copies that the log never delivers arrive last and do not count as
-held. A *copy* is a message on its way to one destination. *Units* measure control information as the model's
-`control_units` does.
+Sizes are in bytes, and in *units*, the measure of each algorithm's paper, such as integers.
+
+`compute_costs` is the entry point. Short logs run through the algorithms' Python classes (*models*). Long logs become a
+`Schedule` for their compiled versions (*kernels*) from the simulation studies, which are cross-checked against the
+models. There, copies that the log never delivers arrive last, and do not count as held.
+
+`paired` links the log's messages to events: `send[m]` is an event, and copy c is one of `message_of[c]`, goes `to[c]`,
+and is `delivered[c]` in that event (-1: never). `order.rank[e]` is the index of event e in an order that respects
+causality.
 """
 
 from __future__ import annotations
@@ -85,6 +91,7 @@ def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) ->
         is_real_copy & (send_rank_of[paired.message_of] >= 0) & (paired.to != sender[paired.message_of])
     )[0]
     copies = copies[np.lexsort((paired.to[copies], send_rank_of[paired.message_of[copies]]))]
+    # Number the messages anew, in order. The copies of message i are then `first[i]` to `first[i + 1]`.
     send_ranks, first = np.unique(send_rank_of[paired.message_of[copies]], return_index=True)
     events = order.events[send_ranks]
     senders = execution.process[events].astype(np.int32)
@@ -96,7 +103,7 @@ def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) ->
     arrival = np.where(delivered >= 0, rank[np.maximum(delivered, 0)], -1)
     is_delivered = arrival >= 0
     arrived = np.where(is_delivered, arrival, execution.events + np.arange(len(copies))).astype(np.float64)
-    # The destinations as bit sets, and the events in the encoding of `Schedule.events`.
+    # The destinations as bit sets. In `Schedule.events`, i is the send of message i, and ~c the arrival of copy c.
     mask = np.zeros((len(send_ranks), (n + 63) // 64), np.uint64)
     np.bitwise_or.at(mask, (message, dest >> 6), np.uint64(1) << (dest & 63).astype(np.uint64))
     event_codes = np.concatenate([np.arange(len(send_ranks)), ~np.arange(len(copies))])
@@ -113,6 +120,7 @@ def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) ->
         arrived=arrived,
         measured=np.ones(len(copies), np.bool_),
         events=event_codes[np.argsort(times, kind="stable")].astype(np.int64),
+        # The next five fields describe a random workload, and are placeholders here.
         dependent=np.zeros(0, np.bool_),
         window=(0.0, float(execution.events)),
         seed=0,
@@ -124,6 +132,7 @@ def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) ->
 
 
 ALGORITHMS = ("ks", "rst", "ses", "jang")
+"""Kshemkalyani and Singhal; Raynal, Schiper and Toueg; Schiper, Eggli and Sandoz; and Jang et al."""
 MAX_MODEL_COPIES = 5000
 MAX_MODEL_PROCESSES = 60
 MAX_MODEL_WORK = 3_000_000

@@ -1,4 +1,13 @@
-"""Check the records of whole logs in one process, with array operations. `rules` defines the terms."""
+"""Check that the positions in a consumer's log rise (--sequence), for whole logs and with array operations.
+
+A *record* is one message that a consumer took, and its *position* is its offset or version. Positions must rise within
+each *ordering group*, such as the records of one consumer, partition and key. Example: in 0, 2, 1, 2, 5, the 1 is a
+*regression*, the second 2 is a *repeat*, and 3 to 4 is a *gap*. Different messages with one position are a *tie*.
+
+`check_records` takes a table with the schema `rules.RECORDS`, and returns counts and examples. A log may not say which
+records share a group, so several groupings (*comparisons*) are tried, from the narrowest to the widest. A finding in a
+grouping that is only a guess is *undecided*. Positions are compared by their *ranks*, their indices in sorted order.
+"""
 
 from __future__ import annotations
 
@@ -34,8 +43,8 @@ class _Records(NamedTuple):
     """`RECORDS` rows in their order, with the rank of each position and a number for each value that groups them."""
 
     table: pa.Table
-    rank: Array
-    codes: dict[str, Array]
+    rank: Array  # for each record
+    codes: dict[str, Array]  # for columns such as "key": each record's value as a number; 0 for null
 
     def select(self, mask: Array) -> _Records:
         """Return some of the records."""
@@ -83,6 +92,8 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
 
 def _compare(counts: SequenceCounts, records: _Records, rules: SequenceRules) -> None:
     """Run all comparisons, and count the first finding of each record."""
+    # The totals. `lanes` counts the groups, and `pairs` their distinct positions after the first. `combine` numbers the
+    # distinct pairs of two arrays from 0, so its maximum plus one counts them.
     group = records.number_groups(rules.group_columns)
     counts.lanes = int(group.max()) + 1
     counts.pairs = int(combine(group, records.rank).max()) + 1 - counts.lanes
@@ -90,6 +101,7 @@ def _compare(counts: SequenceCounts, records: _Records, rules: SequenceRules) ->
     if records.varies("identity"):
         message = combine(records.rank, records.codes["identity"])
         counts.ties = int(combine(group, message).max()) + 1 - counts.lanes - counts.pairs
+    # The findings. For each record, `kind` gets an index into `KINDS`, and `other` the earlier record that shows it.
     has_replicas = records.number_groups(["consumer", "replica"]).max() > records.number_groups(["consumer"]).max()
     kind, other = np.full(counts.records, NO_FINDING), np.zeros(counts.records, np.int64)
     has_files, has_streams, has_consumers = map(records.varies, ("file", "stream", "consumer"))
@@ -98,7 +110,7 @@ def _compare(counts: SequenceCounts, records: _Records, rules: SequenceRules) ->
         if rules.watches_times and not counts.has_contrary_times:
             counts.has_contrary_times = _has_falling_times(group, records.table["time"].to_numpy())
         same, highest = _find_predecessors(group, records.rank)
-        if message is not records.rank:
+        if message is not records.rank:  # different messages may share a position
             same, _ = _find_predecessors(group, message)
         is_repeat = same < np.arange(counts.records)
         is_lower = records.rank[highest] > records.rank
@@ -106,9 +118,9 @@ def _compare(counts: SequenceCounts, records: _Records, rules: SequenceRules) ->
         found = [(REGRESSION, ~is_repeat & is_lower, highest)]
         if comparison.finds_repeats and not (comparison.guess and rules.allow_repeats):
             found.append((REPEAT, is_repeat, same))
-        for name, applies, witness in found:
+        for name, applies, earlier in found:
             is_new = applies & (kind == NO_FINDING)
-            kind[is_new], other[is_new] = KINDS.index(UNDECIDED if comparison.guess else name), witness[is_new]
+            kind[is_new], other[is_new] = KINDS.index(UNDECIDED if comparison.guess else name), earlier[is_new]
             if comparison.guess and is_new.any():
                 counts.undecided_by.add(comparison.guess)
     for name in (REGRESSION, REPEAT, UNDECIDED):
@@ -127,7 +139,8 @@ def _has_falling_times(group: Array, time: Array) -> bool:
 
 
 def _find_predecessors(group: Array, rank: Array) -> tuple[Array, Array]:
-    """Return for each record the first one in its group with its position, and with the highest position so far."""
+    """Return two indices for each record: of the first record of its group with the same rank (maybe itself), and of
+    the first with the highest rank up to there."""
     # These numbers grow from group to group, so one running maximum serves all ordering groups.
     _, first, number = np.unique(group * (int(rank.max()) + 1) + rank, return_index=True, return_inverse=True)
     by_group = np.argsort(group, kind="stable")
@@ -139,9 +152,8 @@ def _find_predecessors(group: Array, rank: Array) -> tuple[Array, Array]:
 def _find_gaps(counts: SequenceCounts, records: _Records, numbers: Array, rules: SequenceRules) -> None:
     """Count the gaps. `numbers` has the whole number of each rank."""
     group = records.number_groups(rules.gap_columns)
-    first = np.unique(group * len(numbers) + records.rank, return_index=True)[
-        1
-    ]  # sorted by ordering group, then by position
+    # The first record of each position, sorted by ordering group and then by position.
+    _, first = np.unique(group * len(numbers) + records.rank, return_index=True)
     before, after = first[:-1], first[1:]
     missing = numbers[records.rank[after]] - numbers[records.rank[before]] - 1
     is_gap = (group[before] == group[after]) & (missing > 0)
@@ -153,6 +165,7 @@ def _find_gaps(counts: SequenceCounts, records: _Records, numbers: Array, rules:
 
 
 def _add_findings(counts: SequenceCounts, kind: str, table: pa.Table, rows: Array, others: Array) -> None:
+    """Record the findings of one kind. `rows` are their indices in `table`, and `others` those that show them."""
     if not len(rows):
         return
     counts.findings[kind], found = len(rows), table.take(rows)

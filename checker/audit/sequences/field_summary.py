@@ -1,4 +1,12 @@
-"""Summarise by which fields the logs of an audit with --sequence show failed attempts, and tell messages apart."""
+"""Summarise which fields of the logs mark a failed attempt, and which tell messages apart, for --sequence.
+
+That audit checks that a number in a consumer's records, the *position*, rises. If a position occurs twice, the second
+record may be a duplicate, the retry of a failed attempt, or another message. The readers guess from fields such as
+`error` and `event_id` which it is. `report` needs the names of those fields, to explain its verdict and to decide
+whether a guess leaves it open.
+
+A log's *layout* maps each *meaning*, such as "status", to the names of the fields that have it.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +21,7 @@ from ..readers.sequence_fields import find_finer_position
 
 
 class FieldSummary(NamedTuple):
-    """Names of fields in the first records. `readers.message_fields` defines content and details."""
+    """The names of the relevant fields in the first records of the logs, and what follows from them."""
 
     failure: Sequence[str] = ()
     """The fields that can mark a failed attempt."""
@@ -22,8 +30,9 @@ class FieldSummary(NamedTuple):
     unclear_attempts: int = 0
     """The number of lines that may or may not report a failed attempt, unless the user has said how to read them."""
     identity: Sequence[str] = ()
-    """The id and the content of a message."""
+    """The fields that surely belong to the message: its id and its payload."""
     details: Sequence[str] = ()
+    """The fields that may belong to the message or to the consumer, such as `amount`."""
     names_message: bool = False
     """Whether the user has said with --field message= what identifies a message."""
     finer_position: str | None = None
@@ -41,6 +50,7 @@ def describe_fields(all_stats: Sequence[ReadStats], reading: ReadOptions) -> Fie
     names_status = "status" in reading.fields
     statuses = ((name, layout.examples[name]) for layout in layouts for name in layout.sampled_fields("status"))
     has_status = any(says_success(name, to_string(example).strip()) for name, example in statuses)
+    # The readers count a line under `unusable["status"]` if they cannot tell whether it reports a failed attempt.
     unclear = sum(stats.unusable["status"].count for stats in all_stats if "status" in stats.unusable)
     finer = (
         find_finer_position(name, layout.examples)

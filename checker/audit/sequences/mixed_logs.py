@@ -1,4 +1,12 @@
-"""Logs with different fields. A record that lacks a field of its group is not compared with those that have it."""
+"""Notice when the logs of an audit with --sequence have different fields, so that their records cannot be compared.
+
+The audit checks that a number, the *position*, rises within each *ordering group*: the records of one consumer, one
+*stream* (such as a partition of a topic) and one key. If a.log names the partition and b.log does not, their records
+fall into different groups, and a step back between the files would pass unseen. The functions here make such an audit
+incomplete instead.
+
+A log's *layout* maps each *meaning*, such as "partition" or "channel" (the topic), to the names of its fields.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +56,7 @@ def share_stream_fields(logs: Sequence[Log], rules: SequenceRules) -> list[Log]:
 def list_field_reasons(all_stats: Sequence[ReadStats], rules: SequenceRules) -> Iterator[str]:
     """Yield a reason for incomplete for each of the `GROUPING_FIELDS` that only some logs have, if it is needed."""
     logs = [stats.log for stats in all_stats if stats.messages > stats.sends and stats.log.format != SPANS]
+    # A column is needed unless the check also compares across its values, in one of its wider groupings.
     comparisons = rules.list_comparisons(has_files=True, has_replicas=True, has_streams=True, has_consumers=True)
     needed = {
         "key": bool(rules.key),
@@ -58,6 +67,7 @@ def list_field_reasons(all_stats: Sequence[ReadStats], rules: SequenceRules) -> 
     for meaning in (meaning for column in GROUPING_FIELDS if needed[column] for meaning in GROUPING_FIELDS[column]):
         having = [log for log in logs if log.form.layout.sampled_fields(meaning)]
         lacking = [log for log in logs if not log.form.layout.sampled_fields(meaning)]
+        # For the fields of a stream, `share_stream_fields` has already seen to it.
         is_settled = meaning in list_stream_fields(rules) or (meaning == "process" and has_groups)
         if having and lacking and not is_settled:
             name = shorten(having[0].form.layout.sampled_fields(meaning)[0])

@@ -1,4 +1,14 @@
-"""`precede audit --sequence FIELD --follow`: check each record as its line arrives. `rules` defines the terms."""
+"""`precede audit --sequence FIELD --follow`: check each record of a growing log as its line arrives.
+
+A *record* is one message that a consumer took (a dict with the columns of `rules.RECORDS`), and its *position* is its
+offset or version. Positions must rise within each *ordering group*, such as the records of one consumer, partition and
+key. In 0, 2, 1, 2, 5, the 1 is a *regression*, the second 2 is a *repeat*, and 3 to 4 is a *gap*. A log may not say
+which records share a group, so several groupings (*comparisons*) are checked side by side. A finding in one that is
+only a guess is *undecided*.
+
+`follow_sequences` feeds the lines through `_LineParser` to a `SequenceMonitor`. That gives the same counts as `check`
+does for a whole log, but remembers only the last `window` groups and messages.
+"""
 
 from __future__ import annotations
 
@@ -51,28 +61,34 @@ from .rules import (
 )
 
 Row = dict[str, Any]
-OrderingGroup = tuple[object, ...]
+OrderingGroup = tuple[object, ...]  # a record's values in the columns that form the groups
 
 
 class _Seen(NamedTuple):
+    """A record with its parsed position."""
+
     position: Position
     record: Row
 
 
 class _OrderingGroups:
-    """The highest position of the `window` latest groups, and the first records of the `window` latest messages."""
+    """What one comparison remembers of the `window` latest groups and messages. `columns` form the groups."""
 
     def __init__(self, columns: tuple[str, ...], window: int) -> None:
         self.columns, self.window = columns, window
-        self.highest: OrderedDict[OrderingGroup, _Seen] = OrderedDict()
+        self.highest: OrderedDict[OrderingGroup, _Seen] = OrderedDict()  # least recently used first
+        # The first record of each message. A message is its group, its position and its column `identity`.
         self.first: OrderedDict[tuple[OrderingGroup, Position, str], Row] = OrderedDict()
         self.messages: Counter[tuple[OrderingGroup, Position]] = Counter()  # how many of those have each position
         self.latest: dict[OrderingGroup, float] = {}  # the last time of each ordering group in `highest`
         self.has_forgotten_groups = self.has_falling_times = False
 
     def add(self, seen: _Seen) -> tuple[Row | None, _Seen | None, bool]:
-        """Add a record. Return the earlier one of its group with its message, that with the highest position, and
-        whether the group has had its position."""
+        """Add a record, and return three things about its group before that.
+
+        They are the earlier record of the same message, the record with the highest position (each None if there is
+        none), and whether the group has had this position.
+        """
         group = tuple(seen.record[name] for name in self.columns)
         message = (group, seen.position, seen.record["identity"])
         highest, same = self.highest.pop(group, None), self.first.get(message)
@@ -83,6 +99,7 @@ class _OrderingGroups:
         if (time := seen.record["time"]) is not None:
             self.has_falling_times |= time < self.latest.get(group, time)
             self.latest[group] = time
+        # Forget the oldest message and the oldest group, if there are too many.
         if len(self.first) > self.window:
             forgotten = self.first.popitem(last=False)[0][:2]
             self.messages[forgotten] -= 1
@@ -102,10 +119,8 @@ class _Gaps:
 
     def __init__(self, columns: tuple[str, ...]) -> None:
         self.columns = columns
-        self.runs: dict[
-            OrderingGroup, list[tuple[_Seen, _Seen]]
-        ] = {}  # the lowest and highest record of each, in order
-        self.size = 0
+        self.runs: dict[OrderingGroup, list[tuple[_Seen, _Seen]]] = {}  # in order; each is (lowest, highest record)
+        self.size = 0  # the number of runs in all groups
 
     def add(self, seen: _Seen) -> None:
         """Add a record whose position is a whole number."""
@@ -113,7 +128,9 @@ class _Gaps:
         index = bisect_right(runs, seen.position, key=lambda run: run[0].position)
         if index and runs[index - 1][1].position >= seen.position:
             return
-        (number,), low, high, start, stop = seen.position, seen, seen, index, index
+        # The record becomes a run, joined with the neighbours that it touches. That replaces `runs[start:stop]`.
+        (number,) = seen.position
+        low, high, start, stop = seen, seen, index, index
         if index and runs[index - 1][1].position == (number - 1,):
             start, (low, _) = index - 1, runs[index - 1]
         if index < len(runs) and runs[index][0].position == (number + 1,):
@@ -138,7 +155,7 @@ class SequenceMonitor:
         self.window, self.report, self.counts = window, report, SequenceCounts()
         self.groups: dict[Comparison, _OrderingGroups] = {}
         self.gaps = _Gaps(rules.gap_columns)
-        self.recent: deque[Row] = deque(maxlen=window)
+        self.recent: deque[Row] = deque(maxlen=window)  # for `check_by_time`
         self.set_rules(rules)
 
     def set_rules(self, rules: SequenceRules) -> None:
@@ -193,12 +210,12 @@ class SequenceMonitor:
             same, highest, is_known = groups.add(seen)
             self.counts.has_contrary_times |= self.rules.watches_times and groups.has_falling_times
             self.counts.has_late_repeats |= bool(same and highest and highest.position > seen.position)
-            if comparison.columns == self.rules.group_columns:
-                if highest is None:
+            if comparison.columns == self.rules.group_columns:  # the totals are those of the main grouping
+                if highest is None:  # a new group
                     self.counts.lanes += 1
-                elif not is_known:
+                elif not is_known:  # a new position
                     self.counts.pairs += 1
-                elif same is None:
+                elif same is None:  # another message with a known position
                     self.counts.ties += 1
             if same and comparison.finds_repeats:
                 yield build_finding(REPEAT, seen.record, same), comparison.guess
@@ -229,11 +246,11 @@ class _LineParser:
 
     def __init__(self, name: str, reading: ReadOptions) -> None:
         self.name, self.reading = name, reading
-        self.form = parser_format(reading.parser, reading) if reading.parser else None
-        self.stats = ReadStats(Log(Path(name), 0, LogFormat(NDJSON), ""))
-        self.sample: list[Line] = []
-        self.pending: list[Line] = []
-        self.late_fields = LateFields(reading.fields)
+        self.form = parser_format(reading.parser, reading) if reading.parser else None  # None until detected
+        self.stats = ReadStats(Log(Path(name), 0, LogFormat(NDJSON), ""))  # how much was understood
+        self.sample: list[Line] = []  # the first lines, from which the format is detected
+        self.pending: list[Line] = []  # lines that wait for the format to be known
+        self.late_fields = LateFields(reading.fields)  # watches for fields that the first lines lack
         self.first_layout: FieldLayout | None = None  # that of the first lines with a consumer's record
 
     def parse(self, lines: list[Line]) -> pa.Table | None:
@@ -304,9 +321,10 @@ def follow_sequences(
 
     parser, monitor = _LineParser(name, reading), SequenceMonitor(rules, window, report)
     outcome, reasons = SequenceOutcome(rules, monitor.counts, [name]), []
-    delivering: set[str] = set()
-    unfiltered: SequenceMonitor | None = None  # starts with the first record that a guess leaves out
-    detailed: SequenceMonitor | None = None  # starts with the first field that may or may not be the message's
+    delivering: set[str] = set()  # the processes that log deliveries, so that their mere receipts do not count
+    # Two silent monitors show whether the verdict depends on a guess about fields. Each is forked when first needed.
+    unfiltered: SequenceMonitor | None = None  # also gets the records that only seem to be failures, sends or receipts
+    detailed: SequenceMonitor | None = None  # also tells messages apart by fields that may be the consumer's own
     try:
         for lines in decode_lines(chunks, name):
             if lines and (events := parser.parse(lines)):
@@ -331,6 +349,7 @@ def follow_sequences(
         parser.require_fields()
     except KeyboardInterrupt:
         reasons.append("stopped before the end of the log")
+    # The log has ended. Give the outcome all that its verdict depends on.
     monitor.close_gaps()
     outcome.by_time = monitor.check_by_time() if monitor.counts.has_contrary_times else None
     outcome.time_field = next(iter(parser.stats.log.form.layout.sampled_fields("time")), None)

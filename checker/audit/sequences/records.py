@@ -1,4 +1,12 @@
-"""Select the records that --sequence compares from the parsed lines of a log (`tables.EVENTS`)."""
+"""Select the lines of a consumer's log that --sequence compares, and count the others by cause.
+
+That audit checks that a number, the *position*, rises from *record* to record: from one message that a consumer took to
+the next. A log also has sends, failed attempts and unrelated lines, which must not count. `select_records` takes all
+parsed lines (`tables.EVENTS`, with the position in the column `message`), and returns a table of `rules.RECORDS`.
+
+The readers only guess from a name such as `status` or `service` what a field means. `note_guesses` marks these guesses
+in the rules, so that the audit can later test whether its verdict depends on them.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +43,11 @@ LEFT_OUT = {
 
 
 def note_guesses(rules: SequenceRules, forms: Sequence[LogFormat], reading: ReadOptions) -> SequenceRules:
-    """Return the rules with what was only guessed from the names of fields. Spans and --parser name their fields."""
+    """Return the rules with what was only guessed from the names of fields, given the format of each log.
+
+    Nothing is guessed for OpenTelemetry's spans and for --parser, which name their fields. Times are watched only if
+    they may be the consumer's: Kafka's own timestamp is the producer's or the broker's.
+    """
     times = [(name, form.layout.examples) for form in forms for name in form.layout.sampled_fields("time")]
     has_own_times = any("time" in reading.fields or not is_record_timestamp(name, names) for name, names in times)
     rules = rules._replace(watches_times=has_own_times and not rules.order)
@@ -62,9 +74,11 @@ def select_records(
 ) -> tuple[pa.Table, Counter[str]]:
     """Return the `RECORDS` among some events, and the others' number by cause. Each row is decided on its own.
 
-    Records without the key remain, since they fill gaps. Positions are not parsed yet.
+    `delivering` is the result of `list_delivering_processes` for the whole log. Records without the key remain, since
+    they show that a position is not missing. Positions are not parsed yet.
     """
     kind, has_key = events["kind"].to_numpy(), _to_mask(pc.is_valid(events["key"]))
+    # The readers give a line such as "nack 17" the kind OTHER, but keep its position.
     is_failure_line = (kind == OTHER) & _to_mask(pc.is_valid(events["message"]))
     is_record = np.isin(kind, (DELIVER, RECEIVE, SEND)) | is_failure_line
     is_unnumbered = (kind == OTHER) & _to_mask(pc.is_null(events["word"]))
@@ -96,6 +110,7 @@ def _to_mask(column: pa.ChunkedArray) -> Array:
 
 
 def _build_records(events: pa.Table, rules: SequenceRules) -> pa.Table:
+    """Convert the selected `EVENTS` to `RECORDS`. "worker-1" and "worker-2" are replicas of the consumer "worker"."""
     processes, numbers = dictionary_encode(events["process"])
     stems = pa.array([strip_replica(name) for name in processes.to_pylist()], pa.string()).take(numbers)
     consumer = pc.coalesce(events["group"], events["service"], stems)

@@ -1,4 +1,17 @@
-"""The result of an audit with --sequence: its verdict, its text and its JSON. `rules` defines the terms."""
+"""Turn the counts of an audit with --sequence into its verdict, its text and its JSON.
+
+The audit checks that a number, the *position*, rises among the *records* (messages taken) of each consumer, partition
+and key; these form an *ordering group*. In 0, 2, 1, 2, 5, the 1 is a *regression*, the second 2 is a *repeat*, and 3 to
+4 is a *gap*. Different messages with one position are a *tie*. A finding is *undecided* if its group is a guess.
+
+A log seldom says everything: whether its lines or its times give the order, whether `status=failed` is about the
+handler or the data, and which fields belong to the message. So the check may have run up to four times, once for each
+interpretation. `SequenceOutcome` holds all these counts. It calls a finding a violation only if that does not rest on a
+guess, and otherwise gives a reason why the audit is incomplete. `SequenceResult` formats it for the user.
+
+In `SequenceCounts`, `lanes` is the number of groups, `pairs` that of their distinct positions after the first, and
+`copies` that of the records whose message their group has had before.
+"""
 
 from __future__ import annotations
 
@@ -42,12 +55,14 @@ UNDECIDED_HINTS = {
     "only by itself; if they share the work, or the field is part of the data, give --field process= --field service= "
     "--field group= --field execution=",
 }
+"""The reason for incomplete if findings are undecided, by what the guessed groups join."""
 FILTER_HINTS = {
     "status": "the answer depends on the records whose status is a failure; give --field status=NAME if that is the "
     "outcome of the handler, or --field status= if it is part of the data",
     "kind": "the answer depends on the records that were taken for sends, receipts or failures; give "
     "--field kind=NAME if they are, or --field kind= if the word is part of the data",
 }
+"""The reason for incomplete if records were left out on a guess, by the meaning of the field behind it."""
 LEFT_OUT_HINTS = {
     "broken": "mend or remove them, or give --field",
     "unusable": "a position is a whole number, an ISO time, an LSN, or numbers such as 17-3; give another --sequence",
@@ -63,9 +78,15 @@ def _list_fields(names: Sequence[str]) -> str:
     return list_some([f"`{shorten(name)}`" for name in names], MAX_SHOWN_EXAMPLES)
 
 
+def _has_more_regressions(other: SequenceCounts, counts: SequenceCounts) -> bool:
+    """Return whether `other` has more records that are, or may be, out of order, apart from repeats."""
+    return other.count_disorder(allow_repeats=True) > counts.count_disorder(allow_repeats=True)
+
+
 @dataclass
 class SequenceOutcome:
-    """The counts of an engine, with what is known about the logs. `files` has their names, by number."""
+    """The `counts` under the likeliest interpretation of the logs, those under the others, and what is known about the
+    logs. `files` has their names, by index."""
 
     rules: SequenceRules
     counts: SequenceCounts
@@ -83,9 +104,10 @@ class SequenceOutcome:
     by_time: SequenceCounts | None = None
     """If the times contradict the lines: the counts in the order of the times, unless the log was too long for that."""
     unfiltered: SequenceCounts | None = None
-    """The counts if no record is left out for one of `rules.guessed_causes`."""
+    """The counts with the records that only seem to be failures, sends or receipts; None if that cannot matter."""
     detailed: SequenceCounts | None = None
-    """The counts if messages also differ by `fields.details`; None if that can make no difference."""
+    """The counts if messages also differ by the fields that may be the consumer's own (the *details*); None if that can
+    make no difference."""
     fields: FieldSummary = field(default_factory=FieldSummary)
     may_miss_fields: bool = False
     """Whether a field that first appears after the sampled lines may have gone unnoticed."""
@@ -93,6 +115,7 @@ class SequenceOutcome:
 
     @property
     def _gaps_rest_on_guess(self) -> bool:
+        """Whether the records that were left out on a guess fill all gaps."""
         return bool(self.counts.findings[GAP] and self.unfiltered and not self.unfiltered.findings[GAP])
 
     @property
@@ -102,6 +125,7 @@ class SequenceOutcome:
 
     @property
     def _regressions_rest_on_order(self) -> bool:
+        """Whether there are regressions in the order of the lines, but none is known in that of the times."""
         has_none_by_time = self.counts.has_contrary_times and not (self.by_time and self.by_time.findings[REGRESSION])
         return bool(self.counts.findings[REGRESSION]) and has_none_by_time
 
@@ -117,7 +141,11 @@ class SequenceOutcome:
 
     @property
     def _may_have_failed_afterwards(self) -> bool:
-        """Whether a record that is repeated later may have been followed by a line of its own with an error."""
+        """Whether a line with an error may be about an earlier record that looks successful, and is repeated later.
+
+        Some consumers log "got 2", and then "error at 2". The next 2 is then a retry, and no duplicate. The counts with
+        the error lines (`unfiltered`) show what each of these lines is about.
+        """
         counts, other = self.counts, self.unfiltered
         if not counts.left_out["failed"] or self.fields.has_outcomes:
             return False
@@ -136,7 +164,7 @@ class SequenceOutcome:
         """Yield the reasons for incomplete about records with equal positions."""
         counts, other, fields, name = self.counts, self.detailed, self.fields, shorten(self.rules.field)
         remedy = "give --field message=NAME for the id of a message, or --field message= if the position identifies it"
-        if other and (other.ties > counts.ties or other.count_disorder(True) > counts.count_disorder(True)):
+        if other and (other.ties > counts.ties or _has_more_regressions(other, counts)):
             yield (
                 f"records with one `{name}` differ in fields that may be the message's or the consumer's "
                 f"({_list_fields(fields.details)}), so they may be repeats or new messages; {remedy}"
@@ -204,7 +232,7 @@ class SequenceOutcome:
         has_own_positions = other.lanes + other.pairs > counts.lanes + counts.pairs
         is_worse = other.count_disorder(allow_repeats) > counts.count_disorder(allow_repeats)
         is_worse |= other.has_contrary_times and not counts.has_contrary_times
-        has_late_message = other.ties > counts.ties and other.count_disorder(True) > counts.count_disorder(True)
+        has_late_message = other.ties > counts.ties and _has_more_regressions(other, counts)
         has_late_message &= bool(counts.left_out["failed"])
         if not (self._gaps_rest_on_guess or has_late_message or (has_own_positions and is_worse)):
             return []

@@ -47,13 +47,14 @@ RECORDS = pa.schema(
         ("line", pa.int64()),
     ]
 )
+"""The table that the check reads, with one row for each record. `file` is the index of its log."""
 
 
 class Comparison(NamedTuple):
     """One way to form ordering groups: by these columns of `RECORDS`, in which null equals null."""
 
     columns: tuple[str, ...]
-    finds_repeats: bool
+    finds_repeats: bool  # otherwise it finds only regressions
     guess: str | None = None
     """If its groups are a guess: what they join (files, streams or consumers). Its findings are then `UNDECIDED`."""
 
@@ -71,13 +72,13 @@ class SequenceRules(NamedTuple):
     guesses_consumers: bool = False
     """Whether consumers are told apart by a field such as `service`, which may as well be part of the data."""
     guessed_causes: tuple[str, ...] = ()
-    """The causes of `records.LEFT_OUT` that rest on such a field, as "failed" may on `status`."""
+    """The causes for leaving a record out (`records.LEFT_OUT`) that rest on a guess, as "failed" may on `status`."""
     ignored_causes: tuple[str, ...] = ()
     """The causes for which no record is left out."""
     watches_times: bool = False
     """Whether no --order is given, and the records have times that may tell when the consumer took them."""
     compares_details: bool = False
-    """Whether messages also differ by the fields that may be the consumer's own."""
+    """Whether messages also differ by their *details*: the fields that may be the consumer's own, such as `amount`."""
     has_row_order: bool = True
     """Whether the lines order the records with equal times. The rows of a Spark DataFrame do not."""
 
@@ -117,7 +118,7 @@ class SequenceRules(NamedTuple):
 
     @property
     def group_columns(self) -> tuple[str, ...]:
-        """The columns by which `SequenceCounts.lanes` counts."""
+        """The columns of the main ordering groups, over which `SequenceCounts` has its totals."""
         return ("consumer", "stream", "key")
 
     @property
@@ -133,7 +134,7 @@ class SequenceFinding(NamedTuple):
     regression, and with the position before the gap for a gap. A gap belongs to the first record of the next position.
     """
 
-    kind: str
+    kind: str  # one of `KINDS`; the other fields are columns of `RECORDS`
     consumer: str
     stream: str | None
     key: str | None
@@ -152,6 +153,7 @@ class SequenceCounts:
     records: int = 0
     """The records that were compared: with --key, those that have one."""
     lanes: int = 0
+    """The number of ordering groups. The name is that of the JSON field."""
     pairs: int = 0
     """The sum over all ordering groups of their number of distinct positions minus one."""
     findings: Counter[str] = field(default_factory=Counter)
@@ -178,7 +180,7 @@ class SequenceCounts:
 
     @property
     def copies(self) -> int:
-        """The records of a message that their ordering group has had."""
+        """The number of records whose message their group has had before: repeats, and the same at another replica."""
         return self.records - self.lanes - self.pairs - self.ties
 
     def count_disorder(self, allow_repeats: bool) -> int:

@@ -1,4 +1,11 @@
-"""Run an audit with --sequence on whole logs."""
+"""Run `precede audit --sequence FIELD` on whole logs: read them, and run the check as often as the verdict needs.
+
+The audit checks that a number in a consumer's records, the *position*, rises. A lower one is a *regression*, the same
+message again is a *repeat*, and a missing number is a *gap*. The meanings of the fields are guessed from the first
+lines of each log. So the check is run again wherever another interpretation could change the answer, and where *late
+fields*, which only later lines have, could. `report.SequenceOutcome` gets the counts of all runs, and gives the
+verdict. A `LogSurvey` counts how much of each log was understood.
+"""
 
 from __future__ import annotations
 
@@ -30,10 +37,10 @@ def audit_sequences(
     cluster: Cluster | None = None,
 ) -> SequenceOutcome:
     """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError."""
-    # A consumer's log may go on in another file, so files are not executions of their own here.
+    # By `default`, each file is a run of its own. But a consumer's log may go on in another file.
     logs = [replace(log, default="") for log in detect_logs(paths, reading)]
     outcome = _audit_logs(logs, reading, rules, progress, cluster)
-    # A field that the sampled lines lack could show that a repeat is a retry, or another message.
+    # A late field could show that a message which comes again (`copies`) is a retry, or another message.
     if not outcome.counts.copies or REGRESSION in outcome.violating_kinds:
         return outcome
     progress("searching for fields that the first records lack")
@@ -69,6 +76,7 @@ def _audit_logs(
     progress: Callable[[str], None],
     cluster: Cluster | None,
 ) -> SequenceOutcome:
+    """Read the logs with the fields that they have now, and check them here or on Spark."""
     if cluster:
         cluster.require_order(logs, rules.order)
         rules = rules._replace(has_row_order=cluster.has_row_order(logs, rules.order))
@@ -99,9 +107,12 @@ def _audit_logs(
 def _check_all_readings(
     survey: LogSurvey, rules: SequenceRules, check: Callable[[SequenceRules], SequenceCounts]
 ) -> SequenceOutcome:
-    """Check the records. Check them again by their times if these contradict the lines, and again with the records
-    that a guess left out unless a violation stands without them. If some seem to be the same message, check whether
-    that depends on the fields that may be the consumer's own."""
+    """Run `check` under the rules, and again under each other interpretation that could change the verdict.
+
+    - In the order of the times, if these contradict the lines.
+    - With the records that were left out as failures, sends or receipts on a guess, unless a violation stands anyway.
+    - With the fields that may be the consumer's own as part of the message, if some message seems to come again.
+    """
     counts = check(rules)
     outcome = build_outcome(survey, rules, counts)
     if counts.has_contrary_times:

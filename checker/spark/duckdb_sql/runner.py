@@ -1,4 +1,10 @@
-"""Expose the tables of an exploration to DuckDB, and run a translated Spark SQL query on them."""
+"""Answer a `precede query` in DuckDB, where that gives the same result as Spark, which starts far more slowly.
+
+The query is in Spark SQL. It reads an *exploration*: a folder in which `precede explore` has stored a model's state
+space as Parquet tables, with one subfolder for each *level* (depth) of the search. Each table becomes a `Relation`, a
+DuckDB query over the files of the finished levels. `selects` then translates the user's query. If it cannot, or if
+DuckDB fails, the caller asks Spark.
+"""
 
 from __future__ import annotations
 
@@ -52,6 +58,7 @@ def query_with_duckdb(folder: Path, sql: str, limit: int | None, memory: int) ->
 
 
 def _table_relation(folder: Path, name: str, records: list[LevelRecord]) -> Relation:
+    """Return a stored table with the column `level`. `records` has one entry for each finished level."""
     types = {column.name: DUCKDB_TYPES[column.type] for column in VIEWS[name]}
     sources = []
     for level, part in committed_parts(folder, name, len(records)).items():
@@ -61,6 +68,7 @@ def _table_relation(folder: Path, name: str, records: list[LevelRecord]) -> Rela
 
 
 def _levels_relation(records: list[LevelRecord]) -> Relation:
+    """Return the table `levels`, which is stored nowhere, but built from the record of each level."""
     rows = ", ".join(f"({r.level}, {r.states}, {r.transitions}, '{r.seconds}')" for r in records)
     source = f"SELECT * FROM (VALUES {rows}) AS records({', '.join(LEVEL_COLUMN_TYPES)})"
     return _union_all(LEVEL_COLUMN_TYPES, [source] if records else [])

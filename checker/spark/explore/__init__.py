@@ -2,6 +2,6 @@
 
 - The search: `exploration` (start here), `search`, `jobs`.
 - The workers: `worker`, `shuffle`, `replication`, `state_vectors`, `fingerprints`.
-- The folder on disk: `folder`, `tables`, `local_tables`, `level_checks`, `journal`.
-- Queries: `queries`, and `spark.duckdb_sql` without Spark.
+- The folder on disk: `folder`, `tables`, `local_tables`, `level_checks`, `old_levels`, `journal`.
+- Queries: `queries`, `read_only`, and `spark.duckdb_sql` without Spark.
 """

@@ -7,6 +7,12 @@ cycles.
 `explore_on_spark` opens the folder, restores the levels that it already has, runs `SparkSearch` (read `search` for the
 algorithm), and turns the violations found into verdicts with counterexamples. The *driver* is this process, as opposed
 to Spark's workers.
+
+A *problem* is a model with its bounds and properties. `calls` runs the model's code, and the `StateSpace` numbers its
+local states and packets. Each checked property has a bit mask in `bits`. Two built-in properties need special care.
+Delivery (every message is delivered in the end) can fail in a *fair cycle*: a loop that a run may repeat for ever,
+without ignoring a step that stays enabled. Minimality (the algorithm keeps no needless data) needs a model that says
+what its data stands for.
 """
 
 from __future__ import annotations
@@ -72,7 +78,11 @@ def describe_problem(
     scenario: Scenario | None,
     to_the_end: bool,
 ) -> dict[str, Any]:
-    """Return the verification problem as it is stored in the exploration's folder."""
+    """Return the verification problem as it is stored in the exploration's folder.
+
+    `readings` are the chosen interpretations of ambiguous steps in the model's paper, and `digest` is a hash of its
+    source. `forwards` says that processes pass on the messages of others. A `scenario` restricts the runs to a script.
+    """
     return {
         "model": calls.loaded.name,
         "readings": calls.loaded.readings,
@@ -144,7 +154,8 @@ def explore_on_spark(
     checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
     bits = assign_bits(checked)
     folder = ExplorationFolder(out)
-    # An earlier run found that the model passes messages on, which the states must then track (see below).
+    # An earlier run found that the model passes messages on, which the states must then track (see below). A `direct`
+    # model never does.
     if not calls.model.direct and (out / "exploration.json").is_file() and read_problem(out).get("forwards"):
         calls.forwards = True
     try:
@@ -259,6 +270,7 @@ def result_notes(run: SparkSearch) -> tuple[str, ...]:
 def find_undelivered_lasso(run: SparkSearch) -> tuple[list[int], list[int]] | None:
     """Return the actions that lead to a fair cycle without delivery, and those of the cycle; None if there is none."""
     space, head = run.space, run.space.system.head
+    # A state is a row of numbers, whose first `head` ones describe the processes and the rest the packets in transit.
     # `find_lasso` expects the states as the in-memory engine stores them: in two halves, chosen by a hash.
     halves = [run.new_store(run.states), run.new_store(run.states)]
     levels: list[list[int]] = [[], []]  # for each half, the level of each of its states

@@ -1,13 +1,22 @@
-"""Fingerprints of local objects and global states: 128-bit hashes of their contents, identical in every run.
+"""Fingerprints for `precede explore`: 128-bit hashes of states and their parts, identical in every run.
 
-A fingerprint has two 64-bit *lanes* with different seeds. Model states and transmitted data use BLAKE2b of their JSON.
-Causal pasts, sends and local states mix the fingerprints of their parts. A global state sums one hash per process and
-per packet, so the order in which packets are stored does not matter. *Local objects* are the numbered (interned) local
-states, packets and their parts; `copies` holds the model's own packets and signals (control messages). A *timeline*
-lists the events of one process, for semantic order. `search.explicit.tables` defines the tables that the kernels read.
+The search numbers (*interns*) each distinct part of a state, and a global state is a vector of such numbers. These
+depend on the order of discovery, whereas a fingerprint depends only on the content. So it can name a state in the
+stored tables and in counterexamples, and it reveals a changed model on resuming.
 
-Why not use the numbers themselves? They depend on the order of discovery, whereas a fingerprint depends only on the
-content. It names a state in the stored tables and in counterexamples, and reveals a changed model on resuming.
+Each table of parts is a struct of arrays, whose entries refer to those of other tables by number:
+
+- `locals`: the state of one process, which is the model's own state, a causal past, and a list of held messages.
+- `pasts`: a causal past, with the messages that its `owner` has delivered (`own`) and the `newest` send of each
+  process.
+- `sends`: a send event, with its sender, destinations and past.
+- `timelines`: the events of one process as a linked list, kept only if messages declare what they depend on.
+- `held`: linked lists of the messages that have arrived but are not delivered.
+- `packets`: a packet or control message (*signal*) of the model, its *copy*, with the send event of its message.
+
+A fingerprint has two 64-bit *lanes* with different seeds. The model's own values are hashed by BLAKE2b of their JSON.
+Every other entry mixes the fingerprints of its parts. A global state sums one hash per process and per packet, so the
+order in which packets are stored does not matter. Functions marked `@kernel` are compiled.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -51,7 +60,8 @@ Stored explorations contain fingerprints, so the values must stay."""
 
 
 class Fingerprints(NamedTuple):
-    """The fingerprints of entries 0 to size - 1 of one table. Each row of `lanes` is (high lane, low lane)."""
+    """The fingerprints of one table. Row i of `lanes` is (high lane, low lane) of entry i. `size` is an array of one
+    element, the number of rows in use, so that kernels can change it."""
 
     lanes: Array
     size: Array
@@ -84,9 +94,9 @@ class LocalFingerprints:
         self.states, self.copies = empty_fingerprints(), empty_fingerprints()
         self.pasts, self.sends, self.timelines, self.held = (empty_fingerprints() for _ in range(4))
         self.locals, self.packets = empty_fingerprints(), empty_fingerprints()
-        self.state_texts: list[str] = []
+        self.state_texts: list[str] = []  # the JSON of each of the model's states
         self._copy_texts: list[str] = []
-        self._seen_states: Counter[str] = Counter()
+        self._seen_states: Counter[str] = Counter()  # how many values have had each JSON string
         self._seen_copies: Counter[str] = Counter()
 
     def update(self) -> None:
@@ -161,7 +171,10 @@ def mix_fingerprint(hash: Word, lanes: Words, entry: int) -> Word:
 
 @kernel
 def hash_message_set(seed: Word, words: Words, per_process: int) -> Word:
-    """Hash a set of messages by sender and number, because their bit positions depend on the bounds."""
+    """Hash a set of messages by sender and number, because their bit positions depend on the bounds.
+
+    `words` is a bit set, in which each sender has `per_process` consecutive bits.
+    """
     total = np.uint64(0)
     for word in range(len(words)):
         rest = words[word]
@@ -249,7 +262,10 @@ def hash_next_past(seeds: Words, pasts: Pasts, per_process: int, hashes: History
 
 @kernel
 def mix_list(hash: Word, lanes: Words, items: int) -> Word:
-    """Mix the fingerprint of a list of held messages into `hash`; a negative number is a tail (`protocol_tables`)."""
+    """Mix the fingerprint of the list of held messages with the number `abs(items)` into `hash`.
+
+    A list may end in the negated number of a second one, its *tail*. That must not hash like one longer list.
+    """
     return mix_fingerprint(hash if items >= 0 else mix(hash, TAIL_TAG), lanes, abs(items))
 
 
@@ -293,7 +309,10 @@ def hash_packets(
     held_hashes: Fingerprints,
     packet_hashes: Fingerprints,
 ) -> None:
-    """Fingerprint new packets and signals. Entry 0 means "no packet"."""
+    """Fingerprint new packets and signals. Entry 0 means "no packet".
+
+    `carried` has, for a packet that passes further messages on, the number of their list in `held`.
+    """
     for new in range(packet_hashes.size[0], packets.size[0]):
         for lane in range(2):
             hash = mix(seeds[lane], PACKET_TAG)
@@ -316,8 +335,12 @@ def hash_state_vectors(
     packet_hashes: Words,
     out: Words,
 ) -> None:
-    """Write the fingerprints of state vectors into `out` (len(rows), 2). If channels are ordered (`system.queued`),
-    each packet is hashed with its position in its channel, which `channels` gives by packet."""
+    """Write the fingerprints of state vectors into `out` (len(rows), 2).
+
+    A vector has the local state of each process, then perhaps the faults used so far, and from index `system.head` on
+    the packets in transit, padded with zeros. If channels are ordered (`system.queued`), each packet is hashed with its
+    position in its channel, which `channels` gives by packet.
+    """
     processes, head = system.processes, system.head
     for index in range(len(rows)):
         row = rows[index]

@@ -1,9 +1,12 @@
-"""The checkpoint folder of an exploration: its problem, and each breadth-first level, committed atomically.
+"""The folder in which `precede explore` stores a model's state space, and from which an interrupted search resumes.
 
-exploration.json      the problem (model, readings, bounds, properties); resuming requires the same one
-levels/00007.json     the commit record, written last: level 7 exists only if this file does
-states/level=7/       one Parquet folder per level, here and in the other tables (see `tables`)
-.writing/             uncommitted files, removed when the folder is opened
+The search (an *exploration*) is breadth-first, and each *level*, the states at one depth, is committed atomically:
+
+    exploration.json      the problem (model, settings, bounds, properties); resuming requires the same one
+    levels/00007.json     the commit record, written last: level 7 exists only if this file does
+    states/level=7/       the states of level 7, as Parquet files
+    locals/level=6/ ...   the other tables (see `tables`): what was new while level 6 was expanded to level 7
+    .writing/             uncommitted files, removed when the folder is opened
 """
 
 from __future__ import annotations
@@ -39,9 +42,11 @@ MAX_JSON_BYTES = 16 * 2**20
 class LevelRecord:
     """The commit record of a level.
 
-    `transitions` and `violations` come from expanding the previous level. `violations` maps a property bit to (high,
-    low, action): the state's fingerprint, and the violating action or -1 for the state itself. `written` is the number
-    of states that the workers reported; None in folders of older versions.
+    `transitions` and `violations` come from expanding the previous level. `violations` maps the bit number of a
+    property to (high, low, action): the two halves of a state's 128-bit hash, and the number of the violating
+    transition, or -1 for the state itself. `digest` is a hash of all local states and packets so far, which reveals a
+    changed model. `seconds` is the time since the command started. `written` is the number of states that the workers
+    reported; None in folders of older versions.
     """
 
     level: int

@@ -1,4 +1,8 @@
-"""Run Spark jobs so that limits and Ctrl-C can cancel them, and report their failures in one line."""
+"""Run Spark jobs so that limits and Ctrl-C can cancel them, and report their failures in one line.
+
+The search of `precede explore` uses `Jobs` for all its work on Spark. A *share* is the input of one task. While a job
+runs, a second thread watches the search's time and memory limits (`watch`), and reports progress.
+"""
 
 from __future__ import annotations
 
@@ -17,14 +21,13 @@ from .shuffle import Expansion, TaskFiles
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-"""The interval between two checks of the limits while a job runs."""
-
 SPARK_SETTINGS = {
     "spark.driver.maxResultSize": "0",
     "spark.shuffle.compress": "false",
     "spark.broadcast.compress": "false",
     "spark.locality.wait": "0",
 }
+"""No limit on the size of results, no compression of what is sent, and no waiting for a worker near the data."""
 
 
 class Jobs:
@@ -66,7 +69,11 @@ class Jobs:
         return self._run(lambda: context.parallelize(shares, len(shares)).flatMap(task).collect())
 
     def shuffle(self, shares: list[TaskFiles], expansion: Expansion) -> list[Any] | None:
-        """Scatter each share, then gather each partition. Return the gathered items; None if cancelled."""
+        """Write the next level of the search, by map and reduce. Return the tasks' reports; None if cancelled.
+
+        `expansion.scatter` turns each share into (partition, successor states), and `expansion.gather` writes the
+        distinct states of each partition.
+        """
         context = self.session.sparkContext
 
         def action() -> list[Any]:

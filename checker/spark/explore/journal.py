@@ -1,8 +1,13 @@
-"""The journal (the table `asked`) makes an exploration resumable: it lists the model calls in the order made.
+"""The journal makes `precede explore` resumable: it lists the calls of the model in the order in which they were made.
 
-Stored states refer to local states and packets by number, and numbers are given in order of discovery. Repeating the
-calls therefore restores the same numbers, without trusting the other tables. An entry such as (7, 3) under "pairs" says
-that the model was asked what local state 7 does with packet 3. A *batch* holds the entries of one round of calls.
+A stored state is a row of numbers, which stand for *local states* (those of single processes) and packets. These
+numbers are given in order of discovery. Repeating the calls therefore restores the same numbers, without loading any
+Python object from disk. An entry such as (7, 3) under "pairs" says that the model was asked what local state 7 does
+with packet 3.
+
+A *batch* holds the entries of one round of calls. The batches of each *level* (depth) of the search are stored in the
+table `asked`. This module converts them to and from that table, and checks them against the `StateSpace`, which has the
+numbered objects, since a folder may be damaged.
 """
 
 from __future__ import annotations
@@ -31,7 +36,8 @@ STEP_KINDS = ("pairs", "locals", "others", "joints")
 DAMAGED_MESSAGE = "damaged, or of another version of the model; explore into a new folder"
 
 JournalBatch = dict[str, Array]
-"""One batch of entries, keyed by the names in `ENTRY_KINDS`. Shapes: pairs (k, 2), joints (k, n), others (k,)."""
+"""One batch of entries, keyed by the names in `ENTRY_KINDS`. For k entries and n processes, "pairs" has the shape
+(k, 2), "joints" has (k, n), and the rest have (k,)."""
 
 
 class Journal:
@@ -110,10 +116,11 @@ def read_journal(folder: ExplorationFolder, level: int, processes: int) -> list[
 def check_batch(batch: JournalBatch, space: StateSpace, where: str) -> None:
     """Raise EnvironmentProblem unless the batch refers only to existing local states and packets."""
     locals_, packets = int(space.locals.size[0]), int(space.packets.size[0])
-    owner = space.pasts.owner[space.locals.past[:locals_]]
+    owner = space.pasts.owner[space.locals.past[:locals_]]  # the process of each local state
     pairs, joints = batch["pairs"], batch["joints"]
     local_ids = np.concatenate([pairs[:, 0], batch["locals"], batch["others"], joints.reshape(-1)])
-    # The second number of a pair is a packet, QUERY + a packet (does it wait needlessly?), or QUERY alone (no packet).
+    # The second number of a pair is usually a packet to receive. QUERY + a packet asks instead whether that packet,
+    # which its channel holds back, would wait without need. QUERY alone says that a run crashes in this local state.
     pairs = pairs[pairs[:, 1] != QUERY]
     packet_ids = np.where(pairs[:, 1] > QUERY, pairs[:, 1] - QUERY, pairs[:, 1])
     is_valid = bool(
@@ -137,6 +144,7 @@ def to_missing_steps(batch: JournalBatch, processes: int) -> MissingSteps:
     """Convert a batch to the request for missing steps that `StateSpace.compute_missing` takes."""
 
     def with_count(name: str, *shape: int) -> tuple[Array, Array]:
+        """Return the entries of one kind, and their number as an array of one element."""
         found = batch.get(name, np.zeros((0, *shape), np.int32))
         return np.array(found, np.int32, order="C"), np.array([len(found)], np.int64)
 

@@ -1,7 +1,11 @@
-"""Check that each breadth-first level is complete, by comparing Spark's counts with the files that the driver finds.
+"""Check that no state was lost while `precede explore` wrote a *level*, the states at one depth of its search.
 
-A worker may see another folder of the same name, write there, and still report success. Older versions did not check
-this, so their folders may have incomplete levels. Such levels are detected and computed again.
+Spark's workers write the files, and the *driver* (this process) reads them. Without a shared file system, a worker may
+see another folder of the same name, write there, and still report success. The search would then miss states, and could
+wrongly say "holds". So the driver compares the counts that the workers report with the files that it finds.
+
+Older versions did not check this, and their levels have no count `written`. `verify_levels` detects their losses, so
+that these levels are computed again. Each state's column `ways` counts the transitions that lead to it.
 """
 
 from __future__ import annotations
@@ -31,7 +35,10 @@ def count_stored_states(path: StoragePath) -> int:
 
 
 def check_written(folder: ExplorationFolder, written: WriteCounts, count: int, transitions: int | None) -> None:
-    """Raise EnvironmentProblem unless the driver found all written states, and they account for all transitions."""
+    """Raise EnvironmentProblem unless the `count` states that the driver found are all that were `written`.
+
+    If `transitions` is given, each must lead to one of these states. It is None if some may lead to earlier levels.
+    """
     if written.rows != count:
         loss = f"of the {written.rows:,} states that Spark's workers wrote, {count:,} are there"
         raise EnvironmentProblem(f"{folder.path}: {loss}: {SHARED_FOLDER_HINT}")

@@ -1,11 +1,17 @@
 """Write the tables that give a stored state its meaning, so that `precede query` can ask about it.
 
-A row of `states` has only numbers, such as local states (7, 9) and packet 3. The tables written here say what local
-state 7 and packet 3 contain, and which *local steps* (steps of one process) were computed. The driver *interns*
-(numbers) these objects, and writes the new ones with each *level* of the search. `tables` describes every column.
+`precede explore` stores a global state as mere numbers, such as the *local states* (7, 9) of two processes and packet 3
+in transit. The tables written here say what local state 7 and packet 3 contain, and which *local steps* (steps of one
+process) were computed. The new ones are written with each *level* (depth) of the search. Each `_..._columns` method
+returns its columns in the order of `tables.TABLES`, which describes them.
 
-A model may offer several *alternative* steps for one event; they form a linked list, from the *first* step through the
-array `following`.
+The values come from the `StateSpace`, which numbers these objects and keeps each kind as a struct of arrays. So
+`space.locals.past[7]` is the number of the causal past of local state 7, and `space.pasts.owner` of that is its
+process, from 0. The `journal` lists the steps that were computed for this level. A *fingerprint* is a 128-bit hash in
+two *lanes*, and a *fact* is a pair (message, destination) that an algorithm keeps track of.
+
+A model may offer several *alternative* steps for one event. They form a linked list, from the *first* step through the
+array `following`. Functions marked `@kernel` are compiled.
 """
 
 from __future__ import annotations
@@ -130,11 +136,14 @@ class LocalTableWriter:
         """Return the columns of the table `steps`, for the receipts, sends, internal steps and faults in `journal`."""
         space = self.space
         parts: list[pa.Table] = []
+        # Receipts: the journal has (local state, packet) pairs. Calls that only served to check a property are no
+        # steps.
         receipts = without_queries(journal.concatenate("pairs", 2))
         if len(receipts):
             first = np.zeros(len(receipts), np.int32)
             look_up_steps(space.known_steps.keys, space.known_steps.values, receipts, first)
             parts.append(self._step_rows("receive", receipts[:, 0], first, packets=receipts[:, 1]))
+        # Sends.
         senders, width = journal.concatenate("locals", 0), space.choices.shape[1]
         if len(senders):
             # A local state has one send step for each destination set (choice) of its process, stored consecutively.
@@ -146,6 +155,7 @@ class LocalTableWriter:
             parts.append(
                 self._step_rows("send", np.repeat(senders, width)[is_choice], first, choices=choices[is_choice])
             )
+        # Internal steps, and crashes or restarts.
         others = journal.concatenate("others", 0)
         for event, firsts in (("internal", space.locals.internal[others]), ("fault", space.locals.fault[others])):
             has_step = firsts >= 0
@@ -184,6 +194,7 @@ class LocalTableWriter:
         if event == "fault":  # leave out the packets that a crash may cut off, which are negated
             offsets = np.concatenate([[0], np.cumsum(transmitted > 0)])[offsets].astype(np.int32)
             transmitted = transmitted[transmitted > 0]
+        # A step's flags are the properties that it violates, apart from the mark `OPTIONAL`.
         flags = np.where(has_step, space.steps.flags[safe] & ~OPTIONAL, 0)
         flags[waits_needlessly] = NEEDLESS_DELAY
         columns = [
@@ -258,7 +269,11 @@ def popcount(word: Word) -> int:
 def count_local_messages(
     begin: int, end: int, pasts: Pasts, sends: Sends, held: HeldLists, locals: LocalStates, counts: Int32s
 ) -> None:
-    """Count each local state's delivered messages, held messages, and required (message, destination) pairs."""
+    """Write (delivered, held, required) into a row of `counts` for each local state from `begin` to `end`.
+
+    `required` counts the facts that a process must still remember to keep causal order. Sets of messages are bit sets
+    of several words: `own` has those that a past's process has delivered, and `known` those sent to each destination.
+    """
     for local in range(begin, end):
         past = locals.past[local]
         delivered = held_count = required = 0

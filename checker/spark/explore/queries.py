@@ -1,7 +1,8 @@
 """Run read-only SQL queries on an exploration, whose tables become views in a Spark session, and format the result.
 
 An *exploration* is the folder of Parquet tables in which `precede explore` stores a model's state space, by
-breadth-first *level*.
+breadth-first *level*. Only the *committed* levels count: those that were written to the end, and so have a
+`LevelRecord`. This is `precede query`; `duckdb_sql` answers its simpler queries without Spark.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession
 
 VIEWS = {name: columns for name, columns in TABLES.items() if name != "asked"}
-"""The tables that queries can use, in addition to `levels`."""
+"""The tables that queries can use, in addition to `levels`. The table `asked` serves only to resume a search."""
 
 LEVEL_COLUMNS = "level int, states long, transitions long, seconds double"
 LEVEL_DESCRIPTIONS = {
@@ -83,7 +84,7 @@ def read_verified_levels(path: StoragePath) -> list[LevelRecord]:
 
 def committed_parts(path: StoragePath, table: str, levels: int) -> dict[int, StoragePath]:
     """Return the folders of a table by level, given that `levels` levels are committed."""
-    last = levels if table == "states" else levels - 1
+    last = levels if table == "states" else levels - 1  # the others describe the expansion of a level
     return {level: part for level in range(last) if (part := path / table / f"level={level}").is_dir()}
 
 

@@ -1,11 +1,16 @@
-"""Keep each worker's copy of the driver's tables current, so that workers compute successors without the model.
+"""Keep each Spark worker's copy of the driver's tables current, so that workers compute successors without the model.
 
-The tables hold the *local objects*: numbered local states, packets, and steps of one process. They grow with every
-level, so the driver sends only the changes: `UpdateBuilder` makes an `Update`, and a worker's `Replica` applies all
-updates in order. For small levels the driver does the work itself, through `DriverContext` and `DriverView`.
+In `precede explore`, only the *driver* (this process) calls the model. It numbers the *local objects* in its
+`StateSpace`: the states of single processes (*local states*), packets, and steps of one process, such as "local state 7
+receives packet 3 and becomes 9". Each table is a struct of arrays, whose `size[0]` is its number of entries. The tables
+grow with every *level* (depth) of the search, so the driver sends only the changes: `UpdateBuilder` makes an `Update`,
+and a worker's `Replica` applies all updates in order. For small levels the driver does the work itself, through
+`DriverContext` and `DriverView`.
 
-The *expansion kernels* are the compiled functions that compute successors. A model may offer several steps for one
-receipt; they form a linked list, which is stored by its *first step*.
+The *expansion kernels* are the compiled functions that compute successors from these tables. A model may offer several
+steps for one receipt; they form a linked list, and the hash map `known_steps` has its *first step*. A *joint* step is
+one that all processes take together. An object is *reached* once some global state contains it, and its *fingerprint*
+is a 128-bit hash of its content.
 """
 
 from __future__ import annotations
@@ -84,8 +89,8 @@ class UpdateBuilder:
     def __init__(self, space: StateSpace, fingerprints: LocalFingerprints) -> None:
         self.space = space
         self.fingerprints = fingerprints
-        self._sizes = dict.fromkeys(REPLICATED_FIELDS, 0)
-        self._locals_sent = self._packets_sent = 0
+        self._sizes = dict.fromkeys(REPLICATED_FIELDS, 0)  # how many entries of each table have been sent
+        self._locals_sent = self._packets_sent = 0  # the same for their fingerprints
 
     def next_update(self, pairs: Array, expanded: Array, reached: tuple[Array, Array]) -> Update:
         """Return the next update. Since the previous one, the driver computed the receive steps of `pairs` (local
@@ -129,14 +134,15 @@ class Replica(Storage):
         self.rules = setting.rules
         self.local_fingerprints = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
         self.packet_fingerprints = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
-        self.reached = np.zeros(0, np.uint8), np.zeros(0, np.uint8)
-        self.applied = 0
+        self.reached = np.zeros(0, np.uint8), np.zeros(0, np.uint8)  # a mark for each local state, and packet
+        self.applied = 0  # the number of updates so far
         for name in REPLICATED_FIELDS:
             arrays: Any = getattr(self, name)
             arrays.size[0] = 0
 
     def apply(self, update: Update) -> None:
         """Apply the next update."""
+        # Append the new entries.
         for name, columns in update.columns.items():
             arrays: Any = getattr(self, name)
             begin = int(arrays.size[0])
@@ -150,6 +156,7 @@ class Replica(Storage):
             write_or_resize(arrays.reached, size, np.zeros(0, np.uint8))  # type: ignore[attr-defined]
             write_or_resize(marks, size, np.zeros(0, np.uint8))
             marks[new] = 1
+        # Enter the new steps: of old local states, of receipts, and of all processes together.
         for field, column in update.changes.items():
             getattr(self.locals, field)[update.changed] = column
         self.known_steps: IntMap = reserve_map(self.known_steps, len(update.pairs))
@@ -166,7 +173,7 @@ class Replica(Storage):
 
 
 class DriverContext:
-    """Stands in for `worker.WorkerContext` when the driver processes a level itself."""
+    """Stands in for `worker.WorkerContext` when the driver processes a level itself. `capacity` has buffer sizes."""
 
     def __init__(self, space: StateSpace, fingerprints: LocalFingerprints, capacity: Any) -> None:
         self._space, self._fingerprints = space, fingerprints

@@ -62,6 +62,7 @@ MIN_STATES_PER_TASK = 50_000
 
 Fingerprint = tuple[int, int]  # a state's 128-bit hash: (high, low)
 Task = Callable[[Any], Callable[[Iterator[pa.RecordBatch]], Iterator[pa.RecordBatch]]]
+"""Given a context with the tables of local steps, returns a function from batches of states to batches of results."""
 
 
 def _has_steps(batch: JournalBatch) -> bool:
@@ -72,8 +73,9 @@ def _has_steps(batch: JournalBatch) -> bool:
 class SparkSearch(Search):
     """Explores one level at a time, and commits each to the folder before it starts the next.
 
-    `watch` enforces the limits. `bits` maps each property to its bit mask, and the search stops once all the masks in
-    `wanted` are violated. The driver alone processes levels of at most `few` states.
+    `space` numbers the local states and packets, `decoder` turns them back into Python values, and `monitor` evaluates
+    properties on these. `watch` enforces the limits. `bits` maps each property to its bit mask, and the search stops
+    once all the masks in `wanted` are violated. The driver alone processes levels of at most `few` states.
     """
 
     def __init__(
@@ -83,20 +85,21 @@ class SparkSearch(Search):
         super().__init__(space, decoder, monitor, watch, wanted)
         self.folder = folder
         self.max_driver_states = max(1, few)  # the driver takes the first level, and compiles the kernels for all
-        self.workers = (self.new_buffers(1), self.new_buffers(1))
+        self.workers = (self.new_buffers(1), self.new_buffers(1))  # the base class's buffers, for replaying a run
         self.fingerprints = LocalFingerprints(space)
         self.local_tables = LocalTableWriter(space, self.fingerprints, bits)
         self.updates = UpdateBuilder(space, self.fingerprints)
         self.found_at: dict[int, tuple[Fingerprint, int, int]] = {}
         """For each violated property bit, the fingerprint and level of the state, and the violating action or -1."""
         self.sizes: list[int] = []  # the number of states in each level
-        self.resumed_from: int | None = None
-        self.has_wrong_labels = False
-        self._states_before = self._last_transitions = 0
+        self.resumed_from: int | None = None  # the last level that the folder already had
+        self.has_wrong_labels = False  # whether an old folder spoils the counts of the model's steps (`old_levels`)
+        self._states_before = 0  # those that were restored, which do not count for the speed
+        self._last_transitions = 0  # those that led to the latest level
         self.paths: dict[tuple[Fingerprint, int], list[int]] = {}  # the actions that lead to a (state, level)
-        self._run_id = uuid.uuid4().hex
-        self._setting: Any = None
-        self._broadcasts: list[Any] = []
+        self._run_id = uuid.uuid4().hex  # tells workers whether their cached tables are of this search
+        self._setting: Any = None  # the broadcast `Setting`, once Spark is needed
+        self._broadcasts: list[Any] = []  # the broadcast updates of the tables, in order
         self.on_progress: Callable[[str], None] | None = None
         self._unsent: list[JournalBatch] = []  # journal entries that the workers do not have yet
         self.writes_small_levels = False
@@ -116,6 +119,7 @@ class SparkSearch(Search):
             self.has_wrong_labels = old_levels.has_wrong_labels(self.space)
         self.fingerprints.update()
         self._mark_reached(self.initial[: self.space.processes], np.zeros(0, np.int32))
+        # Repeat the model's calls in their order, which gives every object its old number. The digest confirms that.
         for record in records[1:]:
             for batch in read_journal(self.folder, record.level - 1, self.space.processes):
                 where = str(self.folder.level_path("asked", record.level - 1))
@@ -213,7 +217,7 @@ class SparkSearch(Search):
             batch = worker.merge_surveys(survey, self.space.processes)
             needed_lengths = select_survey_rows(survey, worker.LENGTH)["first"]  # of states that did not fit
             if len(needed_lengths):
-                self.widen(int(needed_lengths.max()))
+                self.widen(int(needed_lengths.max()))  # make room for more packets in transit
             if _has_steps(batch):
                 batch = {name: batch[name] for name in STEP_KINDS}
                 if not self._compute_steps(batch):

@@ -1,16 +1,18 @@
-"""Deduplicate successor states: tasks partition them by a hash, and one task per partition writes each state once.
+"""Write the next level of `precede explore`: compute all successors on Spark, and store each new state once.
 
-Spark moves the states as opaque blocks of bytes. A block is a sequence of *records* of 32-bit numbers: a length, then a
-state vector without its trailing zeros. A negative length marks a state of an earlier level, which is not written
-again.
+A *level* holds the states at one depth of a breadth-first search. Map tasks expand its states and partition the
+successors by a hash, and one reduce task per partition removes the duplicates. A map task also sends a *survey*: its
+violations, and the steps of the model that the driver must compute before the level can be finished.
 
-States that share their newest local state (the one with the highest number) share much of their history. They are
-stored side by side, so that the next expansion finds their local steps in the processor's cache. A *level* holds the
-states at one depth of the breadth-first search. A *survey* reports its violations and the steps that the driver has yet
-to compute.
+A *state vector* has the number of each process's *local state*, and from index `head` on those of the packets in
+transit, padded with zeros. Spark moves the vectors as opaque blocks of bytes. A block is a sequence of *records* of
+32-bit numbers: a length, then a vector without its padding. A negative length marks a state of an earlier level, which
+is not written again. For example, the records `2, 7, 9, 2, 7, 8, 2, 7, 9, -2, 7, 8` give one new state, (7, 9), reached
+in two *ways*; (7, 8) was visited before.
 
-For example, the records `2, 7, 9, 2, 7, 8, 2, 7, 9, -2, 7, 8` give one new state, (7, 9), reached in two *ways*; (7, 8)
-was visited before.
+States that share their *newest* local state (the one with the highest number) share much of their history. They are
+stored side by side, so that the next expansion finds their steps in the processor's cache. Functions marked `@kernel`
+or `@inlined` are compiled.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -73,7 +75,7 @@ class Expansion:
     the newest local state selects the partition; this spreads states evenly only if there are many local states.
     """
 
-    context: Any
+    context: Any  # its `open()` gives the tables of local states and steps, in a worker or in the driver
     parts: int
     folder: StoragePath
     name: str

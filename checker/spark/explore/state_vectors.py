@@ -1,7 +1,12 @@
-"""Convert global states between Arrow batches and the kernels' state vectors (`explicit.state_vectors`).
+"""Convert the global states of `precede explore` between their stored form, Arrow batches, and state vectors.
 
-A state vector holds each process's local state number, then any fault counts, and from index `head` on the numbers of
-the packets in transit, padded with zeros.
+The search numbers each *local state* (that of one process) and each packet. A stored state has the columns `locals` (a
+number for each process), `faults` (the crashes, losses and so on used so far, packed into one integer), `packets`
+(those in transit), and `high` and `low`, the halves of its *fingerprint*, a 128-bit hash.
+
+The compiled search works on *state vectors*, rows of one integer array. A vector holds the local states, then `faults`
+if the bounds allow any, and from index `head` on the packets, padded with zeros. So (7, 9, 3, 0) has two processes and
+one packet. Stored numbers are validated, since the compiled code does not check its indices.
 """
 
 from __future__ import annotations
@@ -19,11 +24,11 @@ from precede.checker.support.native.kernels import kernel
 
 
 class LocalObjects(Protocol):
-    """The interned local states, causal pasts and packets: the driver's state space, or a worker's replica."""
+    """The tables of numbered objects, in Spark's driver or a worker. Each has its number of entries in `size[0]`."""
 
     processes: int
-    system: SystemConfig
-    pasts: Pasts
+    system: SystemConfig  # has `head`
+    pasts: Pasts  # causal pasts; `pasts.owner[locals.past[i]]` is the process of local state i
     locals: LocalStates
     packets: Packets
 

@@ -1,9 +1,13 @@
-"""The tasks that Spark's workers run on a *level*, the states at one depth of the search. Read `search` first.
+"""The tasks that Spark's workers run on a *level*, the states at one depth of `precede explore`'s search.
 
 Workers never call the model: they look its steps up in a replica of the driver's *local objects* (process states,
 packets and steps of single processes). A task reports back in a *survey*: the steps that the replica lacks, violations,
 counts, and the local objects reached for the first time. For example, the survey row (PAIR, 7, 3) asks the driver what
 local state 7 does when it receives packet 3. A *fingerprint* is a state's 128-bit hash (high, low).
+
+To *expand* a state is to compute its successors. A compiled function does that on *state vectors*: rows with the number
+of each process's state, and from index `head` on those of the packets in transit. An *action* is the number of a
+transition out of a state. Counters are arrays of one element, so that compiled code can change them.
 
 These tasks have no effect besides their output rows, so Spark may safely repeat them.
 """
@@ -79,7 +83,11 @@ class WorkerContext:
 
 
 class ExpandedBlock(NamedTuple):
-    """A block of expanded states: their fingerprints, and in `worker` the results of the expansion."""
+    """A block of expanded states.
+
+    `fingerprints` (k, 2) are theirs. `worker` has the results: the `successors`, the `missing` steps, and the
+    violations `found`. `objects` is the replica that was used.
+    """
 
     fingerprints: Array
     worker: ThreadBuffers
@@ -104,6 +112,8 @@ def allocate_buffers(n: int, sizes: Capacity, rows: int, width: int) -> ThreadBu
     def count() -> Array:
         return np.zeros(1, np.int64)
 
+    # Each list is followed by its count: receipts, sends, other steps, joint steps, and the states to expand again. The
+    # last counter is the vector length needed.
     missing = MissingSteps(
         np.zeros((rows * sizes.missing, 2), np.int32), count(), np.zeros(rows * n, np.int32), count(),
         np.zeros(rows * n, np.int32), count(), np.zeros((rows, n), np.int32), count(), np.zeros(rows, np.int32),
@@ -168,7 +178,9 @@ class Survey:
     """Accumulates the survey of one task: counts, missing local steps and violations."""
 
     def __init__(self) -> None:
-        self.transitions = self.length = self.states = 0
+        self.transitions = self.states = 0
+        self.length = 0  # the vector length that a successor needed and did not get; 0 if all fitted
+        # The missing steps, in the order of PAIR, SENDS, OTHERS and JOINT above.
         self.missing: dict[str, list[Array]] = {"pairs": [], "locals": [], "others": [], "joints": []}
         self.violations: dict[int, tuple[int, int, int]] = {}  # property bit -> (high, low, action)
 
