@@ -33,6 +33,7 @@ from .span_formats import PARSE_ERRORS, Span, parse_spans
 from .span_rows import UnusableTime, find_span_columns, parse_span_row
 from .span_survey import SpanSurvey
 
+NO_SPANS = "no spans, only metrics or logs"
 _USUAL_ATTRIBUTES = {"error.type", *(name for names in ATTRIBUTES.values() for name in names)}
 _JSON_NAME = re.compile(r'"name": ?"([\w.]{1,40}+)",\s*+"type"|"([\w.]{1,40}+)"\s*+:')
 """Matches the name of a field, or of a column in the header of ClickHouse's JSON."""
@@ -44,7 +45,7 @@ class NoSpansError(EnvironmentProblem):
     @classmethod
     def for_file(cls, path: LogPath) -> NoSpansError:
         """Return the error for a file."""
-        return cls(f"{path}: no spans, only metrics or logs")
+        return cls(f"{path}: {NO_SPANS}")
 
 
 class BrokenLine(NamedTuple):
