@@ -2,7 +2,7 @@
 
 - `common`: starts TLC, and reads its configuration, its output and its values.
 - `traces`: a counterexample of TLC, and the processes and messages in it.
-- `specs`: checks any specification, and guards the verdict.
+- `specs`: checks any specification, and makes sure that TLC's answer supports the verdict.
 - `cross_check`: compares TLC's result for a model with precede's.
 
 Each package imports only from those above it in this list.

@@ -1,4 +1,4 @@
-"""Builds the command line that starts TLC."""
+"""Builds the command line that starts TLC, the model checker for TLA+, which is a Java program."""
 
 from __future__ import annotations
 
@@ -39,8 +39,14 @@ def build_tlc_command(
     java_options: Sequence[str] = (),
     more_jars: Sequence[Path] = (),
 ) -> list[str]:
-    """Build TLC's command line: English, so that its numbers can be parsed; temporary files in `folder`, so that
-    concurrent runs do not collide; no checkpoints; by default no deadlock check, since every bounded run ends."""
+    """Return the command that checks `module`.tla with the TLC in `jar`. Run it in `folder`.
+
+    `workers` is the number of TLC's threads, and `memory` limits Java's heap, in bytes. With `dump`, TLC writes all
+    states to states.dump. `options` are further arguments of TLC, and `more_jars` hold libraries of TLA+ modules.
+
+    The locale is English, so that numbers can be parsed. Temporary files go into `folder`, so that concurrent runs do
+    not collide. There are no checkpoints, and by default no check for deadlock, since every bounded run ends.
+    """
     heap = [] if memory is None else [f"-Xmx{max(16, memory // MEGABYTE)}m"]
     properties = ["-Duser.language=en", "-Duser.country=US", f"-Djava.io.tmpdir={folder}"]
     jvm = [java, *heap, "-XX:+UseParallelGC", *properties, *java_options]
@@ -48,7 +54,7 @@ def build_tlc_command(
     tlc = [
         "tlc2.TLC",
         "-tool",
-        *(() if checks_deadlock else ("-deadlock",)),
+        *(() if checks_deadlock else ("-deadlock",)),  # this flag switches the check off
         "-checkpoint",
         "0",
         "-workers",

@@ -9,7 +9,10 @@ from .output import ActionCount
 
 
 def format_action_counts(counts: tuple[ActionCount, ...], file: str, is_complete: bool) -> list[Text]:
-    """Format the coverage of the specification in `file`."""
+    """Return a table with a row for each action of the specification in `file`, and name those that were never taken.
+
+    `is_complete` says that TLC explored all states, so that such an action can never be taken.
+    """
     so_far = "" if is_complete else " so far"
     if not counts:
         return [Text("TLC reported no coverage before it ended")]
@@ -25,5 +28,5 @@ def format_action_counts(counts: tuple[ActionCount, ...], file: str, is_complete
     ]
 
 
-def _format_action_count(count: ActionCount, name: str) -> str:
-    return "never" if count.never and name == "taken" else f"{getattr(count, name):,}"
+def _format_action_count(count: ActionCount, column: str) -> str:
+    return "never" if count.never and column == "taken" else f"{getattr(count, column):,}"

@@ -1,8 +1,14 @@
-"""Parses TLC's output. With -tool it has numbered messages between @!@!@STARTMSG and @!@!@ENDMSG, among free text.
+"""Parses the output of the model checker TLC into a `TlcOutput`: its counts, errors and counterexample.
 
-The message codes are those of TLC's class tlc2.output.EC; they are the same from version 2.15 to the builds of 2026.
-Saved output without -tool is first split into the same messages.
-The messages of -coverage say how often each action of the specification was taken.
+With the option -tool, TLC marks each message with a code and a severity, and prints free text in between:
+
+    @!@!@STARTMSG 2110:1 @!@!@
+    Invariant Safe is violated.
+    @!@!@ENDMSG 2110 @!@!@
+
+The codes are those of TLC's class tlc2.output.EC; they are the same from version 2.15 to the builds of 2026. Saved
+output without -tool is first split into the same messages. The messages of -coverage say how often each action of the
+specification was taken; they are parsed by the first functions of this file.
 """
 
 from __future__ import annotations
@@ -24,6 +30,7 @@ COVERAGE_LINE = re.compile(
 QUANTIFIER = re.compile(r"\\E [^:]*:(?![:>])")
 APPLICATION = re.compile(r"(\w+)(\([^()]*(\([^()]*\)[^()]*)*\))?")
 NO_ACTIONS = ("TRUE", "FALSE", "UNCHANGED", "ENABLED", "Assert", "Print", "PrintT")
+"""Words of TLA+ that match `APPLICATION`, but are not the name of an action."""
 
 
 class _OpenMessage(NamedTuple):
@@ -106,7 +113,10 @@ def _definition_body(lines: Sequence[str]) -> str:
 
 
 def applied_operator(text: str) -> str | None:
-    """Return the operator if the text is one application under existential quantifiers; else None."""
+    """Return the operator if the text is one application under existential quantifiers; else None.
+
+    For `\\E p \\in Procs : Send(p)` that is "Send".
+    """
     text = " ".join(text.split()).removeprefix("\\/ ")
     while quantifier := QUANTIFIER.match(text):
         text = text[quantifier.end() :].strip()
@@ -120,6 +130,7 @@ ERROR_SEVERITIES = (1, 2)
 WARNING_SEVERITY = 3
 MAX_KEPT_LINES = 1000
 
+# TLC's message codes.
 GENERAL_ERROR = 1000
 OUT_OF_MEMORY = (1001, 1002, 1003)
 CALL_STACK = 2103
@@ -174,48 +185,60 @@ BACK_HEAD = re.compile(r"\s*(\d{1,9}): Back to state:?(.*)")
 
 @dataclass
 class TlcOutput:
-    """TLC's output so far, parsed line by line. A value that TLC has not reported is None.
-
-    `generated` counts states with repetitions, initial ones included; `depth` counts states, the initial one included:
-    both are TLC's own numbers. `violated` is TLC's name for the first violated formula (empty if it has none), and
-    `kind` is that of `VIOLATIONS`; for an assertion, `violated` is its message. `trace` holds the states of its
-    counterexample, and `actions` TLC's label for each, followed by that of the step that closes a lasso. `back_to` is
-    the number, from 1, of the state that this step returns to, and `stutters` says that the run stays in its last state
-    for ever. `coverage` is from the last report. `ended` says that TLC ended, and `finished` that it did so without
-    error. `free_text` is what the parser SANY wrote, and `printed` the first of the `printed_lines` lines after it,
-    which come from Print. `codes` has the numbers of all error messages.
-    """
+    """TLC's output so far, which `feed` parses line by line. A value that TLC has not reported is None."""
 
     version: str | None = None
     generated: int | None = None
+    """The states that TLC computed, with repetitions and with the initial ones."""
     distinct: int | None = None
     queue: int | None = None
+    """The number of the `distinct` states whose successors are still to be explored."""
     depth: int | None = None
+    """The states on the longest path of the search, the initial one included."""
     has_totals: bool = False
+    """Whether the counts above are the final ones."""
     finished: bool = False
+    """Whether TLC has explored all states without an error; `ended` says only that it has reached its end."""
     ended: bool = False
     simulates: bool = False
+    """Whether TLC takes random walks."""
     violated: str | None = None
+    """TLC's name for the first violated formula, or "" if it gives none; for an assertion, its message."""
     kind: str | None = None
+    """The kind of that violation, as in `VIOLATIONS`."""
     out_of_memory: bool = False
     errors: list[str] = field(default_factory=list)
     trace: list[dict[str, Value]] = field(default_factory=list)
+    """The states of the counterexample, each with the value of every variable."""
     back_to: int | None = None
+    """If the counterexample ends in a cycle: the number, from 1, of the state to which its last step returns."""
     stutters: bool = False
+    """Whether the counterexample stays in its last state for ever."""
     coverage: list[CoverageEntry] = field(default_factory=list)
+    """The entries of the last coverage report."""
     unreadable: str | None = None
+    """A message that could not be parsed, or the reason for that."""
     free_text: list[str] = field(default_factory=list)
+    """The lines outside messages that SANY, TLC's parser, wrote."""
     actions: list[str] = field(default_factory=list)
+    """TLC's label for the step to each state of `trace`, followed by that of the step that closes a cycle."""
     initial_states: int | None = None
     codes: set[int] = field(default_factory=set)
+    """The codes of all `errors`, and of the messages nested in others."""
     call_stack: str = ""
+    """The nested expressions that TLC was evaluating at an error."""
     warnings: dict[int, str] = field(default_factory=dict)
+    """The first warning with each code."""
     printed: list[str] = field(default_factory=list)
+    """What the specification wrote with Print: the first `max_printed` of `printed_lines` lines."""
     printed_lines: int = 0
     max_printed: int = MAX_KEPT_LINES
     read_source: Callable[[str], str] = read_module
+    """Returns the text of a module, given its name."""
     _is_parsed: bool = False
+    """Whether SANY has finished, so that free text now comes from Print."""
     _is_trace_final: bool = False
+    """Whether a second violation has been reported, whose states must not replace `trace`."""
     _open: list[_OpenMessage] = field(default_factory=list)
 
     def feed(self, line: str) -> None:
@@ -247,7 +270,7 @@ class TlcOutput:
             self.free_text.append(text.strip())
 
     def parse_message(self, number: int, severity: int, text: str) -> None:
-        """Take in one message."""
+        """Update the fields from one complete message, whose code is `number`."""
         if severity in ERROR_SEVERITIES and VIOLATIONS[ASSERTION_FAILED][1].search(text):
             self._parse_violation(ASSERTION_FAILED, text)  # often wrapped in another error
         elif number == VERSION:

@@ -74,6 +74,7 @@ class TlcProcess:
         return output.simulates or (output.finished and output.distinct is not None and output.queue == 0)
 
     def _spawn_and_wait(self, command: list[str], folder: Path, errors: int) -> int:
+        """Return Java's exit code. Its standard error goes to the file descriptor `errors`."""
         with ManagedProcess(
             command, cwd=folder, stdout=PIPE, stderr=errors, encoding="utf-8", errors="replace"
         ) as process:
@@ -124,6 +125,7 @@ def _raise_keyboard_interrupt(frame: FrameType | None) -> None:
     raise KeyboardInterrupt
 
 
+# More of TLC's exit codes.
 PARSE_ERROR, CONFIGURATION_ERROR, FALSE_ASSUMPTION = 150, 151, 10
 EVALUATION_ERRORS = (75, 76, 77)
 NORMAL_EXIT_CODES = (0, 11, 12, 13)

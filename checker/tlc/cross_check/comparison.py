@@ -1,7 +1,11 @@
 """Cross-checks precede against TLC: compares their verdicts and counts, and their sets of reachable states.
 
-Under TLC's symmetry reduction the processes are TLA+ model values, so its output distinguishes a process from a number.
-precede's states do not, so they stay unreduced: all permutations of TLC's states together must equal precede's states.
+An algorithm exists twice: as a Python model, which precede explores, and as a TLA+ specification, which the model
+checker TLC explores. If both describe the same system, they must agree. In names, "ours" is precede's side.
+
+With symmetry reduction, TLC stores one state of each *orbit*: the states that differ only by a permutation of the
+processes. Processes are then TLA+ model values (p1, p2, ...), which can be told from numbers, and so be permuted. In
+precede's states they are plain numbers. So those stay unreduced, and must equal all permutations of TLC's states.
 """
 
 from __future__ import annotations
@@ -55,10 +59,13 @@ class StateSetComparison:
     strays_ours: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
     """All states that only precede reaches."""
     strays_tlc: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
+    """All states that only TLC reaches."""
     run_ours: tuple[str, ...] | None = None
     """A shortest run to a state that only precede reaches, one string for each step; None if not searched."""
     run_tlc: tuple[str, ...] | None = None
+    """The same for a state that only TLC reaches."""
     unmatched: UnmatchedFields = field(default_factory=UnmatchedFields)
+    """The fields of a state that could not be compared, because only one side has them."""
 
     @property
     def differ(self) -> bool:
@@ -99,7 +106,8 @@ def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]
 
 
 def align_vacuity(result: Result, tlc: TlcResult) -> TlcResult:
-    """Return TLC's result, with `holds` weakened to `incomplete` if precede found the same runs vacuous."""
+    """Return TLC's result, with `holds` weakened to `incomplete` if precede found the same runs *vacuous*: none of them
+    has a case in which a property could fail. TLC cannot notice that itself."""
     empty = result.complete and result.verdict == Verdict.INCOMPLETE and any(p.empty for p in result.properties)
     if tlc.verdict != Verdict.HOLDS or not empty:
         return tlc
@@ -197,6 +205,7 @@ def _pick_examples(states: set[FrozenTlaState]) -> tuple[TlaState, ...]:
 
 def iter_permutations(tla_state: TlaState) -> Iterator[TlaState]:
     """Yield the state under every numbering of its model values, p1 = 1, ... first; or itself if it has none."""
+    # The variable `past` has an entry for each process. It is a tuple if processes are numbers.
     if not isinstance(tla_state["past"], Function):
         yield tla_state
         return

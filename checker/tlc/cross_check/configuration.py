@@ -1,7 +1,9 @@
 """Translates a verification problem into TLC's input: TLA+ modules, and a .cfg file with constants and invariants.
 
-*Settings* are the model's parameters. A *claim* is a paper's statement, with an id such as C-KS-L1 (listed in
-`CLAIMS`).
+TLC is the model checker for TLA+, and `SPEC_MODULES` names the TLA+ module that specifies each built-in model. The
+bounds of the problem become constants of that module. So do the model's *settings* (its parameters) and its *readings*
+(a letter for each ambiguous step of its paper, which selects an interpretation). Each property becomes one or more
+invariants. A property may also be a *claim*: a paper's statement, with an id such as C-KS-L1 (listed in `CLAIMS`).
 """
 
 from __future__ import annotations
@@ -39,9 +41,11 @@ PROPERTY_OF = {invariant: name for name, invariants in INVARIANTS.items() for in
     "ImplementsSemanticMulticast": "CausalOrder",
     "EveryMessageIsDelivered": "Delivery",
 }
+"""The property that each TLA+ formula checks."""
 
 SEMANTIC_VARIANTS = {"CausalOrder": "SemanticOrder", "ImplementsCausalMulticast": "ImplementsSemanticMulticast"}
-"""The formulas to check instead if the specification defines them, because its message order is semantic."""
+"""The formulas to check instead if the specification defines them. Its order is then *semantic*: it orders only the
+messages that the application says depend on each other."""
 
 
 def formula_to_property(formula: str) -> str:

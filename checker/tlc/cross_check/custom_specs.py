@@ -1,4 +1,9 @@
-"""Loads TLA+ specifications from outside tla/, written by a user or generated from a model, and activates them."""
+"""Loads TLA+ specifications from outside tla/, written by a user or generated from a model, and activates them.
+
+A cross-check runs the model checker TLC on the TLA+ specification of a Python model, and compares the results. The
+built-in specifications are in tla/, and global tables say which belongs to which model. `use_specification` enters
+other modules into those tables for a while, so that the rest of this package treats them like built-in ones.
+"""
 
 from __future__ import annotations
 
@@ -28,6 +33,7 @@ RESERVED_NAMES = re.compile(
     "Each|Listed|Move|Internal|Head|Tail|Append|Range|With|Without|Place|Older|Queues|Packet|Signals?|"
     "dependsOn|Earlier|Happens|Semantic|Event|Latest|Within|Remote|DependsOn|EventCount"
 )
+"""Names that TLA+, its standard modules or the modules of tla/ already use, so that no variable can have them."""
 
 
 def variable_name(field: str) -> str:
@@ -68,9 +74,11 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
     """
     model, name = loaded.name, next(iter(modules))
     variables = {variable for text in modules.values() for variable in _find_declared_names(VARIABLES_CLAUSE, text)}
+    # These four belong to the framework in tla/. The rest are the model's own.
     own = variables - {"past", "network", "held", "events"}
 
     def map_variables(state: Any) -> TlaState:
+        """Return the TLA+ values of the fields of one process's state that have a variable."""
         return {
             variable: map_value(value)
             for field, value in _split_state(state).items()
@@ -79,6 +87,7 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
         }
 
     def select_unmatched(state: Any) -> dict[str, Any]:
+        """Return the fields that have none."""
         parts = _split_state(state)
         return {field: value for field, value in parts.items() if own.isdisjoint((field, variable_name(field)))}
 

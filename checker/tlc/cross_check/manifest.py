@@ -33,9 +33,12 @@ ALLOWED_KEYS = {
 
 @dataclass(frozen=True)
 class ManifestEntry:
-    """One TLC run of the manifest. An expected value that the manifest omits is None.
+    """One TLC run of the manifest, with its expected result. An expected value that the manifest omits is None.
 
-    `readings` choose interpretations of ambiguous steps of the model's paper, and `settings` set its parameters.
+    `size` is one of `SIZES`. `readings` choose interpretations of ambiguous steps of the model's paper, as in "KS-2b",
+    and `settings` set its parameters, as in "K=3". `temporal` names temporal formulas to check besides the
+    `properties`. If the `verdict` is "violated", then `violated` names the property, and `length` counts the steps of a
+    shortest counterexample. Otherwise `states`, `transitions` and `depth` give the size of the whole search.
     """
 
     name: str
@@ -127,7 +130,7 @@ def _parse_entry(entry: Mapping[str, Any]) -> ManifestEntry:
 
 
 def list_configurations() -> dict[str, str]:
-    """Return the text of each configuration file by its path: those of the runs, and one for a TLC of any age."""
+    """Return the text of each configuration file by its path: those of the runs, and one for an old TLC."""
     files = {run.path: run.configuration for run in read_manifest()}
     expected, _, rest = files["KS.cfg"].removesuffix(NO_DEADLOCK_CHECK).split("\n", 2)
     comment = "\\* KS.cfg for a TLC that is too old for the keyword in its last line; give TLC -deadlock instead."

@@ -1,18 +1,25 @@
 """Maps precede's global states to values of the specification's variables, so that the two can be compared.
 
-A mapped state has these variables:
+A model of an algorithm is written in Python, and specified again in TLA+. `map_state` turns a state of the first into
+the state that the model checker TLC must find for the second. In TLA+, <<a, b>> is a tuple and [a, b] here a record.
+
+The *past* of a process or a message has all sends and deliveries that causally precede it. *Control* information is
+what the algorithm adds to a packet, and a *signal* a packet with nothing else. A *direct* model has no buffers, relays
+or signals. A *semantic* one orders only messages that are said to depend on each other. The variables are:
+
     past       <<past of process 1, ...>>; a past is [sent |-> {[msg, past]}, delivered |-> {<<<<sender, number>>, d>>}]
-    events     if the order is semantic: <<events of process 1, ...>>, each a sequence of [kind, msg, dependsOn],
+               where d is the process that delivered the message
+    events     for a semantic model: <<events of process 1, ...>>, each a sequence of [kind, msg, dependsOn],
                or [kind, dependsOn] for an internal event; a past's events are a prefix of its process's events
     network    for a direct model {[to, msg, control, past]}; else network[i][j], the packets in transit from i to j:
                a sequence if channels are queues, else a set; packets are [from, to, msg, control, past], and
                signals [from, to, control]
     held       for a model that is not direct: <<{[msg, past]}, ...>>, the messages received and not delivered
 
-It also has one variable for each field of the model state, a tuple over the processes. A named tuple becomes a record,
-and a message [sender, number, dests], unless the model's `StateMapping` says otherwise. The specifications omit the
-process's own id (the first field of a model state) and, for a direct model (one without buffers, relays or signals),
-the sender of a packet, which is that of its message.
+There is also one variable for each field of the model state, a tuple over the processes. A named tuple becomes a
+record, and a message [sender, number, dests], unless the model's `StateMapping` says otherwise. The specifications omit
+the process's own id (the first field of a model state) and, for a direct model, the sender of a packet, which is that
+of its message.
 """
 
 from __future__ import annotations
@@ -36,6 +43,7 @@ ORDERED_CHANNELS = ("fifo", "fifo-delivery", "fifo-arrival")
 
 def map_state(model: str, state: FullState, channel: str = "unordered") -> TlaState:
     """Return the values of all variables of the specification of `model` in this global state."""
+    # Each entry of `state.locals` begins with a process's model state, its past, and the messages that it holds.
     mapping, count = get_state_mapping(model), len(state.locals)
     mapped = [mapping.variables(local) for local, *_ in state.locals]
     variables: TlaState = {
@@ -106,6 +114,7 @@ def _map_packet(model: str, transit: PacketInTransit, processes: int) -> Functio
 
 
 def _map_channels(model: str, transits: Sequence[PacketInTransit], processes: int, queues: bool) -> Value:
+    """Return the variable `network` as a matrix of channels: sequences if they are `queues`, and else sets."""
     between: dict[tuple[int, int], list[Value]] = {}
     for transit in transits:
         ends = transit.packet.sender, transit.packet.to

@@ -1,4 +1,5 @@
-"""The result of a TLC run, converted to precede's verdicts, counts and exit codes."""
+"""The result of the model checker TLC on the TLA+ specification of a model, in precede's verdicts, counts and exit
+codes."""
 
 from __future__ import annotations
 
@@ -16,7 +17,11 @@ LIVENESS_FORMULA = "EveryMessageIsDelivered"
 
 
 class Findings(NamedTuple):
-    """Why a search that ends is `incomplete`, or None; and a clause for each defect of TLC that it may meet."""
+    """What an examination of a user's own TLA+ module adds to TLC's result.
+
+    `incomplete` says why a search that ended has still not seen all runs, for example because the module draws random
+    values; None if it has. `caveats` has a clause for each known defect of TLC that the module may meet.
+    """
 
     incomplete: str | None = None
     caveats: tuple[str, ...] = ()
@@ -26,12 +31,18 @@ class Findings(NamedTuple):
 class TlcResult:
     """The outcome of one run of TLC.
 
+    The fields up to `workers`, and `temporal`, `symmetry` and `simulation`, say what was run. `readings` has the letter
+    of the chosen interpretation for each ambiguous step of the model. `invariants` and `temporal` name TLA+ formulas.
+    With `symmetry`, states that differ by a permutation of processes count once, and the processes in `trace` are
+    `values.Process`.
+
+    `stopped` says why the run does not cover the whole bound, or is None. `violated` is the first formula that failed,
+    which ends TLC's search. `trace` is its counterexample, one dict of variables for each state. If that is a lasso (it
+    ends in a cycle), `loop` is the number of steps before the cycle.
+
     `transitions` and `depth` count steps: TLC's generated states minus the initial one, and TLC's depth minus one.
-    `seconds` is wall-clock time from the start to the exit of Java. `violated` is the first invariant or temporal
-    formula that failed, which ends TLC's search. `trace` is its counterexample, one dict of variables for each state;
-    for a lasso, `loop` is the number of steps before the cycle. With `symmetry`, states that differ by a permutation of
-    processes count once, and the processes in `trace` are `values.Process`. Counts that TLC did not report are None; an
-    unfinished run has the last reported ones.
+    `queue` counts the states left to explore. Counts that TLC did not report are None; an unfinished run has the last
+    reported ones. `seconds` is wall-clock time from the start to the exit of Java.
     """
 
     model: str

@@ -1,6 +1,7 @@
 """Runs TLC on a verification problem: writes its input, builds the command line, and turns its output into a result.
 
-TLC is the model checker for TLA+.
+TLC is the model checker for TLA+, and the built-in algorithms have TLA+ specifications besides their Python models.
+`precede tlc MODEL` calls `run_tlc` to get a second, independent answer for the same bounds and properties.
 """
 
 from __future__ import annotations
@@ -55,16 +56,23 @@ def run_tlc(
     jar: str | Path | None = None,
     examine: Callable[[str], Findings] | None = None,
 ) -> TlcResult:
-    """Check the specification of a built-in model with TLC.
+    """Check the specification of a built-in model with TLC. After a limit or Ctrl-C the result is incomplete.
 
-    `readings` maps every reading's id to its letter, and `settings` holds the parameters that are set. `time_limit` is
-    in seconds, and `memory` bounds Java's heap in bytes; after a limit or Ctrl-C the result is incomplete. The file
-    `dump` receives every distinct state, and `graph` every transition in Graphviz format. `temporal` names further
-    formulas of CausalWorkload to check; old versions of TLC, like the bundled one, then use one worker, because they
-    can miss violations with more. `symmetry` switches on symmetry reduction, and `coverage` counts the steps of each
-    action. `simulate` takes random walks, whose result is incomplete unless they find a violation. With `judge` false,
-    TLC checks no invariant, not even TypeOK, and so explores the whole bound. `jar` selects the TLC. `examine` gets
-    the configuration after a search that ended, and says what else limits its verdict.
+    Args:
+        readings: For each ambiguous step of the model's paper, the letter of the chosen interpretation.
+        time_limit: In seconds.
+        memory: A limit on Java's heap, in bytes.
+        dump: A file that receives every distinct state.
+        graph: A file that receives every transition, in Graphviz format.
+        settings: The parameters of the model that are set.
+        temporal: Further formulas of the module CausalWorkload to check. Old versions of TLC, like the bundled one,
+            then use one worker, because they can miss violations with more.
+        symmetry: Count states once that differ only by a permutation of the processes.
+        coverage: Count the steps of each action.
+        simulate: Take random walks. The result is incomplete unless they find a violation.
+        judge: If False, TLC checks no invariant, not even TypeOK, and so explores the whole bound.
+        jar: The TLC to use.
+        examine: Gets the text of the configuration after a search that ended, and says what else limits its verdict.
 
     Raises UsageError (no specification for this model, readings and bounds), EnvironmentProblem (Java or the jar is
     missing, TLC crashed, unreadable output), and SpecificationError, ConfigurationError or ModelError (TLC rejected the
@@ -98,10 +106,12 @@ def run_tlc(
     output = child.output
     violated = identify_violated_formula(output, temporal)
     verdict, stopped = _decide(child, violated, simulate)
+    # A whole search is incomplete only if it had nothing to check.
     judges_nothing = verdict is Verdict.INCOMPLETE and child.finished and simulate is None
     findings = examine(cfg) if examine and child.finished and simulate is None else Findings()
     if findings.incomplete and not violated:
         verdict, stopped, judges_nothing = Verdict.INCOMPLETE, findings.incomplete, False
+    # To check fairness, TLC also evaluates actions that it does not take, which spoils their counts.
     counts_steps = LIVENESS_FORMULA not in temporal
     actions = sum_action_counts(output.coverage, counts_states=simulate is None, counts_steps=counts_steps)
     return TlcResult(

@@ -1,10 +1,14 @@
 """Converts the states and control information of Python models to the values of their TLA+ specifications.
 
-`map_value` has the default rules. `STATE_MAPPINGS` lists the models whose specification names or structures values
-differently from the Python code. *Control information* is what an algorithm adds to a packet. Variables such as LOG, CI
-and DLV keep the names from the papers, and each model in `precede.models` explains its own. KS is the algorithm of
-Kshemkalyani and Singhal; its log entry ((s, t), D) says that message t of process s must still reach the destinations
-D.
+precede and the model checker TLC must reach the same states, which can be compared only in one representation.
+`map_value` has the default rules. `STATE_MAPPINGS`, at the end, lists the models whose specification names or
+structures values differently from the Python code. The private functions before it are its entries: each renames or
+regroups the fields of one model, and `record(a=1)` is the TLA+ record [a |-> 1].
+
+*Control information* is what an algorithm adds to a packet, and a *signal* is a packet with nothing else. A function
+that maps either also gets the number of `processes`, which most do not need. Variables such as LOG, CI and DLV keep the
+names from the papers, and each model in `precede.models` explains its own. KS is the algorithm of Kshemkalyani and
+Singhal; its log entry ((s, t), D) says that message t of process s must still reach the destinations D.
 """
 
 from __future__ import annotations
@@ -123,12 +127,13 @@ def _map_jang_control(control: Any, processes: int) -> Value:
 
 
 def _map_gk_control(control: Any, processes: int) -> Value:
-    """Map GK's control information; an omitted vector becomes all zeros."""
+    """Map the four vectors on a packet of Gambhire and Kshemkalyani's algorithm; an omitted one becomes all zeros."""
     zero = (0,) * processes
     return record(SP=control.SP, SC=control.SC, MCV=control.MCV or zero, ECV=control.ECV or zero)
 
 
 def _map_both_logs(owner: Any) -> TlaState:
+    """Map the two KS logs that a state or a packet of gk-ks has."""
     return {"PREV": map_log(owner.PREV), "LOG": map_log(owner.LOG)}
 
 
@@ -199,6 +204,8 @@ def _map_hierarchical_state(state: Any) -> TlaState:
 
 
 def _map_hierarchical_control(control: Any, processes: int = 0) -> Value:
+    """Map a packet's control information. It numbers the members of its zone (a group of processes) from 1, whereas the
+    specification uses their global ids."""
     zone, copy, ahead, inner = control
     ids = sorted(zone)
     sender, dests = ids[copy.sender - 1], frozenset(ids[d - 1] for d in copy.dests)
@@ -213,7 +220,7 @@ def _map_zone_log(log: Iterable[Any], zone: Iterable[int]) -> Value:
 
 
 def _map_ses_vectors(pairs: Any, processes: int = 0) -> Value:
-    """Map the pairs of SES's V to a function from destinations to vectors."""
+    """Map V of Schiper, Eggli and Sandoz, which has pairs (destination, vector clock), to a function."""
     return function(pairs)
 
 

@@ -1,4 +1,8 @@
-"""Examines a module that the user supplies for a cross-check, as `spec_runner` examines any specification."""
+"""Looks for reasons not to trust TLC's result on a TLA+ module that the user supplies for a cross-check.
+
+A cross-check compares the model checker TLC with precede on one algorithm. Unlike a built-in module, the user's may
+draw random values, so that TLC misses runs, or use a construct that this version of TLC evaluates wrongly.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,10 @@ from .result import Findings
 
 
 def examine_module(model: str, config: str, jar: Jar) -> Findings:
-    """Examine the active specification of a model, under the text of a configuration."""
+    """Parse the module that is currently the specification of `model`, and return what limits TLC's verdict on it.
+
+    `config` is the text of TLC's configuration, which says which formulas were checked.
+    """
     with tempfile.TemporaryDirectory(prefix="precede-tlc-") as name:
         sources, folder = Path(name, "sources"), Path(name)
         sources.mkdir()

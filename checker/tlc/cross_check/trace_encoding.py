@@ -1,9 +1,15 @@
 """Encodes the states of one run as TLA+ text whose size grows no faster than the run, for trace validation.
 
-A causal past holds messages, each with the past before its own send, and so on: written out, it doubles with every
-send. In one run a message has only one past, so a *flat* past just lists its messages. `FLAT_OPERATORS` redefines the
-specification's operators for flat pasts. Each large value is written once, as a named definition; a set that differs
-little from a recent one is written as that difference.
+Trace validation lets the model checker TLC confirm that a specification allows a run, whose states must therefore be
+written into a TLA+ module. Two things keep that text small.
+
+The *causal past* of a process or a message holds the messages that were sent before it, each with its own past, and so
+on. Written out, it doubles with every send. In one run a message has only one past, so a *flat* past just lists its
+messages (`FlatRun`). `FLAT_OPERATORS` redefines the specification's operators to look the nested pasts up in one table
+of all sends.
+
+Each large value is written once, as a named definition, and a set that differs little from a recent one is written as
+that difference (`ValueWriter`).
 """
 
 from __future__ import annotations
@@ -57,6 +63,7 @@ REPLACED_OPERATORS = (
     "AfterSend", "AfterDelivery", "AfterDeliveries", "SentBefore", "IsPast", "Required", "CausalOrder",
 )  # fmt: skip
 _PLACEHOLDER_PAST: Any = Past(frozenset({Sent(Message(*cast(Any, ("left out",) * 3)), Past())}))
+"""Stands for the nested past of each message in a flat past. It is `LeftOut` of `FLAT_OPERATORS`."""
 
 
 def format_substitutions(model: str, prefix: str) -> str:
@@ -113,8 +120,10 @@ class ValueWriter:
         self.lines: list[str] = []
         self._prefix = prefix
         self._names: dict[bytes, str] = {}
+        """The text or the name that stands for each value written so far, by `_content_hash`."""
         self._keys: dict[int, tuple[Value, bytes]] = {}  # holds the value, so that its id is not reused
         self._sets: deque[tuple[str, frozenset[str]]] = deque(maxlen=RECENT_SETS)
+        """The name of each recently defined set, with the texts of its members."""
 
     def format(self, value: Value) -> str:
         """Return the text of a short value, or the name of a definition for a long one."""

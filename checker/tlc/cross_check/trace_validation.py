@@ -1,6 +1,9 @@
 """Trace validation: checks with TLC that the TLA+ specification allows a run of the Python model.
 
-A generated module lists the run's states, and lets TLC take only specification steps from each state to the next.
+A generated module lists the run's states, and counts the steps taken in a variable `Taken`. Its next-state action
+demands both a step of the specification and the next listed state. So the model checker TLC reaches all listed states
+if the specification allows the run, and otherwise their number tells which step it refuses. A second module then takes
+all steps from the state before that one, to explain the difference.
 """
 
 from __future__ import annotations
@@ -147,6 +150,11 @@ def _format_module(
     module: str, writer: ValueWriter, sends: Value, states: str, init: str, next: str, module_name: str = MODULE,
     prefix: str = MODULE,
 ) -> str:  # fmt: skip
+    """Return the text of a module that extends the specification `module` and counts its steps.
+
+    `states` is a further definition, and `init` and `next` are the initial predicate and the action, all as TLA+ text.
+    `sends` is the set of the run's messages. `writer` has the definitions that these texts refer to.
+    """
     sent = writer.format(sends)
     return "\n".join([
         f"---- MODULE {module_name} ----", f"EXTENDS {module}", f"VARIABLE {prefix}Taken", *writer.lines, states,
@@ -188,6 +196,7 @@ def _explain_refusal(
     if not child.finished:
         return "it cannot be asked what it does instead"
     states = [state for state in read_dump(folder / "states.dump") if state.pop(f"{MODULE}Taken") == 1]
+    # Two steps send and deliver the same messages if the causal pasts after them are equal.
     same_event = [state for state in states if state["past"] == expected["past"]]
     if not same_event:
         return "no step of it sends or delivers the same here"
@@ -196,7 +205,7 @@ def _explain_refusal(
 
 
 def _describe_differences(spec_state: TlaState, model_state: TlaState) -> list[str]:
-    """List the differences between two states, by variable and process."""
+    """List the differences by variable and process. "There" is the specification, and "here" the Python model."""
     found = []
     for name, actual in model_state.items():
         specified = spec_state[name]

@@ -1,5 +1,9 @@
 """Finds the parts of a state that a cross-check cannot compare, because only one side has them.
 
+A cross-check maps each state of a Python model to TLA+ values, and compares these with the states that the model
+checker TLC finds. It must not report agreement on a field that it never saw. `DroppedFields` finds the fields that the
+mapping loses, and `find_unmatched_paths` those that only one of the two resulting sets of states has.
+
 A *path* names a part: a variable, then the fields of nested records, as in `network.control.clock`.
 """
 
@@ -40,7 +44,11 @@ class DroppedFields:
     """For each dropped field, whether it changes although nobody meant to omit it."""
 
     def watch(self, states: Iterable[FullState]) -> Iterator[FullState]:
-        """Yield the states, and fill `changes`."""
+        """Yield the states unchanged, and fill `changes` on the way.
+
+        A mapping by field names tells which fields it drops, and each is compared with its initial value. A
+        hand-written mapping omits fields on purpose, so these are only listed.
+        """
         initial: dict[int, TlaState] = {}
         for state in states:
             for process, (local, *_) in enumerate(state.locals):
@@ -79,6 +87,7 @@ def find_unmatched_paths(ours: Iterable[TlaState], tlc: Iterable[TlaState]) -> U
 
 
 def _collect_paths(states: Iterable[TlaState]) -> set[Path]:
+    """Return the path of every part of these states, and the empty path."""
     seen: set[tuple[Path, Value]] = set()
     for state in states:
         pending: list[tuple[Path, Value]] = [((name,), value) for name, value in state.items()]

@@ -1,9 +1,11 @@
-"""Checks any TLA+ specification with TLC, and guards the verdict.
+"""Checks any TLA+ specification with the model checker TLC, and makes sure that TLC's answer supports the verdict.
 
 - The check: `spec_runner` leads from `workspace`, `pluscal` and `spec_setup` through `spec_tools` to `spec_errors`,
   `missing_constants` and `spec_result`.
-- Guarding a violation: `spec_recheck`.
-- Guarding "holds": `spec_evidence` and `property_parts` for what was evaluated; `nondeterminism`, `reductions` and
-  `known_defects` for states that TLC may have missed. They read the `syntax_tree` and its `checked_formulas`.
-- The action of each step, and the messages that it needs: `step_probes`, `action_calls`, `probe_module`.
+- Before a violation is reported, `spec_recheck` confirms it.
+- Before "holds" is reported, `spec_evidence` and `property_parts` find out whether each formula was evaluated at all,
+  and `nondeterminism`, `reductions` and `known_defects` look for states that TLC may have missed. They read the
+  `syntax_tree` and its `checked_formulas`.
+- For a counterexample, `step_probes`, `action_calls` and `probe_module` find the action of each step, and the messages
+  that it reads.
 """

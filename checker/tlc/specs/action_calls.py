@@ -1,7 +1,14 @@
-"""Finds the definitions that make up the next-state action of a specification, in its syntax tree.
+"""Finds the definitions that make up the next-state action of a TLA+ specification, in its syntax tree.
 
-TLC names a step after a disjunct of Next only if Next is a plain disjunction, and an old TLC gives no arguments.
-`step_probes` lets these definitions report their calls instead.
+In a counterexample, the model checker TLC names a step after a disjunct of Next only if Next is a plain disjunction,
+and an old TLC gives no arguments. To get better names, `step_probes` rewrites the definitions found here so that they
+print their calls. For
+
+    Next == \\E p \\in Procs : Send(p) \\/ Receive(p)
+    Send(p) == Post(p) /\\ sent' = sent + 1
+
+these are Next, which only chooses between Send and Receive; Send, which assigns a variable and so names the step;
+Receive; and the helper Post. In the tree, built-in operators have names such as "$IfThenElse".
 """
 
 from __future__ import annotations
@@ -29,6 +36,7 @@ from .syntax_tree import (
 from .workspace import Workspace
 
 WRAPPERS = ("LetInNode", "LabelNode", "SubstInNode")
+"""The nodes that only surround a formula: LET, a label, and the substitutions of an INSTANCE."""
 EXISTS = "$BoundedExists"
 
 
@@ -140,7 +148,11 @@ class _Reader:
         return name
 
     def visit(self, node: Node, owner: ActionDefinition, is_whole: bool = True, is_disjunct: bool = False) -> None:
-        """Read a formula in `owner`. `is_whole` says that its disjunct has no other conjunct that changes variables."""
+        """Record in `owner` what a part of its body does: choose among other definitions, or assign a variable.
+
+        `is_whole` says that no conjunct beside the part changes variables, and `is_disjunct` that it is one of several
+        alternatives. `Level.ACTION` is the level of a formula with primed variables.
+        """
         if node.tag in WRAPPERS:
             self.visit(body_of(node), owner, is_whole, is_disjunct)
             return
@@ -178,6 +190,7 @@ class _Reader:
             self.tested |= {_plain_name(symbol) for symbol in self.tree.iter_dependencies(node)}
 
     def _override(self, symbol: Node) -> Node:
+        """Return the definition by which the configuration replaces a symbol (`A <- B`), or else the symbol."""
         return self.tree.definitions.get(self.overrides.get(name_of(symbol), ""), symbol)
 
 

@@ -1,7 +1,12 @@
 """Finds the expressions that TLC can evaluate in a check: those that the names in the configuration lead to.
 
+The model checker TLC gets a TLA+ module and a configuration, such as `SPECIFICATION Spec INVARIANT Safe`. The analyses
+of this package must look at Spec and Safe and all that they use, but at nothing else in the module. `roots` gives their
+bodies as nodes of the syntax tree (XML elements), and `walk` all nodes that those lead to. A *symbol* is the
+declaration or definition to which a name refers.
+
 The walk follows definitions, operators that are passed as arguments, the substitutions of INSTANCE, and the overrides
-of the configuration. It does not enter a definition or a substitution that nothing uses.
+(`A <- B`) of the configuration. It does not enter a definition or a substitution that nothing uses.
 """
 
 from __future__ import annotations
@@ -31,10 +36,12 @@ class CheckedFormulas:
         self.values = {tree.symbols[name]: text for name, text in config.list_values().items() if name in tree.symbols}
         """The text of the value of each constant or definition that the configuration sets with `=`."""
         self.overrides: dict[Node, Node] = {}
+        """For each symbol that the configuration replaces with `<-`, the definition that replaces it."""
         for name, module, replacement in config.list_scoped_overrides():
             if replacement in tree.definitions:
                 self.overrides |= dict.fromkeys(self._find_overridden(name, module), tree.definitions[replacement])
         self._substituted: dict[Node, list[Node]] = defaultdict(list)
+        """For each constant or variable of an instantiated module, the expressions that INSTANCE puts in its place."""
         for declared, value in tree.iter_substitutions():
             self._substituted[declared].append(value)
         self._written: dict[Node, Node | None] = {}
@@ -128,6 +135,7 @@ class CheckedFormulas:
 
 def origin_of(definition: Node) -> tuple[str, str]:
     """Return the module in which a definition is written, and its name there, whichever instances lie in between."""
+    # Each INSTANCE wraps the body in a SubstInNode, and puts "Instance!" before the name.
     body = definition.find("body/*")
     while body is not None and body.tag == "SubstInNode":
         body = body_of(body)

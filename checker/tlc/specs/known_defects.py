@@ -1,6 +1,12 @@
 """Finds expressions that some versions of TLC evaluate wrongly, and rewrites them into ones that they get right.
 
-The numbers are those of TLC's bug tracker. Whether a TLC has a defect is found by asking it, not from its date.
+The TLA+ model checker TLC has had two such defects. It may compare two sets of functions `[S -> T]` wrongly, and it may
+ignore an EXCEPT on a function that is then used as a sequence. Both come from values that it keeps unevaluated, so each
+repair forces their evaluation. `spec_runner` calls `find_defects`, and searches again after `repair_defects`.
+
+The set or function may be built far from where it is used, so `_ValueFlow` makes a simple data-flow analysis of the
+syntax tree. There, built-in operators have names such as "$SetOfFcns". Whether a TLC has a defect is found by letting
+it evaluate a test, not from its date.
 """
 
 from __future__ import annotations
@@ -29,7 +35,11 @@ from .workspace import Module, Workspace
 
 
 class Defect(NamedTuple):
-    """A wrong answer. `test` is a true formula that TLC then finds false; `repair` is a template of `rewrite_nodes`."""
+    """A wrong answer of TLC, with its `issue` in TLC's bug tracker and its `effect` in words.
+
+    `test` is a true formula that a TLC with the defect finds false. `repair` is an equivalent of the expression {} that
+    it gets right.
+    """
 
     issue: str
     effect: str
@@ -68,6 +78,7 @@ PREDICATES = (
 )  # fmt: skip
 NUMERIC_MODULES = ("Naturals", "Integers", "Reals", "FiniteSets")
 MAX_SELECTIONS = 4
+"""A bound on the count in `_find_function_sets`, without which a recursive operator would raise it for ever."""
 TEST_MODULE = "PrecedeDefect"
 
 
@@ -137,7 +148,11 @@ class _ValueFlow:
         return [symbol] if symbol is not None and symbol.tag == DEFINITION else []
 
     def _record_inputs(self, node: Node, passed: list[Node]) -> None:
-        """`passed` are the operators that are given as arguments: a call of a parameter may call any of them."""
+        """Add the operands of a call to the inputs of its parameters, and the set of a quantifier to those of its
+        variable.
+
+        `passed` are the operators that are given as arguments: a call of a parameter may call any of them.
+        """
         tree, operands, builtin = self.tree, operands_of(node), self.tree.builtin_of(node)
         for definition in self._list_called(node) or (passed if operands and not builtin else []):
             parameters = tree.follow_all(definition, "params/*/FormalParamNodeRef")
@@ -148,7 +163,11 @@ class _ValueFlow:
                 self.inputs[parameter].append((bound[-1], 1))
 
     def _record_assignment(self, node: Node) -> None:
-        """The left side may be a parameter, or the variable of an instance, that stands for the variable."""
+        """If a node is `x = e`, `x \\in e` or `x \\subseteq e`, perhaps with a prime, add e to the inputs of the
+        variable x.
+
+        The left side may be a parameter, or the variable of an instance, that stands for the variable.
+        """
 
         def expand(part: Node) -> list[Node]:
             symbol = self.formulas.symbol_of(part)
@@ -183,7 +202,11 @@ class _ValueFlow:
                     yield node, first | second
 
     def _find_function_sets(self, start: Node, selections: int) -> set[Node]:
-        """Return the sets of functions that can be in the value of `start`, after so many selections of a part."""
+        """Return the expressions `[S -> T]` whose value can be in that of `start`, after so many `selections`.
+
+        A selection takes a part of a value: a member of a set, a field, or an entry of a function. For `start` = `<<[S
+        -> T]>>[1]` and no selection, the walk reaches the tuple with one, and then `[S -> T]` with none.
+        """
         found, seen, pending = set(), set(), [(start, selections)]
         while pending:
             node, count = entry = pending.pop()
@@ -197,6 +220,11 @@ class _ValueFlow:
         return found
 
     def _list_sources(self, node: Node, count: int) -> list[tuple[Node, int]]:
+        """Return the expressions from which a node takes its value, each with the selections that are then left to
+        make.
+
+        `count` selections are to be made from the node's own value. A selector adds one, and a constructor uses one up.
+        """
         builtin, operands = self.tree.builtin_of(node), operands_of(node)
         domains = [bound[-1] for bound in node.iterfind("boundSymbols/bound")]
         if self._is_scalar(node):

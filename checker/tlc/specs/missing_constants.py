@@ -1,4 +1,9 @@
-"""Names all constants to which a configuration gives no value, and proposes values. TLC names only the first."""
+"""Names all constants to which a configuration gives no value, and proposes values. TLC names only the first.
+
+The model checker TLC needs a value for each CONSTANT of a TLA+ specification, from its configuration (the .cfg file).
+The proposals are guesses from how the text uses a constant: `N = 2` after `1..N`, and `Nodes = {n1, n2}` after `\\in
+Nodes`.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +53,9 @@ def explain_missing_constants(file: Path | None, config: ConfigFile, workspace: 
 
 
 def _propose_setting(name: str, workspace: Workspace) -> str:
+    """Return an entry for the configuration. A value that it cannot hold needs a definition, called MC<name> by
+    custom."""
+
     def is_used(pattern: str) -> bool:
         return workspace.mentions(pattern.replace("{0}", re.escape(name)))
 
@@ -58,7 +66,7 @@ def _propose_setting(name: str, workspace: Workspace) -> str:
     if is_used(AS_NUMBER):
         return f"{name} = 2"
     if not is_used(AS_SET):
-        return f"{name} = {name}"
+        return f"{name} = {name}"  # a model value, which equals only itself
     if "quorum" in name.lower():  # a set of sets of processes
         return f"{name} <- MC{name}"
     others = [other for other in workspace.list_constants() if other != name and other[0].lower() == name[0].lower()]

@@ -1,6 +1,11 @@
 """Finds operators whose value TLC does not compute from the state: random draws, clocks, and its own counters.
 
-TLC evaluates such an operator once where it has many possible values, so a search that ends has not seen all runs.
+For `x' = RandomElement(S)`, the TLA+ model checker TLC tries one member of S. So a search that ends has not seen all
+runs, and `spec_runner` reports "incomplete" with the reason that `explain_nondeterminism` gives.
+
+`TLCGet("name")` reads a setting or a statistic of the search, such as "level", the depth of the current state.
+`TLCGet(1)` reads a numbered *register*, a global variable outside the state, which `TLCSet(1, value)` writes.
+`formulas.origin(node)` is the module and the name of the operator that a node of the syntax tree applies.
 """
 
 from __future__ import annotations
@@ -43,6 +48,7 @@ def explain_nondeterminism(formulas: CheckedFormulas) -> str | None:
 
 
 def _iter_uses(formulas: CheckedFormulas) -> Iterator[tuple[Node, str]]:
+    """Yield each use of such an operator, with its effect in words."""
     nodes = _list_evaluated(formulas, formulas.checked)
     # In a constraint, the level is a bound on the depth, which the verdict names. In a VIEW it is part of the state.
     in_view = any(_reads_level(formulas, node) for node in _list_evaluated(formulas, formulas.roots("VIEW")))
@@ -63,7 +69,10 @@ def _iter_uses(formulas: CheckedFormulas) -> Iterator[tuple[Node, str]]:
 
 
 def _iter_register_uses(formulas: CheckedFormulas, read: Node, nodes: list[Node]) -> Iterator[tuple[Node, str]]:
-    """A numbered register that only assumptions write is a constant: as deterministic as the values written."""
+    """Yield what makes the call `read` of TLCGet nondeterministic. `nodes` are all that the search evaluates.
+
+    A numbered register that only ASSUME statements write is a constant: as deterministic as the values written.
+    """
     is_numbered = any(formulas.unfold(key).tag == "NumeralNode" for key in operands_of(read))
     written_later = formulas.config.has_behaviours and any(formulas.origin(node) == SET for node in nodes)
     if written_later or not is_numbered:

@@ -1,8 +1,11 @@
 """Translates PlusCal algorithms that have no translation, and finds translations that differ from their algorithm.
 
-TLC checks only the translation. To see whether that is up to date, the algorithm is translated again, and the syntax
-trees of both translations are compared. The checksums in BEGIN TRANSLATION do not serve: many files have none, they
-depend on the translator's version, and that of a `--fair algorithm` is always the same.
+PlusCal is a pseudo-code that stands in a comment of a TLA+ module. A translator writes its TLA+ below that comment, and
+the model checker TLC checks only this translation. To see whether that is up to date, the algorithm is translated
+again, and the syntax trees of both translations are compared.
+
+The checksums in BEGIN TRANSLATION do not serve: many files have none, they depend on the translator's version, and that
+of a `--fair algorithm` is always the same.
 """
 
 from __future__ import annotations
@@ -36,7 +39,10 @@ MAX_CAUSE = 300
 
 
 class Divergence(NamedTuple):
-    """The translation in a `file` may not be that of its algorithm. `cause` says where they differ."""
+    """The translation in a `file` may not be that of its algorithm. `cause` says where they differ.
+
+    `is_only_fairness` says that only the fairness conditions differ, which matter for liveness alone.
+    """
 
     file: str
     cause: str

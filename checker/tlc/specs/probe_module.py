@@ -1,14 +1,20 @@
-"""Writes the TLA+ with which TLC takes the steps of a counterexample again, for `step_probes`.
+"""Writes the TLA+ with which the model checker TLC takes the steps of a counterexample again, for `step_probes`.
 
-The probes form one chain of states. In each, TLC evaluates Next, compares every successor with the counterexample's
-next state, prints what it finds, and then moves on to the next probe. A step has these *trials*:
+A counterexample shows states, but not which definitions took a step, or which messages the step read. To find out, a
+step is tried again from its state with some messages taken away. If it then fails, it needed them. The *candidates* are
+the messages in that state, and one such attempt is a *trial*. A step has these:
 
     0       the state as it is: print the calls of each way to take the step
-    1       without any of the candidate messages: if the step is still possible, it needs none
+    1       without any of the candidates: if the step is still possible, it needs none
     k + 1   without candidate k, and without those that earlier trials found needless
 
-The definitions report their calls in a register of TLC. Since TLC tries the disjuncts of an action depth first, each
-with all that follows it, `push \\/ (pop /\\ FALSE)` keeps the register equal to the calls on the current branch.
+All trials are made in one run of TLC, as one chain of states; the added variable `precede_probe` has the step and the
+trial. In each, TLC evaluates the user's Next, compares every successor with the counterexample's next state, prints
+what it finds, and then moves on. Added names begin with Precede or p_, to avoid those of the user.
+
+The user's definitions are rewritten to record their calls in a *register*, a global variable of TLC (`TLCSet`). TLC
+tries the disjuncts of an action depth first, each with all that follows it. So `push \\/ (pop /\\ FALSE)` keeps the
+register equal to the calls on the current branch.
 """
 
 from __future__ import annotations
@@ -36,6 +42,7 @@ LOCAL INSTANCE Sequences
 PrecedePush(entry) == \E calls \in {TLCGet(1)} : TLCSet(1, Append(calls, entry)) \/ (TLCSet(1, calls) /\ FALSE)
 PrecedeEnter(name) == name \in TLCGet(2) /\ PrecedePush(<<name>>)
 ===="""
+"""The operators with which a rewritten definition records its start (PrecedeEnter), and its end with its arguments."""
 STEPS_MODULE = r"""---- MODULE PrecedeSteps ----
 LOCAL INSTANCE TLC
 LOCAL INSTANCE Sequences
@@ -95,6 +102,15 @@ PrecedeFollowing(probe) ==
                                   !.p_needless = IF possible THEN TLCEval(PrecedeAbsent(probe)) ELSE @]}
      ELSE IF PrecedeSay(<<"done">>) /\ probe.p_step < Len(PrecedeSteps) THEN {PrecedeFirst(probe.p_step + 1)} ELSE {}
 ===="""
+"""The trials. $DATA stands for the result of `ProbeWriter._format_data`. The main operators are:
+
+    PrecedeWithout     a state without some candidates
+    PrecedeAbsent      the candidates that a trial takes away
+    PrecedeBefore      the state from which it starts
+    PrecedeBegin       resets the registers for it
+    PrecedeNote        prints a successor's calls, or "possible", if it is the counterexample's next state
+    PrecedeFollowing   the next trial
+"""
 
 
 @dataclass
@@ -110,7 +126,11 @@ class StepProbe:
 
 @dataclass
 class ProbeWriter:
-    """Makes searches that probe a `trace` of `search`. `containers` has the container of each candidate message."""
+    """Builds the input for the run of TLC that makes the trials on a `trace`, which `search` has found.
+
+    `containers` has the set or bag that holds each candidate. With `compares_texts`, states are compared as text, since
+    `=` is an error in TLC for values of different types.
+    """
 
     search: Search
     trace: TlaTrace
@@ -148,6 +168,10 @@ class ProbeWriter:
         return search
 
     def _list_root_definitions(self) -> list[str]:
+        """Return the variable, the initial predicate and the next-state action to add to the user's module.
+
+        PrecedeTry ends in FALSE: it is evaluated only for what it prints, and the next trial is the one successor.
+        """
         variables = list(self.trace.states[0])
 
         def assign(probe: str, prime: str) -> str:

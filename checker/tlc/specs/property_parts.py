@@ -1,7 +1,12 @@
 """Splits a PROPERTY into its conjuncts, and tells on what TLC evaluates each: initial states, states, steps or runs.
 
-A formula without a temporal operator speaks of the first state of a behaviour only. That is meant in the initial
-predicate of `Init /\\ [][Next]_vars`, and is usually a mistake anywhere else.
+A PROPERTY is a temporal formula of TLA+ that the model checker TLC is asked to check; `[]` is "always", and `<>`
+"eventually". A formula without such an operator speaks of the first state of a behaviour only. That is meant in the
+initial predicate of `Init /\\ [][Next]_vars`, and is usually a mistake anywhere else: `PROPERTY x < 3` holds if x
+starts at 0, however far it grows. `spec_evidence` uses the parts to refuse such an empty "holds".
+
+The formulas are nodes of the syntax tree. The *level* of one says whether it is constant, reads a state, reads a step,
+or is temporal.
 """
 
 from __future__ import annotations
@@ -52,7 +57,11 @@ class Role(Enum):
 
 
 class Part(NamedTuple):
-    """A conjunct. A conditional one has `cuts`: each temporal operand, with the Boolean that works against it."""
+    """A conjunct of a property.
+
+    A conditional one has `cuts`: each of its temporal operands, with "TRUE" or "FALSE", whichever makes the conjunct
+    harder to satisfy. If `P => <>Q` still holds as `P => FALSE`, then it says nothing about Q.
+    """
 
     role: Role
     node: Node
@@ -114,6 +123,10 @@ class PropertyReader:
         return parts
 
     def _split(self, term: _Term, entered: tuple[Node, ...]) -> list[Part]:
+        """Return the conjuncts of a term, looking through definitions, parameters, LET and instances.
+
+        `entered` are the definitions around it, which a recursive one must not enter again.
+        """
         tree, node, bindings = self.tree, term.node, term.bindings
         if self._is_constant(term):
             return [Part(Role.CONSTANT, node)]

@@ -1,4 +1,9 @@
-"""Turns TLC's complaints about a user's specification into one line that begins with the file and the line."""
+"""Turns TLC's complaints about a user's specification into one line that begins with the file and the line.
+
+The TLA+ model checker TLC and its parser SANY report a mistake in many lines, and in terms of the temporary copy that
+they were given. Each `explain_` function picks out the first error of one kind, lets the `workspace` map its place back
+to the user's files, and adds a remedy where one is known.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +25,9 @@ COMMUNITY_MODULES = re.compile(
 NEWER_FEATURES = re.compile(r'TLCGet\("?(?:config|spec|stats|revision|action|generated|all|-1)\b[^)]*\)|TLCSet\("\w+"')
 """Uses of TLCGet and TLCSet that the TLC of January 2020 does not know."""
 CONFIGURATION_CODES = frozenset([*range(2222, 2244), 2245, *range(2272, 2275), 2281, *range(5001, 5007)])
+"""The codes of TLC's messages about a mistake in the configuration."""
 INCOMPLETE_SUCCESSOR = 2109
+"""TLC's code for an action that gives some variable no next value."""
 MISSING_MODULE = re.compile(r"Cannot find source file for module (\w+)")
 PARSED_FILE = re.compile(r"Parsing file (?:.*[/\\])?(\w+)\.tla")
 POSITION = re.compile(r"\bline (\d{1,9}), col(?:umn)? \d+")
@@ -43,6 +50,7 @@ def explain_parse_error(lines: Sequence[str], workspace: Workspace, jar: Jar) ->
     if is_syntax:
         module = (PARSED_FILE.findall(before) or [workspace.root])[-1]
         return _explain_syntax_error(after.replace("***Parse Error***", ""), module, workspace, jar)
+    # No syntax error: SANY lists the semantic errors, each after its place. Take the first.
     errors = re.split(r"\*\*\* (?:Errors|Abort messages): \d+", text, maxsplit=1)[-1]
     span = SPAN.search(errors)
     if span is None:

@@ -1,7 +1,11 @@
 """Counts what TLC evaluated for each formula, after a complete search in which it reported no error.
 
-TLC says "no error" also if it had nothing to evaluate. Where its counts do not tell, a *probe* does: a further search
-with one changed formula, whose violation shows that the user's formula had something to say.
+The TLA+ model checker TLC says "no error" also if it had nothing to evaluate: there is no initial state, say, or an
+invariant mentions no variable. precede says "holds" only if each formula was evaluated on a case in which it could have
+failed. So each gets a `Count`, and a count of 0 makes the verdict "incomplete".
+
+Where TLC's own numbers do not tell, a *probe* does: a further search with one changed formula. For example, if TLC
+finds no violation even of a liveness property that is always false, then there is no infinite behaviour to check.
 """
 
 from __future__ import annotations
@@ -32,7 +36,11 @@ class Count:
 
 @dataclass
 class Evidence:
-    """The count for each formula. `scopes` has a remark for each property that is not checked quite as it reads."""
+    """The count for each formula, by its name.
+
+    `scopes` has a remark for the verdict on each formula that means less than it seems, such as "depends only on the
+    constants".
+    """
 
     counts: dict[str, Count] = field(default_factory=dict)
     scopes: dict[str, str] = field(default_factory=dict)
@@ -68,7 +76,11 @@ def collect_evidence(tools: Tools, search: Search, output: TlcOutput, tree: Synt
 
 
 class _EvidenceCounter:
-    """Counts for a search of behaviours."""
+    """Counts for a search of a specification that has behaviours, and not only assumptions.
+
+    Its private methods return a `Count` of 0 for a reason why a formula was not really checked, or None if they find
+    none.
+    """
 
     def __init__(self, tools: Tools, search: Search, output: TlcOutput, tree: SyntaxTree) -> None:
         self.tools, self.search, self.output, self.tree = tools, search, output, tree

@@ -1,8 +1,11 @@
-"""Checks a counterexample of TLC again, before it is reported.
+"""Runs TLC again on a counterexample, to confirm or complete it before it is reported.
 
-TLC can print a run that does not violate the temporal property: with SYMMETRY (tlaplus/tlaplus#644) or a VIEW, and
-in a simulation (tlaplus/tlaplus#204). Older versions also do not say which of several properties is violated, and print
-no run to a failed assertion.
+The TLA+ model checker TLC can print a run that does not violate the temporal property: with SYMMETRY
+(tlaplus/tlaplus#644) or a VIEW, which merge states, and in a simulation (tlaplus/tlaplus#204). Older versions also do
+not say which of several properties is violated, and print no run to a failed assertion.
+
+A `Search` is the input of one run of TLC: a temporary copy of the modules, and a configuration. Each function here
+edits a copy of the user's search, and lets `tools` run it.
 """
 
 from __future__ import annotations
@@ -115,7 +118,11 @@ def _restrict_to_states(search: Search, states: Sequence[Mapping[str, Value]], c
 
 
 def name_model_values(value: Value, model_values: set[str], constants: dict[str, str]) -> Value:
-    """Replace each model value, which TLA+ text cannot mention, by a constant. `constants` collects their names."""
+    """Replace each model value by a new constant. `constants` collects these: the constant's name for each value.
+
+    A model value is a name that only the configuration introduces, such as n1 in `Nodes = {n1}`. TLA+ text cannot
+    mention it.
+    """
     if isinstance(value, Symbol | Process) and (text := format_value(value)) in model_values:
         return Symbol(constants.setdefault(text, f"PrecedeValue{len(constants)}"))
     if isinstance(value, tuple | frozenset):

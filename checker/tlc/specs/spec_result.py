@@ -31,6 +31,9 @@ class SpecResult(JobResult):
 
     `generated_states` and `depth` are TLC's own numbers, which count the initial states. A count that TLC did not
     report is None, and a stopped run has the last reported ones. `printed` holds the first lines from Print and PrintT.
+
+    The fields up to `simulation` say what was checked; `jar` and `version` identify the TLC. `failure` is the violation
+    or the evaluation error, `trace` its counterexample, and `stopped` the reason for an incomplete result.
     """
 
     spec: Path
@@ -53,18 +56,21 @@ class SpecResult(JobResult):
     initial_states: int | None
     depth: int | None
     queue: int | None
+    """The number of states that were found and not yet explored."""
     coverage: tuple[ActionCount, ...] | None
     printed: tuple[str, ...]
     printed_lines: int
     warnings: tuple[str, ...]
     seconds: float
     error_code: int = ModelError.exit_code
+    """The exit code if the failure is an evaluation error."""
     evaluated: Mapping[str, int] = field(default_factory=dict)
     """For each formula, the states or steps on which it could have failed; counted only after a complete search."""
     scopes: Mapping[str, str] = field(default_factory=dict)
     """A remark for each property with a state predicate, on where that was checked."""
     view: str | None = None
     symmetry: str | None = None
+    """The name after SYMMETRY in the configuration, as `view` is that after VIEW."""
     caveats: tuple[str, ...] = ()
     """The clauses that qualify the verdict, such as an assumption about the VIEW."""
 

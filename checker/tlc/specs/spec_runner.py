@@ -1,7 +1,14 @@
-"""Runs TLC on any specification, and turns its output into a result whose verdict can be trusted.
+"""Runs the model checker TLC on any TLA+ specification, and turns its output into a result whose verdict can be
+trusted.
 
-A violation is confirmed by `spec_recheck`, and "no error" needs the evidence of `spec_evidence`. It also must not rest
-on `nondeterminism`, on unsafe `reductions`, or on the `known_defects` of TLC.
+This is `precede tlc FILE.tla`. TLC's own answer is not always enough, so one check may run it several times:
+
+- If the specification may meet one of TLC's `known_defects`, a rewritten copy is searched.
+- VIEW and SYMMETRY let TLC merge states. That can fake a violation of liveness, or hide any violation (`reductions`),
+  so a doubtful result is searched again without them.
+- A violation that may be wrong, or has no name, is confirmed by `spec_recheck`.
+- "No error" becomes "holds" only if each formula was really evaluated (`spec_evidence`), and TLC drew no random values
+  (`nondeterminism`). Otherwise it is "incomplete".
 """
 
 from __future__ import annotations
@@ -43,6 +50,7 @@ from .step_probes import probe_steps
 from .syntax_tree import parse_module
 from .workspace import Workspace
 
+# Codes of TLC's messages.
 PROPERTY_ERROR_CODES = frozenset([2111, 2113, 2146])
 NO_INITIAL_STATE_CODES = frozenset([2118, 2256])
 LIVENESS_WITH_SYMMETRY = 2279
@@ -94,6 +102,7 @@ class _Session:
             for name in pluscal.translate_missing(self.tools, workspace)
         ]
         self.divergences = pluscal.find_divergences(self.tools, workspace)
+        """The PlusCal algorithms whose TLA+ translation is out of date."""
         self.setup = SpecSetup(run, workspace)
         self.config = self.setup.config
         self.search = Search(
@@ -101,8 +110,11 @@ class _Session:
         )
         self.evidence = Evidence()
         self.reductions = {keyword: name for keyword in REDUCTIONS for name in self.config.names(keyword)}
+        """The name after VIEW and after SYMMETRY, by that keyword, as long as the result rests on it."""
         self.caveats: list[str] = []
+        """The clauses that qualify the verdict in its own line. `warnings` are notes below the result."""
         self.defect_warning: str | None = None
+        """Describes a defect of TLC that the specification may meet, and that could not be avoided."""
         self.warnings += self.setup.warnings
         if self.tools.count_workers(self.config) < run.workers:
             self.warnings.append("one worker was used, since this TLC can miss violations of liveness with more")
@@ -170,6 +182,7 @@ class _Session:
             self.caveats.append(f"in a second search without {hiding}, with which TLC finds no error")
             self.warnings += self._describe_flaws(doubts)
             return self._conclude_with_failure(second, failure)
+        # No failure was hidden. Say for each reduction whether a search without it has shown that.
         confirmed = [doubt.keyword for doubt in doubts] if second and second.finished else []
         for keyword, name in self.reductions.items():
             self.caveats.append(
@@ -373,6 +386,7 @@ class _Session:
         return self.tools.stopped or self.evidence.explain_lack()
 
     def _build_trace(self, process: TlcProcess, failure: Failure) -> TlaTrace | None:
+        """Return the counterexample with the action and the messages of each step; None if TLC printed no whole one."""
         output = process.output
         if failure.kind == "assertion" and not output.trace and output.initial_states and not process.stopped:
             output = repeat_for_assertion(self.tools, self.search, output) or output

@@ -1,4 +1,9 @@
-"""Builds the configuration for a user's specification from its .cfg file, the options, and what the TLC supports."""
+"""Builds the configuration for a user's specification from its .cfg file, the options, and what the TLC supports.
+
+The configuration tells the TLA+ model checker TLC the values of the constants and the formulas to check. Options such
+as --constant and --invariant override the user's file. A configuration can hold only names and simple values, so an
+expression in an option becomes a new definition in the *workspace*, the temporary copy of the modules.
+"""
 
 from __future__ import annotations
 
@@ -26,8 +31,13 @@ EMBEDDED_CONFIG = re.compile(r"^-{4,}\s*CONFIG\s+\w+\s*-{4,}(.*?)^={4}", re.MULT
 
 @dataclass(frozen=True, kw_only=True)
 class SpecRun:
-    """A specification with TLC's settings. `constants` are NAME=VALUE or NAME<-DEFINITION; the others are as in
-    `SpecOptions`."""
+    """What the user has asked to check: the module `spec`, with the TLC in `jar` and the configuration file `config`.
+
+    `constants` are NAME=VALUE or NAME<-DEFINITION. `invariants` and `properties` are names or expressions, and replace
+    those of the configuration. `deadlock` is None to leave that check to the configuration. `libraries` are folders or
+    jars with further modules. `time_limit` is in seconds and `memory_limit` in bytes. `hints` say which variable holds
+    the messages, for the diagram of a counterexample.
+    """
 
     spec: Path
     jar: Jar
@@ -56,6 +66,7 @@ class SpecSetup:
         self.run, self.workspace = run, workspace
         self.warnings: list[str] = []
         self._expressions: dict[str, str] = {}
+        """For each name made up for an expression of --invariant or --property, that expression."""
         self.config_file, text = self._read_config()
         self.original, self.config = ConfigFile(text), ConfigFile(text)
         self._check_config()

@@ -1,4 +1,8 @@
-"""Runs the programs of tla2tools.jar on a workspace: TLC, the PlusCal translator and the parser."""
+"""Runs the programs of tla2tools.jar: the model checker TLC, the PlusCal translator and the parser.
+
+They work on a *workspace*, a temporary copy of the user's TLA+ modules. One check may run TLC several times, on edited
+copies, to test its first answer. `Tools` starts these runs, and keeps them within the user's one time limit.
+"""
 
 from __future__ import annotations
 
@@ -30,9 +34,11 @@ MIN_SEARCH_SECONDS = 0.1
 
 @dataclass
 class Search:
-    """What one run of TLC gets. A simulation and coverage are made only if the user asked for them too.
+    """The input of one run of TLC: the modules and the configuration.
 
-    `is_probe` marks a short run with one worker, whose answers are the values that it prints.
+    With `may_simulate` and `may_count_coverage`, the run follows the user's options for random walks and for coverage;
+    without, it ignores them. `is_probe` marks a short auxiliary run with one worker and no progress display, whose
+    answers are the values that it prints.
     """
 
     workspace: Workspace

@@ -1,9 +1,16 @@
 """Asks TLC which action takes each step of a counterexample, with which arguments, and which messages it needs.
 
-Most specifications never remove a message, so the states do not show who read it. A step *needs* a message if it is no
-longer possible once that message is taken out of the state. Where a step could do with any of several, as with a quorum
-among more replies, the newest that suffice are kept. Nothing here affects the verdict: a step that TLC cannot repeat
-just has no details.
+The answers give the steps their names, and the diagram its arrows. Most TLA+ specifications never remove a message, so
+the states do not show who read it. A step *needs* a message if it is no longer possible once that message is taken out
+of the state. Where a step could do with any of several, as with a quorum among more replies, the newest that suffice
+are kept.
+
+A *probe* is these questions about one step. The model checker TLC answers them in numbered *trials*, for which
+`probe_module` writes the TLA+. Trial 0 repeats the step, and prints the calls of each *way* to take it. Trial 1 repeats
+it without any message, and trial k + 1 without message k. A *container* is a set, bag or sequence in the state that may
+hold messages.
+
+Nothing here affects the verdict: a step that TLC cannot repeat just has no details.
 """
 
 from __future__ import annotations
@@ -34,7 +41,7 @@ MAX_RUNS = 8
 PATIENCE_SECONDS = 60
 MAX_ARGUMENT = 20
 MAX_ALTERNATIVES = 3
-SAYING = re.compile(r'<<\s*"precede begins",(.*?),\s*"precede ends"\s*>>', re.DOTALL)
+PRINTED_ANSWER = re.compile(r'<<\s*"precede begins",(.*?),\s*"precede ends"\s*>>', re.DOTALL)
 AS_COUNTER = r"(?:\|->|\+|==)\s*(?:Bag)?Cardinality\(\s*{0}\s*\)(?!\s*[<>=#\\*])|Cardinality\(\s*{0}\s*\)\s*\+"
 """A variable whose size numbers the new messages. A send then needs all earlier ones, without reading any."""
 INCOMPARABLE = re.compile(r"Attempted to (?:check equality|compare)")
@@ -67,6 +74,7 @@ def probe_steps(tools: Tools, search: Search, trace: TlaTrace, locate: Locate) -
 def _probe_steps(tools: Tools, search: Search, trace: TlaTrace, locate: Locate) -> TlaTrace:
     if tools.stopped or not 0 < len(trace.actions) <= MAX_STEPS or trace.hints.variable == NO_MESSAGES:
         return trace
+    # Probing takes seconds, so do without it unless there are messages or unnamed steps.
     containers = [one for one in find_containers(trace) if _may_hold_messages(one, trace)]
     if not containers and not any(GENERIC_NAME.fullmatch(action.name) for action in trace.actions):
         return trace
@@ -76,6 +84,7 @@ def _probe_steps(tools: Tools, search: Search, trace: TlaTrace, locate: Locate) 
     action = find_next_action(tree, search.config, search.workspace)
     if action is None or not (containers or len(action.definitions) > 1):
         return trace
+    # A queue shows by itself who takes a message. The candidates of a step are the members of the other containers.
     sets = [one for one in containers if not one.is_queue and (one.is_named or one.has_compound_members)]
     counted = {one.variable for one in sets if search.workspace.mentions(AS_COUNTER.format(one.variable))}
     owners = {difference.member: one for one in sets for difference in one.differences}
@@ -84,6 +93,7 @@ def _probe_steps(tools: Tools, search: Search, trace: TlaTrace, locate: Locate) 
         name = trace.actions[number - 1].name.partition("(")[0]
         probes.append(StepProbe(number, name if name in action.definitions else "", members[-MAX_CANDIDATES:]))
     answers = _run_probes(tools, ProbeWriter(search, trace, action, owners), probes)
+    # A path is the chain of calls from Next to the action that names the step; there is one for each way.
     actions, details = list(trace.actions), {}
     for probe in probes:
         answer = answers.get(probe.number)
@@ -103,6 +113,7 @@ def _may_hold_messages(container: Container, trace: TlaTrace) -> bool:
 
 
 def _sends_to_any(containers: Sequence[Container], variables: set[str], step: int) -> bool:
+    """Return whether a step adds a member to one of these variables."""
     additions = (one for container in containers for one in container.differences if one.change > 0)
     return any(one.step == step and one.member.variable in variables for one in additions)
 
@@ -129,6 +140,7 @@ def _run_probes(tools: Tools, writer: ProbeWriter, probes: Sequence[StepProbe]) 
         last_trial = _read_answers("\n".join(process.output.printed), answers)
         if process.finished or process.stopped or last_trial is None:
             break
+        # An evaluation error has ended TLC in this trial. Go on from its step, and avoid the error.
         step, trial = last_trial
         pending = [probe for probe in pending if probe.number >= step]
         if not writer.compares_texts and any(map(INCOMPARABLE.search, process.output.errors)):
@@ -144,9 +156,9 @@ def _run_probes(tools: Tools, writer: ProbeWriter, probes: Sequence[StepProbe]) 
 def _read_answers(printed: str, answers: dict[int, _Answer]) -> tuple[int, int] | None:
     """Add what TLC printed to the answers. Return the step and the number of the last trial that it began."""
     step = trial = 0
-    for saying in SAYING.findall(printed):
+    for answer_text in PRINTED_ANSWER.findall(printed):
         try:
-            words = parse_value(f"<<{saying}>>")
+            words = parse_value(f"<<{answer_text}>>")
         except TlaParseError:  # an argument that TLC does not enumerate
             continue
         match words:
@@ -180,6 +192,7 @@ def _nest_calls(entries: Sequence[tuple[Value, ...]]) -> tuple[Call, ...]:
 
 
 def _list_needed(probe: StepProbe, answer: _Answer) -> tuple[Member, ...] | None:
+    """Return the messages without which the step was impossible; None if not all trials were made."""
     if not answer.is_complete:
         return None
     if 1 in answer.possible:

@@ -1,8 +1,10 @@
-"""The syntax tree of a specification, as the parser SANY exports it in XML (sany.xsd in tla2tools.jar).
+"""The syntax tree of a TLA+ specification, as its parser SANY exports it in XML (sany.xsd in tla2tools.jar).
 
 A node is an XML element. Nearly every expression is an OpApplNode, which applies an operator to operands; that includes
 variables, quantifiers and bulleted lists. Its operator is a reference to a *symbol*: a definition, a declared constant
-or variable, a parameter, or a built-in operator.
+or variable, a parameter, or a built-in operator. The document lists each symbol once, and a reference has only its UID.
+So `x + 1` is an OpApplNode whose operator refers to the definition of +, and whose first operand is an OpApplNode that
+refers to the declaration of x.
 """
 
 from __future__ import annotations
@@ -28,7 +30,10 @@ CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f]|&#(?:[0-8]|1[124-9
 
 
 class Level(IntEnum):
-    """The level of an expression (Lamport, Specifying Systems, section 17.2)."""
+    """What an expression depends on: no variable, one state, a step (it has primes), or a whole behaviour.
+
+    See Lamport, Specifying Systems, section 17.2.
+    """
 
     CONSTANT = 0
     STATE = 1

@@ -1,7 +1,9 @@
 """Prepares a user's specification for TLC in a temporary folder, so that nothing is written beside the user's files.
 
-The copies are in UTF-8 and keep their line numbers, except after a PlusCal translation. `Workspace.locate` maps a line
-of a copy back to the user's file.
+A `Workspace` holds the text of a TLA+ module and of all that it imports. precede may edit these copies before the model
+checker TLC gets them: it translates PlusCal (a pseudo-code inside a comment) to TLA+, adds definitions for command-line
+options, and blanks proofs whose libraries are missing. `Workspace.locate` maps a line of a copy back to the user's
+file, for error messages.
 """
 
 from __future__ import annotations
@@ -47,8 +49,11 @@ UNIT_START = re.compile(
     r"-{4}|={4}|(?:ASSUME|ASSUMPTION|AXIOM|CONSTANTS?|VARIABLES?|LOCAL|INSTANCE|RECURSIVE)\b"
     r"|(?!<|DEFINE\b|LET\b)[^=]*(?:==|≜)"
 )
+"""A line that starts a declaration or a definition, and so ends the proof before it."""
 BEFORE_SEQUENT = re.compile(r"(?:==|≜|SUFFICES|THEOREM|LEMMA|COROLLARY|PROPOSITION|^<\d+>\w*\.?)$")
+"""The end of a line after which ASSUME belongs to a theorem (ASSUME ... PROVE), and is no declaration."""
 STATEMENT = re.compile(r"\s*\w+\s+(\w+)\s*==.*?(?=<\d+>|\b(?:PROOF|BY|OBVIOUS|OMITTED)\b|\Z)", re.DOTALL)
+"""A named theorem, up to the start of its proof."""
 
 
 @dataclass

@@ -1,6 +1,9 @@
-"""A counterexample of TLC, and the processes and messages in it.
+"""A counterexample of the TLA+ model checker TLC, and the processes and messages in it.
 
-- The run: `tla_trace`, `changes`, `trace_text`.
-- Its diagram: `messages` leads from `message_containers` through `message_channels` to `message_transit`, with
-  `message_addresses`, `message_labels`, `step_actors` and `action_names`.
+TLA+ knows only variables. To draw a run as processes that exchange messages, these modules guess which are which.
+
+- The run: `tla_trace` holds it, `changes` compares its states, and `trace_text` prints it.
+- Its diagram: `messages` is the entry. `message_containers` finds the sets and sequences, `message_channels` chooses
+  those with messages, and `message_transit` follows each message. `message_addresses`, `message_labels`, `step_actors`
+  and `action_names` help them.
 """

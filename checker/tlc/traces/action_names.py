@@ -1,6 +1,8 @@
 """Tells from the name of a TLA+ action what it does to a message: receives, drops or duplicates it.
 
-A name is the only evidence when a step changes nothing but the channel. The words are those of public specifications.
+The diagram of a counterexample must show whether a message that leaves a channel was received or lost. If the step
+changes nothing else, its name is the only evidence: HandleVote receives, and DropMessage loses. The words in the
+patterns are those of public specifications.
 """
 
 from __future__ import annotations
@@ -20,6 +22,7 @@ RECEIPT_NAME = re.compile(
 REPLY_NAME = re.compile(WORD_START.format("reply|respond"))
 DUPLICATION_NAME = re.compile(WORD_START.format("dup"))
 GENERIC_NAME = re.compile(r"\w*Next\w{0,3}|Next\w*|(?i:next|step|action)\d*|")
+"""A name that says nothing about a step, such as Next, or no name."""
 ROLE_NAME = re.compile(
     r"(TM|(?i:coordinator|coord|leader|master|primary|server|client|proposer|learner|producer|consumer|sender|receiver"
     r"|broker|controller|manager))(?=[A-Z_])"
@@ -60,6 +63,7 @@ def _name_action(trace: TlaTrace, step: int) -> str:
 
 
 def _list_alternatives(trace: TlaTrace, step: int) -> tuple[tuple[str, ...], ...]:
+    """Return, for each action that can have taken a step, the names of the definitions that lead to it."""
     details = trace.details.get(step)
     return details.actions if details and details.actions else ((_name_action(trace, step),),)
 

@@ -1,4 +1,10 @@
-"""Reads the sender and the receivers of a message in a TLA+ state, from its fields or from the indices of its queue."""
+"""Reads the sender and the receivers of a message in a TLA+ state, from its fields or from the indices of its queue.
+
+TLA+ has no notion of a message, so the diagram of a counterexample must guess its two *ends*. They may be fields with
+customary names, as in `[from |-> a, to |-> b, val |-> 1]`, or indices, as for a member of `queue[a][b]`. Either way the
+result is `Envelope("a", "b", content)`. The user's *hints* (--sender, --receiver) override the guess: each names a
+field, or an index as "index1" or "index2".
+"""
 
 from __future__ import annotations
 
@@ -14,11 +20,13 @@ from .tla_trace import MessageHints
 SENDER_FIELDS = ("from", "src", "source", "sender", "snd", "sndr", "frm", "origin", "orig")
 RECEIVER_FIELDS = ("to", "dst", "dest", "destination", "receiver", "rcv", "rcvr", "recv", "recipient", "target")
 DECORATED = "(?:m|msg)?(?:{})(?:s|id|node|proc|process|pid|addr)?"
+"""A pattern for the field name {} with a common prefix or suffix."""
 EVERYONE = frozenset(["*", "all", "any", "everyone", "broadcast", "bcast", "none", "nil", "null"])
 """In a receiver field, these make the message a broadcast."""
 MAX_NESTING = 3
 
 FieldPath = tuple[str, ...]
+"""The names that lead to a field of nested records, such as ("header", "from")."""
 
 
 class Indexing(Enum):
@@ -52,10 +60,14 @@ class Addressed(NamedTuple):
 def address_message(
     member: Value, indices: tuple[Value, ...], indexing: Indexing, hints: MessageHints
 ) -> Addressed | None:
-    """Address a member of the queue at `indices`; None if it lacks a field that the hints name."""
+    """Return the envelopes of the message `member`, which lies in the queue at `indices`.
+
+    Return None if it lacks a field that the hints name.
+    """
     by_index = {f"index{number}": index for number, index in enumerate(indices, 1)}
     guesses = _guess_fields(member)
-    ends, content, is_field = [], member, []
+    # Each of these three lists has an entry for the sender, and then one for the receiver.
+    ends, is_field = [], []
     paths = [tuple(hint.split(".")) if hint else guess for hint, guess in zip(hints[1:], guesses, strict=True)]
     for hint, path in zip((hints.sender, hints.receiver), paths, strict=True):
         end = _select_field(member, path) if path else None

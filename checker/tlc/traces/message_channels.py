@@ -1,7 +1,14 @@
-"""Decides which containers of a TLA+ run are its channels, and addresses their members.
+"""Decides which containers of a TLA+ run are its channels, and finds the sender and the receiver of their members.
 
-A specification does not declare its channels, so they are guessed from names, from the fields of the members, and from
-who adds and takes them. A wrong guess affects only the diagram, never the verdict.
+A *container* is a set, bag or sequence in the state, such as `msgs`, or one for each index, such as `inbox[p]`. Its
+`differences` list the members that each step adds or removes. A specification does not declare which containers carry
+messages, and which are logs or tables. So each is tried as a channel: its members get addresses, and are followed
+through the run. That gives its *copies*, one for each message and receiver, which are the arrows of a diagram. The
+plausible candidates are ranked, and the best are kept.
+
+The evidence is names, the fields of the members, and the *actor* of each step: the process that seems to take it. The
+user's `hints` (--messages, --sender, --receiver) override it. A wrong guess affects only the diagram, never the
+verdict.
 """
 
 from __future__ import annotations
@@ -64,14 +71,19 @@ class ChannelSearch:
         self.is_named_by_user = bool(wanted)
         usable = [one for one in self.containers if one not in self.too_large]
         self._addresses = {one.path: self._list_addresses(one) for one in usable}
+        """For the path of each container, the processes that the fields of its members name."""
         self._evident = [one for one in usable if wanted or (one.is_named and not one.is_store)]
+        """The containers that the user or their own names declare to be channels."""
         self._actors: dict[frozenset[tuple[str, ...]], Actors] = {}
+        """The cache of `_find_actors`."""
         followed = (self._follow(container) for container in usable if self._may_be_channel(container))
         self.candidates = [one for one in followed if one and (wanted or self._is_plausible(one))]
 
     def follow_likely_channels(self) -> Transit | None:
         """Follow the messages of the likeliest channel, and of the others that carry different messages, as with
         requests and replies. None if no channel has a message from one process to another."""
+        # The best candidate that connects two processes is chosen first. A further one must be likely too, and new:
+        # `seen` has the messages of the chosen channels, and `carried` the parts of their contents.
         chosen: list[Channel] = []
         seen: set[tuple[Value, ...]] = set()
         carried: set[Value] = set()
@@ -117,6 +129,7 @@ class ChannelSearch:
         return self.is_named_by_user or container.is_named or container.has_compound_members or is_inbox
 
     def _follow(self, container: Container) -> Candidate | None:
+        """Address the members of a container, and follow them through the run. Return None if it is no channel."""
         actors = self._find_actors([container])
         indexing, channel = self._find_indexing(container, actors), Channel(container)
         has_hops = self._has_hops(container, indexing, actors)
@@ -242,6 +255,7 @@ def _vote(indices: Sequence[str], actor: str, is_added: bool) -> Indexing:
 
 
 def _rank(candidate: Candidate) -> tuple[bool, int, Signs, int]:
+    """Return a sort key under which the likeliest channel is the greatest."""
     arrows = sum(copy.receiver not in (ANYONE, OTHERS) for copy in candidate.copies)
     return candidate.connects, candidate.signs.count(True), candidate.signs, arrows
 

@@ -1,6 +1,11 @@
 """Finds the sets, bags and sequences in the states of a TLA+ run, and lists the members that each step adds or removes.
 
-A *container* is one such value, or one for each process or pair of processes. Any container may be a channel.
+This is the first stage of drawing a counterexample as messages between processes. A *container* is one such value, or
+one for each process or pair of processes; `message_channels` then decides which of them hold messages. A bag (a
+multiset) is a function from its members to their counts.
+
+A container's *path* is its variable, followed by fields and `EACH`. The *keys* fill in a path, and so select one value.
+For `node[p].inbox` the path is ("node", EACH, "inbox"), and the keys of one inbox are (p, "inbox").
 """
 
 from __future__ import annotations
@@ -45,11 +50,12 @@ class Difference(NamedTuple):
 
 @dataclass
 class Container:
-    """The values at a `path`, with all their `indices`.
+    """The values at a `path`. `differences` are their changes over the run, and `indices` all that stand for `EACH`.
 
-    `has_fixed_domain` says that a bag has a count, often 0, for every possible member. `negative` are the members of a
-    bag that get a count below 0, with which some specifications mark a lost message. `passed` says, for a step that
-    takes a member from the middle of a queue, how many equal members stay in front of it.
+    They are sequences if `is_queue`, bags if `is_bag`, and else sets. `has_fixed_domain` says that a bag has a count,
+    often 0, for every possible member. `negative` are the members of a bag that get a count below 0, with which some
+    specifications mark a lost message. `passed` says, for a step that takes a member from the middle of a queue, how
+    many equal members stay in front of it.
     """
 
     path: tuple[str, ...]
@@ -150,6 +156,8 @@ class _Change(NamedTuple):
 
 
 def _list_changes(states: Sequence[State], path: tuple[str, ...]) -> Iterator[_Change]:
+    """Yield each change of a value at a path. Raises LookupError unless all states have collections there, at the same
+    keys."""
     variable = path[0]
     before: dict[Keys, Value] = {}
     for step, (previous, state) in enumerate(pairwise([{}, *states])):

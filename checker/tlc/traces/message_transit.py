@@ -1,5 +1,10 @@
 """Follows each message of a TLA+ run from the step that adds it to a channel to the steps that read or remove it.
 
+The result is the arrows of a space-time diagram: a `Copy` for each message and receiver. A *channel* is a set, bag or
+sequence in the state, and an *envelope* a member of it with its sender and receiver, as far as they are known. TLA+
+does not say which process takes a step, so this *actor* is guessed too. Many specifications never remove a message;
+then a step *reads* one if TLC, the model checker, has found that the step is impossible without it.
+
 A wrong arrow is worse than none. So a receipt that the states do not show is marked as inferred, and a removed message
 is "gone" unless the action's name or the receiver's reaction says what became of it.
 """
@@ -107,14 +112,18 @@ class Transit:
         self.step_actors: list[str] = []
         self.skipped = Counter({channel.container.name: channel.unaddressed for channel in channels})
         self._waiting: dict[_Posted, deque[Copy]] = defaultdict(deque)
+        """The copies that are in the channels at the current step, the oldest first among equal ones."""
         self._readings: dict[tuple[Copy, str], Copy] = {}
+        """For a message to `ANYONE` and a process that has read it, the copy that stands for that reading."""
         self._taken: dict[tuple[str, str | None], set[Value]] = {}
         """For a process and a sender field, the contents of the messages that the process has taken."""
         self._growing = [channel for channel in channels if not channel.container.is_consumed]
+        """The channels from which no message is ever removed."""
         for step in range(len(trace.states)):
             self._take_step(step)
 
     def _take_step(self, step: int) -> None:
+        """Find the actor of a step, end the copies that it reads or removes, and start those that it adds."""
         changes = [(channel, channel.changes[step]) for channel in self.channels if step in channel.changes]
         removed = _sort(_Posted(channel, one) for channel, counts in changes for one in (-counts).elements())
         added = _sort(_Posted(channel, one) for channel, counts in changes for one in (+counts).elements())
@@ -128,12 +137,13 @@ class Transit:
         for posted in read:
             if self._waiting[posted] and posted.envelope.receiver in (None, actor):
                 self._end(self._waiting[posted][0], step, actor, Fate.INFERRED)
-        is_sweep = needed is not None and len(removed) > 1
+        removes_several = needed is not None and len(removed) > 1
         for posted in removed:
             # A step that handles one message may clear others away.
-            is_unread = is_sweep and not posted.channel.container.is_queue and posted not in (needed or ())
+            is_unread = removes_several and not posted.channel.container.is_queue and posted not in (needed or ())
             fate = self._find_fate(step, posted.envelope.receiver or actor, actor, is_single=len(removed) == 1)
             self._remove(posted, step, actor, Fate.GONE if is_unread and fate is not Fate.DROPPED else fate)
+        # Remember what the actor has taken, to recognise it if a later step forwards it.
         for _, envelope in removed + read:
             if envelope.receiver in (None, actor):
                 self._taken.setdefault((actor, envelope.sender), set()).add(envelope.content)
@@ -264,6 +274,7 @@ class Transit:
         return fates.pop() if len(fates) == 1 else Fate.GONE
 
     def _remove(self, posted: _Posted, step: int, actor: str, fate: Fate) -> None:
+        """Take a message out of its channel, and record its `fate`."""
         waiting = self._waiting[posted]
         if not waiting:
             return
@@ -295,6 +306,8 @@ class Transit:
         return copy
 
     def _add(self, posted: _Posted, step: int, actor: str, is_reaction: bool) -> None:
+        """Put a new copy into its channel. `is_reaction` says that the step also takes a message, and so may forward
+        it."""
         channel, envelope = posted
         waiting = self._waiting[posted]
         original = self._find_original(posted, step)

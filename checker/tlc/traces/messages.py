@@ -1,6 +1,9 @@
 """Recognises the messages of a TLA+ run, names them, and finds one that overtakes another; or says why there are none.
 
-`message_channels` chooses the variables that hold messages, and `message_transit` follows each message through the run.
+A counterexample of the model checker TLC is a list of states. `find_messages` turns it into processes and arrows, so
+that it can be drawn as a space-time diagram. `message_channels` guesses which variables hold messages, unless the
+user's *hints* name them, and `message_transit` follows each message through the run. That gives a `Copy` for each
+message and receiver, which is `sent` in one step and `ended` (received or lost) in another.
 """
 
 from __future__ import annotations
@@ -38,10 +41,11 @@ class Overtaking(NamedTuple):
 
 @dataclass
 class Messages:
-    """The messages of a run, in the order of sending, and for each step the processes that take part in it.
+    """The messages of a run, in the order of sending. `variables` hold them, and `processes` exchange them.
 
     Each of the `copies` is an arrow. The `unread` messages have none, since they name no receiver and no other process
-    reads them. `sent_in` and `ended_in` have both kinds, by step.
+    reads them. `sent_in` and `ended_in` have both kinds, by step. `actors[step - 1]` are the processes that take part
+    in a step. `notes` tell the reader what the diagram cannot show.
     """
 
     variables: list[str]

@@ -1,8 +1,9 @@
-"""Finds the process that takes each step of a TLA+ run.
+"""Finds the process that takes each step of a TLA+ run: its *actor*, on whose line a diagram draws the step.
 
-TLA+ has no processes. The best evidence is the entry that a step changes in the variables that are functions of
-processes; then come the arguments of its action. A party without such entries, as the leader in Paxos, gets a line of
-its own, which is named after its role or its action's argument.
+TLA+ has no processes, so this is a guess. The best evidence is the entry that a step changes in a *table*: a variable
+that is a function of processes. A step that changes `state[n1]` is n1's. Next come the arguments of the action, as in
+`Vote(n1)`. A party without entries in tables, as the leader in Paxos, gets a line of its own. It is named after the
+action's argument, or after the *role* with which the action's name begins, such as TM in TMCommit.
 """
 
 from __future__ import annotations
@@ -21,6 +22,7 @@ from .tla_trace import TlaTrace, changed_variables
 OTHERS = "(others)"
 """The line for all steps that belong to no process, role or argument."""
 PROCESS_PARAMETER = re.compile(r"(?i:self|[pqijn]|pid|node|proc|process|rm|acc|server|replica|client|src|sender|from)|")
+"""The names of parameters that usually stand for a process, or no name. The next pattern has those for data."""
 VALUE_PARAMETER = re.compile(r"(?i:[dvxmk]|val|value|msg|cmd|key|data|text|op)\d*")
 PARTY_PARAMETER = re.compile(
     r"(?i:[acijlnpqrsw]\d*|[cp]?id|rm|src|from|self"
@@ -34,8 +36,8 @@ NUMBERED_NAME = re.compile(r"[A-Za-z_]+\d+")
 
 
 class _Changes(NamedTuple):
-    """The processes whose entries a step changes, that of PlusCal's `pc` alone if it changes, and whether the step
-    changes a variable that is neither a channel nor a function of processes."""
+    """What a step changes. `processes` are those whose entries change; if PlusCal's program counter `pc` changes for
+    just one, only that. `is_global` says that it changes a variable that is neither a channel nor a table."""
 
     processes: frozenset[str]
     is_global: bool
@@ -59,8 +61,10 @@ class Actors:
             next((name for name, value in self._arguments[step] if name_of(value) == actor), None)
             for step, actor in self._by_state.items()
         }
+        """The parameters that have held the actor of some step, as its changes show it."""
         roles = {step: find_role(trace, step) for step in steps}
         self._global_roles = {roles[step] for step in steps if self._changes[step].is_global} - {""}
+        """The roles whose steps change only global variables, and which are therefore none of the processes."""
         self._global_roles -= {roles[step] for step in steps if self._changes[step].processes}
 
     def by_state(self, step: int) -> str:
@@ -180,6 +184,7 @@ class Actors:
             yield from self._iter_changed_paths((*path, key), olds[key], news[key])
 
     def _choose_changed(self, step: int) -> str:
+        """Return the one process that a step changes; of several, the first that is an argument; or ""."""
         changed = self._changes[step].processes
         if len(changed) == 1:
             return next(iter(changed))

@@ -1,4 +1,8 @@
-"""Prints the run of a TLA+ specification: one sentence, the diagram if there are messages, and the steps."""
+"""Prints the run of a TLA+ specification: one sentence, the diagram if there are messages, and the steps.
+
+The run is a counterexample. `messages` are those that `find_messages` has recognised in its states, or None. In the
+diagram each process is a column, each step a row, and each *copy* (a message to one receiver) an arrow.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +68,7 @@ def counterexample_lines(trace: TlaTrace) -> list[Text]:
     """Return what follows the verdict. A long run and long values are abridged."""
     messages = find_messages(trace)
     skipped = len(trace.actions) - MAX_STEPS if len(trace.actions) > MAX_ROWS else 0
-    lines = _opening(trace, messages, MAX_ROWS) + _excuse_diagram(trace, messages)
+    lines = _opening(trace, messages, MAX_ROWS) + _missing_diagram_lines(trace, messages)
     if skipped:
         lines += fit_lines([f"{skipped:,} steps are not listed; --trace FILE and `precede trace show FILE` list all"])
     steps = range(skipped + 1, len(trace.states))
@@ -81,7 +85,7 @@ def trace_lines(
     messages, steps = find_messages(trace), list(range(1, len(trace.states)))
     lines = [Text(printable(verdict_of(trace)), style="bold red")] if trace.failure else []
     lines += _opening(trace, messages if process is None else None, None if verbose else 2 * MAX_ROWS)
-    lines += _excuse_diagram(trace, messages)
+    lines += _missing_diagram_lines(trace, messages)
     if process is not None:
         name = _select_process(messages, str(process))
         steps = [step for step in steps if messages and name in messages.actors[step - 1]]
@@ -117,14 +121,18 @@ def _opening(trace: TlaTrace, messages: Messages | None, max_rows: int | None) -
     return lines
 
 
-def _excuse_diagram(trace: TlaTrace, messages: Messages | None) -> list[Text]:
+def _missing_diagram_lines(trace: TlaTrace, messages: Messages | None) -> list[Text]:
     if messages or not trace.actions or trace.hints.variable == NO_MESSAGES:
         return []
     return [*fit_lines([Text(_shorten(f"no diagram: {explain_no_diagram(trace)}", whole=False), style="dim")]), Text()]
 
 
 def _run_lines(trace: TlaTrace, steps: list[int], initial: bool, whole: bool, states: bool = False) -> Iterator[Text]:
-    """Yield these steps with their changes, or with their whole `states`; and then the last state."""
+    """Yield the lines for these steps, and then the last state.
+
+    `initial` puts the initial state first. `whole` abridges nothing. With `states`, each step shows all variables, and
+    not only its changes.
+    """
     width = len(str(len(trace.actions)))
     indent = " " * (width + 4)
     if initial or not trace.actions:
