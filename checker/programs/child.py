@@ -83,11 +83,13 @@ class ChildProcess:
         for descriptor in (self._input, self._output, self._errors):
             portable.set_nonblocking(descriptor)
         self.readable = [self._output, self._errors]
+        """The descriptors of its standard output and standard error, as long as they are open."""
         self.lines: list[bytes] = []
         self._unwritten = bytearray()
         self._partial = self._stderr_tail = b""
         """The unfinished last line of the output, and the end of standard error."""
         self._silent_since: float | None = None
+        """When a due reply was first found missing; None after each new line."""
         self._renewals = MAX_STARTUP_RENEWALS
 
     @property

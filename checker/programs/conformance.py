@@ -1,11 +1,14 @@
 """Tests that a program gives the expected replies on all input sequences of an acyclic automaton.
 
-The automaton describes one process. Each path from its start is a sequence of inputs, and each edge has the reply that
-is expected. Paths may join, so a small automaton can stand for very many sequences.
+A search that merges states of an external program on a guess is right only if the program behaves as guessed. This
+module tests that. The automaton is the guess for one process. Each path from its start is a sequence of inputs, and
+each edge has the reply that is expected. Paths may join, so a small automaton can stand for very many sequences.
 
 A program cannot be reset to an earlier state, so each *longest* sequence, one that cannot be extended, is sent whole,
 from `init` on. That tests its prefixes too: for the paths a, ab and ac, the program gets "init a b init a c". The
 sequences are streamed in chunks to one instance for each worker, and nothing is kept of them.
+
+With `has_stamps`, each input line ends in a virtual time, which depends on the inputs before it.
 """
 
 from __future__ import annotations
@@ -118,7 +121,8 @@ def find_difference(
 ) -> list[Node] | None:
     """Return a sequence, from its root on, whose last reply is missing or not the expected one; None if there is none.
 
-    `must_stop` gets the number of longest sequences sent, and ends the test early.
+    `start` starts an instance of the program. `must_stop` gets the number of longest sequences sent, and ends the test
+    early.
     """
     with ExitStack() as stack:
         pending: dict[ChildProcess, deque[list[Node]]] = {}
@@ -164,6 +168,7 @@ def agrees_by_states(root: Node, automaton: Continuations, answers: ReplyCache, 
     result means nothing once `must_stop` returns True. Raises ProgramError.
     """
     nodes = {root: root}  # the first node with each reported state
+    # A breadth-first search of pairs (state of the automaton, state of the program).
     level = {(id(automaton), id(root)): (automaton, root)}
     while level and not must_stop():
         pairs = [(node, expected, rest) for state, node in level.values() for expected, rest in state.inputs]

@@ -1,4 +1,9 @@
-"""Reports a program's failure in one line, and writes a file of inputs that reproduces it without precede."""
+"""Reports a program's failure in one line, and writes a file of inputs that reproduces it without precede.
+
+The program is the user's own, which precede checks by giving it lines of JSON and reading one reply to each. A
+`Request` is one such input together with all before it, from `init` on, which resets the program. One running
+*instance* serves many requests, so a failure may also be due to an earlier one; `diagnose_failure` finds that out.
+"""
 
 from __future__ import annotations
 
@@ -26,8 +31,10 @@ class ProgramError(PrecedeError):
 
     exit_code = ModelError.exit_code
     inputs: Path | None = None
-    is_rejection = is_step_failure = False
-    """Whether it may have misread its input; whether it ended or reported an error after `init`, in a step of a run."""
+    is_rejection = False
+    """Whether the program may have misread its input: it ended, reported an error, or printed no valid reply."""
+    is_step_failure = False
+    """Whether it ended or reported an error after `init`, in a step of a run."""
     is_unknown_message = False
     """Whether the program used a message that no packet has brought it, unless packets are batches."""
     is_guessed = False

@@ -1,7 +1,13 @@
 """Guesses which states of a program behave alike, so that a search need not try every order of their inputs.
 
-A state (`Node`) is a sequence of inputs. `GuessedProgram` replaces each by the first one of its class. That is only a
-hypothesis: `conformance` compares it with the program on every sequence of inputs that a process can get.
+precede cannot look into an external program, so a state (`Node`) is the sequence of inputs that a process has had.
+Receiving a and then b is another state than b and then a, although most programs do not care. A guess sorts the states
+into *classes*, for example by the set of their inputs, and `GuessedProgram` replaces each state by the first one of its
+class. That is only a hypothesis: `conformance` then compares it with the program on every sequence of inputs that a
+process can get.
+
+A node has its last input (`event`) and the program's `reply`. An input is a `Message` to send, a `Packet` with a
+message, a `Signal` (a packet without one), or None for the timer.
 """
 
 from __future__ import annotations
@@ -37,6 +43,7 @@ class GuessedProgram(Program):
     original: Program
     guess: str
     _representatives: dict[Hashable, Node] = field(default_factory=dict)
+    """The first state of each class."""
 
     @cached_property
     def answers(self) -> ReplyCache:
@@ -59,6 +66,7 @@ class GuessedProgram(Program):
         inputs = Counter((each.event, each.reply.packets, each.reply.delivered) for each in path)
         history = None if self.guess == "state" else frozenset(inputs if self.guess == "set" else inputs.items())
         messages = _collect_messages(path)
+        # `fired` counts the firings of the timer, and `multicasts` are the messages that the process may have heard of.
         return node.me, node.timer, node.fired, node.multicasts, messages, delivered, node.reply.state, history
 
     def keep_exact(self, start: Node, events: Iterable[Input]) -> None:
@@ -125,6 +133,7 @@ class ForgetfulProgram(GuessedProgram):
         return None if event is None else id_of(event.message if isinstance(event, Packet) else event)
 
     def _classify(self, node: Node) -> Hashable:
+        """Return the class of a state: its messages, its deliveries, and its inputs about undelivered messages."""
         path = node.path()[1:]
         delivered = frozenset(id for each in path for id in each.reply.delivered)
         remembered: set[Hashable] = set()
@@ -154,4 +163,5 @@ def _uses_piggybacked(node: Node) -> bool:
 
 
 def _without_multicasts(event: Input) -> Input:
+    """Return an input without precede's own note of which other messages its sender knew."""
     return event._replace(control=Body(event.control.text)) if isinstance(event, Packet) else event

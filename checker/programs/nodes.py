@@ -96,6 +96,7 @@ class Node(ProgramState):
         self.time: int = time_of_input(me, parent, event, jump)
         self.reads_clock = reply.clock
         self._script: tuple[bytes, list[bytes]] | None = None
+        """The cached result of `script`."""
 
     @property
     def failure(self) -> str | None:

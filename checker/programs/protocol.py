@@ -1,4 +1,13 @@
-"""The JSON-lines protocol of external programs: builds the input lines, and parses and validates the replies."""
+"""The JSON-lines protocol of external programs: builds the input lines, and parses and validates the replies.
+
+An external program is one process of the user's algorithm. precede writes one input to it, and reads one reply:
+
+    {"type":"send","message":"1.1","to":[2]}
+    {"packets":[{"to":2,"body":"anything"}],"delivered":["1.1"]}
+
+The other inputs are `init`, `receive` and `timer`. "1.1" names the first message of process 1. An input may end in a
+*stamp*: the virtual time, and for `init` a seed. In a *jump*, that time leaps ahead, to reach code behind a timeout.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +31,7 @@ MAX_LINE_BYTES = 99_000
 LOGGING_ADVICE = "logs belong on standard error"
 
 MAELSTROM, MAELSTROM_BASE = "maelstrom", 1000
-"""The "workload" of the adapter for Maelstrom, which gives the message 2.1 the number 2001."""
+"""The "workload" that the adapter for the test bench Maelstrom declares. It gives the message 2.1 the number 2001."""
 
 START_TIME = 1_800_000_000_000
 """The virtual time at `init`, in milliseconds since 1970."""
@@ -69,7 +78,12 @@ class OutgoingPacket(NamedTuple):
 
 
 class Reply(NamedTuple):
-    """One validated reply. `state` is a JSON string; it and `timer` are None if the reply omits them."""
+    """One validated reply, with its `line` as the program wrote it.
+
+    `state` is the program's own account of its state, as a JSON string, and `timer` says whether its timer is set; both
+    are None if the reply omits them. `atomic`: the deliveries are a set, without an order. `clock`: the reply depends
+    on the time. `error`: the program has failed. `workload`: see `MAELSTROM`.
+    """
 
     line: bytes
     packets: tuple[OutgoingPacket, ...]

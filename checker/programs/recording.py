@@ -1,4 +1,9 @@
-"""Replays the inputs and replies that a trace has recorded, without running the program."""
+"""Replays the inputs and replies that a trace has recorded, without running the program.
+
+The trace of an external program stores every *exchange*: an input line and the reply to it. So the trace can be shown
+and replayed where the program is missing or not trusted. An input may end in a *stamp* with the virtual time. Inputs
+are matched without it, except those before which the clock *jumps* ahead.
+"""
 
 from __future__ import annotations
 
@@ -51,6 +56,8 @@ class RecordedProgram(Program):
 
 
 class _RecordedReplies(ReplyCache):
+    """Answers a request by following its inputs through the recorded exchanges, which form a tree below each `init`."""
+
     def __init__(self, program: RecordedProgram) -> None:
         super().__init__(program.command, _refuse_to_start, program.merge_states)
         self._transitions: dict[tuple[int, bytes], tuple[int, bytes]] = {}
@@ -75,6 +82,7 @@ class _RecordedReplies(ReplyCache):
                 bare, is_jump = remove_stamp(line)
                 may_jump = (number, bare) in self._jumps
                 number, answer = self._transitions.get((number, line if is_jump else bare), (-1, _UNRECORDED))
+                # The model offers a jump only for a reply that has read the clock.
                 answer = ClockLine(answer) if may_jump else answer
             try:
                 on_reply(request, answer)

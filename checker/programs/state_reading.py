@@ -1,5 +1,6 @@
 """Tests a Python program on all input sequences of an automaton (`conformance`) by reading its state.
 
+The automaton has the replies that precede expects of one process. Sending each of its paths to the program takes long.
 The code that precede injects into the program computes a *digest* of all that the program remembers
 (injected/precede_state.py). Sequences with the same digest have the same future, so each input is tried only once on
 each digest. Billions of sequences then take some thousand requests. Unlike the "state" that a program reports for
@@ -58,9 +59,11 @@ class StateReader:
         self._start, self._must_stop = start, must_stop
         self._stack = ExitStack()
         self._pending: dict[ChildProcess, deque[Inputs]] = {}
+        """Each running instance, with the sequences that it has yet to answer."""
         self._paths: dict[bytes, Inputs] = {}
         """For each digest, the first inputs that led to it."""
         self._outcomes: dict[tuple[bytes, Input], _Outcome] = {}
+        """What the program does on an input in the state with a digest."""
 
     def __enter__(self) -> StateReader:
         return self
@@ -83,6 +86,7 @@ class StateReader:
         seen: set[tuple[int, bytes]] = set()
         while level:
             wanted = {(digest, node.event): node for state, digest, _ in level for node, _ in state.inputs}
+            # To try an input on a digest, send it after the first sequence that led to that digest.
             missing = {key: (*self._paths[key[0]], node) for key, node in wanted.items() if key not in self._outcomes}
             keys = {id(inputs): key for key, inputs in missing.items()}
             self._outcomes |= {keys[id(inputs)]: outcome for inputs, outcome in self._ask(iter(missing.values()))}

@@ -1,4 +1,8 @@
-"""Shortens a chart that is too wide or too long, and keeps the part that shows the violation."""
+"""Shortens a chart that is too wide or too long, and keeps the part that shows the violation.
+
+A chart is a space-time diagram for the terminal: a column for each process, a row for each step, an arrow for each
+packet, and a bar for each wait. Arrows and waits refer to rows and columns by index, so both functions renumber them.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +33,7 @@ def limit_columns(chart: Chart, limit: int) -> tuple[Chart, int]:
     names = [chart.columns[column] for column in kept]
     if len(ranked) > limit:
         names.append(f"{len(ranked) - len(kept)} others")
+    # The new index of each column. Those that are not kept all get the last one, after the kept ones.
     index = dict.fromkeys(uses, len(kept)) | {column: i for i, column in enumerate(kept)}
 
     def move(row: Row) -> Row:
@@ -57,6 +62,7 @@ def limit_rows(chart: Chart, limit: int) -> Chart:
     ends += [i for wait in chart.waits if wait.highlighted for i in (wait.start, wait.end)]
     faults = [i for i, row in enumerate(chart.rows) if row.mark in ("crash", "restart")]
     focus = wrong[0] if wrong else count - 1
+    # The rows in order of importance. The first `limit` different ones are kept.
     wanted = [focus, chart.loop, count - 1, *wrong, *ends, *faults, *range(limit // 8), *range(focus, -1, -1)]
     kept = set([i for i in dict.fromkeys([*wanted, *range(count)]) if i is not None and i < count][:limit])
     rows: list[Row] = []

@@ -1,7 +1,12 @@
 """The horizontal geometry of a text diagram, in character cells.
 
-An arrow runs across to a *lane* beside its receiver, down that lane, and into the receiver. So a packet that overtakes
-another crosses its lane. The bar of a wait has a lane too.
+Each process has a column, and time runs downwards. An arrow runs across to a *lane*, a free column of characters beside
+its receiver, down that lane, and into the receiver. So a packet that overtakes another crosses its lane. The bar of a
+waiting message has a lane too.
+
+    ●──a──╮ ┃
+    ┃     │ ┃
+    ┃     ╰►●
 """
 
 from __future__ import annotations
@@ -34,7 +39,10 @@ class Geometry:
 
 
 def fit_geometry(chart: Chart, room: int) -> Geometry:
-    """Return the most spacious geometry that is at most `room` cells wide, or else the narrowest."""
+    """Return the most spacious geometry that is at most `room` cells wide, or else the narrowest.
+
+    To save room it first moves the lanes together, and then allows fewer of them.
+    """
     for lanes in range(MAX_LANES, 0, -1):
         arrows, waits = _assign_lanes(chart, lanes)
         counts: dict[Side, int] = {}
@@ -60,9 +68,13 @@ def side_of(source: int, target: int) -> int:
 
 
 def _assign_lanes(chart: Chart, limit: int) -> tuple[dict[int, tuple[Side, int]], dict[int, tuple[Side, int]]]:
-    """Give arrows and waits the innermost lane that is free in all their rows, the highlighted ones first."""
+    """Give arrows and waits the innermost lane that is free in all their rows, the highlighted ones first.
+
+    Return (side, lane) by the index of each arrow, and the same for the waits. Lanes count from 0 to below `limit`.
+    """
     arrows: dict[int, tuple[Side, int]] = {}
     waits: dict[int, tuple[Side, int]] = {}
+    # A request is (is highlighted, the dict for its answer, its index, side, first row, last row or None).
     requests = [(w.highlighted, waits, i, (w.column, RIGHT), w.start, w.end) for i, w in enumerate(chart.waits)]
     requests += [
         (a.highlighted, arrows, i, (a.target, side_of(a.source, a.target)), a.sent or 0, a.ended)
@@ -83,13 +95,17 @@ def _assign_lanes(chart: Chart, limit: int) -> tuple[dict[int, tuple[Side, int]]
 
 
 def _place_columns(chart: Chart, extents: dict[Side, int], room: int) -> tuple[list[int], int]:
-    """Return the x of each column and the total width. Spare room goes to the labels of arrows, and to the names."""
+    """Return the x of each column and the total width. `extents` are the cells that the lanes take on each side.
+
+    Spare room goes to the labels of arrows, and to the names.
+    """
     last = len(chart.columns) - 1
     names = [cell_len(name) for name in chart.columns]
     lanes = [extents.get((c, RIGHT), 0) + extents.get((c + 1, LEFT), 0) for c in range(last)]
     label = min(max((cell_len(arrow.label) for arrow in chart.arrows), default=0), MAX_LABEL)
     wanted = [max(lanes[c] + label + 5, (names[c] + names[c + 1]) // 2 + 3, 12) for c in range(last)]
     first, tail = min(names[0] // 2, 4), extents.get((last, RIGHT), 0) + 1
+    # Start with the least distance between neighbouring columns, and widen the narrowest one that wants more.
     gaps = [max(used + 1, 4) for used in lanes]
     for _ in range(room - first - tail - sum(gaps)):
         narrow = [c for c in range(last) if gaps[c] < wanted[c]]

@@ -48,6 +48,7 @@ LOST_ARROW_FRACTION = 0.6
 SELF_ARROW_HEIGHT = 30
 BEND = 22
 MIN_CLEARANCE = 8
+"""An arrow that would come nearer than this to the mark of a third process bends away by `BEND`."""
 Point = tuple[float, float]
 
 
@@ -56,7 +57,7 @@ class Arrow:
     """The arrow of one packet. Steps count from 0, and None means never: the packet was sent in step `sent`, first had
     to wait after step `waits_after`, and was received in step `received` or lost in step `lost`. For a duplicate,
     `copied_from` is the original's number. `slot` is its position among the packets still in transit to its receiver at
-    the end. `inferred` is that of its `TracePacket`."""
+    the end. `inferred` says that its receipt or loss is only a guess, as in some runs of TLA+ specifications."""
 
     number: int
     message: MessageId | None
@@ -357,6 +358,7 @@ def _name_signal(mark: StepMark, kind: str) -> StepMark:
 
 
 def _marks_of_step(i: int, step: TraceStep, names: DisplayNames) -> list[StepMark]:
+    # A step of no particular process is marked on the first line.
     here = step.process or 1
     delivered = _delivered_at(step, here)
     if step.kind in ("duplicate", "lose"):
@@ -370,6 +372,7 @@ def _marks_of_step(i: int, step: TraceStep, names: DisplayNames) -> list[StepMar
     if step.kind == "receive":
         return [_receipt_mark(i, step, here, step.id, names)]
     assert step.id is not None
+    # In a rendezvous, a packet is received (`met`) in the step that sends it.
     rendezvous_packets = [p for p in step.packets if p.met and p.to != here]
     receipts = [_receipt_mark(i, step, p.to, p.message, names) for p in rendezvous_packets]
     return [StepMark(i, here, "send", delivered, names.message(step.id)), *receipts]

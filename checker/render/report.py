@@ -1,4 +1,10 @@
-"""Formats a model-checking result as text. Every count says what it counts, and every verdict states its bound."""
+"""Formats a model-checking result as text. Every count says what it counts, and every verdict states its bound.
+
+The first functions fit text and tables to the terminal, and serve all commands. `result_lines` puts together what
+`precede check` prints, from the functions after it. A model's *readings* are its interpretations of ambiguous steps of
+its paper, and a *labelled step* is a statement of the model that carries the paper's number for it. A property is
+`empty` if no run had a case in which it could fail.
+"""
 
 from __future__ import annotations
 
@@ -53,6 +59,7 @@ WIDTH = 80
 MAX_WIDTH = 120
 
 ENDS_IN_COMMAND = re.compile(r"(.*?(?::|; run)) (precede (?:audit|check) .*)")
+"""A line that ends in a command for the user to copy: the prose, and the command."""
 CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 
 

@@ -50,6 +50,7 @@ def trace_lines(
 
 
 def _sentence(trace: Trace) -> list[Text]:
+    """Return the lines that say what goes wrong in the run; none without a violation."""
     if trace.violation is None or not trace.violation.explanation:
         return []
     text = add_claim_statement(trace.violation.property, clarify_quiescence(trace.violation.explanation))
@@ -57,7 +58,7 @@ def _sentence(trace: Trace) -> list[Text]:
 
 
 def _compared_views(trace: Trace) -> list[Text]:
-    """Return the last views of the replicas that violate Convergence, as the program wrote them."""
+    """Return the last views of the replicas that disagree: the values that they show, as the program wrote them."""
     answers = {one.process: one.answer for one in trace.program.exchanges} if trace.program else {}
     lines = []
     for me in trace.compared:

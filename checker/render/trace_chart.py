@@ -1,4 +1,8 @@
-"""Converts a trace to a chart."""
+"""Converts a trace, the record of one run of a model, to a `Chart`, from which its text diagram is drawn.
+
+Each process becomes a column, each step a row with a short description, and each packet an arrow. A message that is
+held back, at its receiver or at its sender, becomes a bar (`Wait`). Processes count from 1, and columns from 0.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +20,8 @@ def chart_of(trace: Trace) -> Chart:
     """Return the chart of a trace: a row for each step, an arrow for each packet, and the violation marked."""
     trace = trace.without_waits_of_failure()
     names, violation = trace.names, trace.violation
-    culprits = {violation.message, violation.before} - {None} if violation else set()
-    scene = violation.process if violation else None
+    involved = {violation.message, violation.before} - {None} if violation else set()
+    violated_at = violation.process if violation else None
     lifetimes = packet_lifetimes(trace)
     index = {life.packet.number: i for i, life in enumerate(lifetimes)}
     arrows = [
@@ -28,7 +32,7 @@ def chart_of(trace: Trace) -> Chart:
             life.ended,
             name_packet(trace, life.packet),
             control=life.packet.message is None,
-            highlighted=life.packet.message in culprits and scene in (None, life.packet.to),
+            highlighted=life.packet.message in involved and violated_at in (None, life.packet.to),
             waits_from=life.waits_after,
             lost=life.is_lost,
             copy_of=None if life.copied_from is None else index[life.copied_from],
@@ -40,7 +44,7 @@ def chart_of(trace: Trace) -> Chart:
     if trace.ends_in_program_failure:  # a send that fails transmits nothing, but does not hold its message back
         at_senders = tuple(hold for hold in at_senders if hold.since < len(trace.steps) - 1)
     waits = [
-        Wait(hold.process - 1, hold.since, hold.until, names.message(hold.message), hold.message in culprits)
+        Wait(hold.process - 1, hold.since, hold.until, names.message(hold.message), hold.message in involved)
         for hold in (*hold_intervals(trace), *at_senders)
     ]
     packets = {life.packet.number: life.packet for life in lifetimes}
@@ -57,6 +61,10 @@ def chart_of(trace: Trace) -> Chart:
 
 
 def _row(trace: Trace, step: TraceStep, packets: Mapping[int, TracePacket], is_withheld: bool) -> Row:
+    """Return the row of a step, such as "receive 1.2; deliver 1.1". `packets` are all of the run, by their number.
+
+    `is_withheld` says that the step sends a message without transmitting it yet.
+    """
     names = trace.names
     taken = "" if step.taken is None else name_packet(trace, packets[step.taken])
     if step.kind in ("lose", "duplicate"):

@@ -1,4 +1,12 @@
-"""Finds the source of the replica that a trace names, and remembers which sources the user has run."""
+"""Finds the source of the replica that a trace names, and remembers which sources the user has run.
+
+A replica is an instance of a class that uses a CRDT library. To export a trace as a test, precede needs the source of
+that class. A *wrapper* is a script from `precede node`: such a class, followed by the *runner*, which serves it over
+standard input and output. The runner is cut out here.
+
+A trace may come from anyone, so the export runs the code that it names only if the user has run that code before. An
+empty file in the user's cache records this.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +26,7 @@ from .source import CLASS_MODEL, is_javascript, split_class_name
 MAX_SOURCE_BYTES = 1_000_000
 _RUNNER = re.compile(r"^(?://|#) The runner: serves a replica class.*?(?=^serve\(\w+\)\s*\Z|\Z)", re.M | re.DOTALL)
 _LAUNCHED = re.compile(r'^SOURCE = r"""\n(.*)^"""$', re.MULTILINE | re.DOTALL)
+"""The JavaScript inside a Python script that only starts Node with it."""
 
 
 class ClassSource(NamedTuple):

@@ -1,5 +1,8 @@
 """Executes one run of replicas step by step, to record it as a trace or to replay a trace.
 
+A *replica* is one copy of the data of a CRDT library, behind a program that answers each input line with its *view*:
+the value that it shows. Its `History` is the sequence of its inputs, with the replies.
+
 A run is a list of `Move`s. Each gives one input line to one replica, or duplicates or loses a packet. An operation
 usually answers with an *update*, which becomes a message to all other replicas. In a *sync* protocol there are no such
 updates; any reply may instead list packets for single replicas, which a trace shows as signals.
@@ -85,12 +88,17 @@ class Execution:
         self.histories = {root.me: root for root in replicas.roots}
         self.steps: list[TraceStep] = []
         self._exchanges = [_exchange(0, root) for root in replicas.roots]
+        """Every input with its reply, which the trace stores."""
         self._in_transit: list[_Transit] = []
         self._packets = 0
+        """The number of packets so far."""
         self._operations: Counter[int] = Counter()
+        """How many operations each replica has made."""
         self._messages: dict[MessageId, Message] = {}
         self._names: dict[MessageId, str] = {}
+        """The label of each message, such as "set(a)"."""
         self._labels: Counter[str] = Counter()
+        """How often each name of an operation has been used as a label."""
 
     def apply(self, move: Move) -> None:
         """Take a step. Raises `ImpossibleMove`."""
@@ -290,7 +298,11 @@ def replay_replicas(trace: Trace, source: ReplicaSource) -> ReplayResult:
 
 
 def _judge_again(trace: Trace, run: Execution, is_sync: bool, is_same: bool) -> str:
-    """Return the status of the recorded violation after a replay, as `ReplayResult.violation`."""
+    """Return whether the recorded violation is "there" or "gone" after a replay, or else "not judged" or "none
+    recorded".
+
+    `is_same` says that the replay gave all recorded views.
+    """
     if trace.violation is None:
         return "none recorded"
     if is_same:

@@ -1,5 +1,8 @@
 """Runs a replica program, and caches its replies in a tree of histories.
 
+A replica is one copy of the data of a CRDT library. Its program answers each input line, such as an operation or an
+update from another replica, with one line.
+
 A replica depends only on its own inputs, so its state is the sequence of those: a `History`. A program cannot be reset
 to an earlier state, so each history is run from `init` on. One run answers all its prefixes, and prefixes that are
 known already test that the program is deterministic.
@@ -124,6 +127,7 @@ class Replicas:
         self._instances: list[tuple[ChildProcess, deque[History]]] = []
         """Each instance, with the histories whose last inputs it has yet to answer, in order."""
         self._inputs = 0
+        """The number of inputs written since the instances were last replaced."""
         self._max_instances = min(MAX_CHILDREN, portable.worker_count())
 
     def __enter__(self) -> Replicas:

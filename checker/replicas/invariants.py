@@ -1,4 +1,9 @@
-"""The properties of replicas: Convergence, StableReload, NoFailure, and the user's invariants."""
+"""The properties of replicas: Convergence, StableReload, NoFailure, and the user's invariants.
+
+A replica is one copy of the data of a CRDT library, and its *view* the value that it shows, as JSON. A user's invariant
+is a Python function that returns True or False. Its parameters say what it is about: `(view)` one replica, `(views)`
+all at once, and `(before, after)` the views around one step, as in `lambda before, after: before <= after`.
+"""
 
 from __future__ import annotations
 
@@ -60,6 +65,7 @@ class Invariant:
     function: Callable[..., Any]
     roles: tuple[str, ...]
     _verdicts: dict[object, bool] = field(default_factory=dict, compare=False)
+    """The results so far, by the arguments as text."""
 
     @property
     def is_global(self) -> bool:

@@ -1,7 +1,11 @@
-"""Which updates a replica has, as far as that follows from its inputs. Both searches compare views by this.
+"""Which updates a replica has, as far as that follows from its inputs.
 
-Updates are opaque, so a packet is known only by two sets: the updates that it surely carries, and those that it may
-carry or depend on. Sets of updates and of packets are bit masks, with one bit for each operation of the run.
+The replicas of a CRDT must show equal values if they have the same updates. But a library may hold an update back until
+those that it depends on have come. So the searches compare two replicas only if their updates are *causally complete*:
+none depends on one that is missing.
+
+precede cannot read a packet, so it knows one only by two sets: the updates that it surely carries, and those that it
+may carry or depend on. Sets of updates and of packets are bit masks, with one bit for each operation of the run.
 """
 
 from __future__ import annotations
@@ -19,19 +23,22 @@ class Content(NamedTuple):
 
 
 class Knowledge(NamedTuple):
-    """What a replica has seen. The updates that it `has` are causally complete if they equal their `past`.
-
-    `settled` is the last such set. `own` are its own updates, with the causal past `own_past`. `taken` are the packets
-    that it has sent, received or lost. `reported` was its `past` when it last sent a difference.
-    """
+    """What a replica has seen. Every field is a bit mask."""
 
     has: int = 0
+    """The updates that it surely has."""
     past: int = 0
+    """The updates that it may have, or on which those may depend."""
     settled: int = 0
+    """The value of `has` when that was last causally complete."""
     own: int = 0
+    """The updates that it has made itself."""
     own_past: int = 0
+    """Its `past` just after the last of them."""
     taken: int = 0
+    """The packets that it has sent, received or lost."""
     reported: int = 0
+    """Its `past` when it last sent a difference."""
 
     @property
     def is_complete(self) -> bool:
@@ -47,9 +54,12 @@ class Knowledge(NamedTuple):
     def operate(
         self, interface: Interface, name: str, bit: int, *, sends: bool, changes_view: bool, has_refused: bool
     ) -> tuple[Knowledge, Content]:
-        """Return the knowledge after an own operation with this `bit`, and the content of its packet.
+        """Return the knowledge after the own operation `name` with this `bit`, and the content of its packet.
 
-        A replica that `has_refused` an input may lack any update, so its snapshots promise nothing.
+        Three kinds of operation only pass on earlier updates: a *snapshot* has all that the replica has, a *batch* all
+        its own, and a *difference* those since its last difference. Any other makes a new update if it `sends` a packet
+        or changes the value that the replica shows. A replica that `has_refused` an input may lack any update, so its
+        snapshots promise nothing.
         """
         known, settled = self, 0 if has_refused else self.settled
         if name in interface.snapshots:

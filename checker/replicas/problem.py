@@ -1,4 +1,9 @@
-"""A verification problem about replicas: what the program declares, the bounds, and the properties."""
+"""A verification problem about replicas: what the program declares, the bounds, and the properties.
+
+A replica is one copy of the data of a CRDT library. Its program declares an `Interface`: its operations, and defaults
+for the bounds. Three properties are built in. Convergence: replicas with the same updates show the same value.
+StableReload: saving and loading a replica does not change that value. NoFailure: nothing raises, ends or hangs.
+"""
 
 from __future__ import annotations
 
@@ -74,6 +79,7 @@ def build_replica_problem(
         raise UsageError("--reload: the replica cannot be reloaded; give it a method reload that saves and loads it")
     if STABLE_RELOAD in properties and not bounds.get("reloads"):
         raise UsageError(f"--property {STABLE_RELOAD} needs a reload: give --reload 1")
+    # `sends` bounds the operations of a run, `writers` the replicas that make any, and `jumps` the leaps of a clock.
     defaults: dict[str, Any] = {
         "processes": len(replicas.roots),
         "sends": interface.sends or DEFAULT_OPERATIONS,

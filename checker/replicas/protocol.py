@@ -1,4 +1,14 @@
-"""The lines that a replica reads and answers. `init` and `receive` are those of the protocol of programs."""
+"""The lines that a replica reads and answers. `init` and `receive` are those of the protocol of programs.
+
+A replica is one copy of the data of a CRDT library, behind a program. Each input is a line of JSON, and so is its
+reply:
+
+    {"type":"operation","name":"set","value":"a"}
+    {"update":"AQHs","view":{"x":"a"}}
+
+The *view* is the value that the replica shows. The *update* means nothing to precede, which passes it to the other
+replicas in a `receive`.
+"""
 
 from __future__ import annotations
 
@@ -46,11 +56,16 @@ class Reply(NamedTuple):
 class Interface(NamedTuple):
     """What a replica declares in its reply to `init`.
 
-    `operations` are all that it offers, and `plain` those that a plain check tries. Each of the `groups` has operations
-    that work on the same data. `snapshots` send all that the replica has, `batches` all its own updates, and
-    `differences` what it has got since its last difference; none of these makes a new update. With `sync`, any step may
-    send `packets`. `channel`, `sends` and `jumps` are defaults. It is `idempotent` if it promises to ignore duplicates.
-    With `runs`, it can play a whole run of several replicas for one input (`players`).
+    `operations` are all that it offers, and `plain` those that a check tries by default. Each of the `groups` has
+    operations that work on the same data. `snapshots` send all that the replica has, `batches` all its own updates, and
+    `differences` what it has got since its last difference; none of these makes a new update.
+
+    With `reload`, it can be saved and loaded. With `sync`, it has a protocol of its own, and any step may send
+    `packets`. It is `idempotent` if it promises to ignore duplicates. With `runs`, it can play a whole run of several
+    replicas for one input, which speeds up the random search.
+
+    `channel`, `sends` and `jumps` are defaults for the bounds: the kind of channel, the number of operations, and how
+    often a clock may leap ahead.
     """
 
     operations: tuple[str, ...]

@@ -1,4 +1,9 @@
-"""Assembles the files in `wrappers/` into scripts that run without precede."""
+"""Assembles the files in `wrappers/` into scripts that run without precede.
+
+A *wrapper* is a class that makes a CRDT library, such as Yjs, look like a replica to precede. The *runner* (runner.py
+or runner.js) serves such a class over standard input and output. `precede node` prints both as one file, which the user
+can edit and check.
+"""
 
 from __future__ import annotations
 
@@ -35,9 +40,10 @@ def assemble_script(*files: str) -> str:
         return "\n".join([script, (FOLDER / "runner.js").read_text("utf-8")])  # only the last class is served
     runner = (FOLDER / "runner.py").read_text("utf-8")
     main = main.replace("from runner import serve\n", "")
-    comment = re.sub(r'\A"""(.*?)"""', r"# \1", runner)
+    # The runner goes between the class and its call of `serve`, so its docstring becomes a comment.
+    inlined_runner = re.sub(r'\A"""(.*?)"""', r"# \1", runner)
     if start := re.search(r"^serve\(.*\n\Z", main, re.MULTILINE):
-        return f"{main[: start.start()]}{comment}\n\n{start[0]}"
+        return f"{main[: start.start()]}{inlined_runner}\n\n{start[0]}"
     raise AssertionError(f"{files[-1]} must end with a call of serve")
 
 

@@ -1,4 +1,8 @@
-"""Loads the model that a node runs, refuses one whose assumptions cannot be met, and checks destinations."""
+"""Loads the model that a node runs, refuses one whose assumptions cannot be met, and checks destinations.
+
+A *node* is one process of an application that uses a checked algorithm, the *model*, to order its messages over a real
+network. All nodes must run the same one, so `describe_algorithm` gives a text that they compare when they meet.
+"""
 
 from __future__ import annotations
 
@@ -156,9 +160,12 @@ class Destinations:
             raise SetupError(f"self_addressed: {self._name} is not made for messages to their own sender")
         self._me, self._processes, self._load = me, processes, model.load
         self.everybody = frozenset(p for p in range(1, processes + 1) if p != me or self_addressed)
+        """The processes that `me` may address at all."""
         groups = getattr(model, "groups", ()) if "groups" in model.parameters() else ()
         self._groups = [frozenset(group) & self.everybody for group in groups if me in group] if groups else None
+        """If the model has fixed groups: the only sets that are allowed. Else None."""
         self._accepted: dict[frozenset[int], frozenset[int]] = {}
+        """A cache of the sets that have passed the check."""
 
     def require(self, to: int | Iterable[int] | None) -> frozenset[int]:
         """Return `to` as a set; None means everybody. Raises SetupError if the model is not made for it."""

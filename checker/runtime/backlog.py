@@ -21,7 +21,10 @@ SPARE_OFFERS = 256
 
 
 class Queue:
-    """The waiting packets of one sender, oldest first: those `refused` in the current state, then the `untried`."""
+    """The waiting packets of one sender, oldest first: those `refused` in the current state, then the `untried`.
+
+    `weight` is their total size, in the unit of the limits (`weigh`).
+    """
 
     def __init__(self) -> None:
         self.refused: deque[Arrival] = deque()
@@ -30,15 +33,20 @@ class Queue:
 
 
 class Backlog:
-    """The waiting packets of all senders. With `may_overtake`, a packet may pass older ones of its sender that the
-    model refuses: the checker's `fifo`, which is also a run of `unordered`. Without it, this is `fifo-delivery`."""
+    """The waiting packets of all senders, `size` in all. A `journal` records them for a restart.
+
+    With `may_overtake`, a packet may pass older ones of its sender that the model refuses. That is the kind of channel
+    that the checker calls `fifo`, and also a run of `unordered`. Without it, this is `fifo-delivery`.
+    """
 
     def __init__(self, processes: int, may_overtake: bool, journal: Journal | None) -> None:
         self.queues = {sender: Queue() for sender in range(1, processes + 1)}
         self.size = 0
         self._may_overtake, self._journal = may_overtake, journal
         self._refused = 0
+        """The number of packets that the model has refused since its last step."""
         self._budget = SPARE_OFFERS
+        """How many packets other than the oldest of each sender may still be offered."""
 
     def __iter__(self) -> Iterator[Arrival]:
         for queue in self.queues.values():

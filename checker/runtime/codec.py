@@ -1,5 +1,8 @@
 """Converts the values of one model to MessagePack and back. Only the model's own classes can be rebuilt.
 
+The values are the states and packets of an algorithm that runs over a network. Bytes from a peer are untrusted, so
+pickle will not do.
+
 A value is first *flattened* to a tree. Numbers, strings, bytes, Booleans and None stay as they are, a tuple is an
 array, and everything else is a map with one entry, `{tag: [parts]}`, where the tag stands for a class (`shapes`). As
 in the checker, a copy keeps the order of a dict, an object that two fields share, and the identity of a global.
@@ -26,7 +29,9 @@ MAX_LEVELS = 4 * MAX_DEPTH
 """The deepest nesting of arrays and maps in bytes from a peer. One level of a value takes up to three."""
 
 ALIAS, CONSTANT, LARGE_INTEGER, ARRAY, FROZENSET = range(-4, 1)
-"""Tags. Those of `STANDARD_SHAPES` count from FROZENSET, and those of the model's classes are hashes of their names."""
+"""Tags. An ALIAS refers to an earlier mutable object of the same value, a CONSTANT to a global by its name, and an
+ARRAY is one of NumPy. The tags of `STANDARD_SHAPES` count from FROZENSET, and those of the model's classes are hashes
+of their names."""
 FIRST_OWN_TAG, OWN_TAGS = 256, 65_000
 
 _SCALAR_TYPES = frozenset({int, str, bytes, bool, float, NoneType})
@@ -37,6 +42,7 @@ _all_plain = (_SCALAR_TYPES | {tuple, frozenset}).issuperset
 _FACTORIES: tuple[Any, ...] = (int, float, bool, str, bytes, tuple, min, max, sum, len, sorted, *STANDARD_SHAPES)
 """The classes and built-in functions that a value may refer to, as a `defaultdict` does."""
 _CONTAINER_HEADERS = frozenset((*range(0x80, 0xA0), *range(0xDC, 0xE0)))
+"""The first bytes of MessagePack's arrays and maps."""
 _OTHER_BYTES = bytes(byte for byte in range(256) if byte not in _CONTAINER_HEADERS)
 
 
@@ -56,7 +62,10 @@ class Codec:
         self.mutables: list[Any] = []
         """The mutable objects of the value, each after its parts; an alias is an index into this list."""
         self._positions: dict[int, int] = {}
+        """The index in `mutables` of each object, by its id."""
         self._shapes: dict[type | CodeType, tuple[int, Shape]] = {}
+        """For each class, or code of an inner function: its tag, and how to split a value into parts and build it
+        again."""
         self._shapes_by_tag: dict[int, Shape] = {
             ALIAS: Shape(tuple, lambda parts: self.mutables[parts[0]], False),
             CONSTANT: Shape(tuple, lambda parts: self._constants[parts[0]], False),

@@ -1,4 +1,7 @@
-"""Keeps payloads for a model that is not direct, which may deliver or transmit a message long after it has arrived.
+"""Keeps payloads for a model that is not *direct*: one that may deliver or transmit a message long after its arrival.
+
+A model, the ordering algorithm, handles only a `Message`: sender, number and destinations. The application's payload
+stays here, in the message's `Content`, until the model delivers or transmits that message.
 
 The model does not say when it has finished with a message. A payload is kept while the model's state holds its
 `Message`, and until the message is delivered here or, at its sender, transmitted. The rest is found by mark and sweep.
@@ -22,12 +25,16 @@ MIN_SWEEP_WEIGHT = 64
 
 
 class ContentTable:
-    """The contents of the messages that process `me` may still need."""
+    """The contents of the messages that process `me` may still need. A `journal` records them for a restart.
+
+    `message[:2]` is the `MessageId` of a message.
+    """
 
     def __init__(self, me: int, processes: int, journal: Journal | None) -> None:
         self._me, self._journal = me, journal
         self._contents: dict[MessageId, Content] = {}
         self._transmitted: set[MessageId] = set()
+        """The messages among these that a packet of this process has carried."""
         self.undelivered: dict[MessageId, Message] = {}
         """The messages to this process that the model has taken into a buffer of its own."""
         self.unsent: set[MessageId] = set()
@@ -35,8 +42,10 @@ class ContentTable:
         self.last_delivered = [0] * (processes + 1)
         """By sender, the highest number that is delivered here. A later copy up to it is taken for a duplicate."""
         self._weight = 0
+        """The total size of the payloads, in the unit of `weigh`. A sweep is due when it reaches `_sweep_weight`."""
         self._sweep_weight = MIN_SWEEP_WEIGHT
         self.may_hold_garbage = False
+        """Whether a sweep has been put off."""
 
     def find(self, message: Message) -> Content | None:
         """Return the content of a message, if it is here."""

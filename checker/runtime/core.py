@@ -2,6 +2,18 @@
 
 Payloads, frames and clock ticks go in; frames, deliveries and changes of the stored state come out. Given the same
 inputs and `instance`, a core gives the same outputs, which is what lets `precede check --program` explore it.
+
+The *model* is the ordering algorithm. It exchanges *packets*, and a *frame* carries some of those and the
+acknowledgements between two nodes. A *direct* model sends one packet to each destination and delivers it on receipt;
+any other may buffer and relay messages. The core only connects its parts:
+
+    Link           a reliable FIFO channel with one peer
+    Backlog        the packets that the model makes wait
+    Process        the model's state
+    Scheduler      chooses the model's steps, and carries them out
+    ContentTable   the payloads that a model which is not direct may still need
+    Inbox          the deliveries that the application has not confirmed
+    Journal        the changes to store, for a restart
 """
 
 from __future__ import annotations
@@ -120,6 +132,7 @@ class Core:
             me, self._process, self._packets, self._links, self._backlog, self._contents, self._inbox
         )
         self._stored_steps = -1
+        """The number of steps at which the model's state was last stored."""
         self._suspect: bytes | None = None
         """The last packet on which the model has failed."""
         self._failure: AlgorithmError | None = None
@@ -294,6 +307,7 @@ class Core:
         return any(link.is_full for link in self._links.values())
 
     def _find_event(self, depends_on: Dependency) -> int:
+        """Return the number of the send or delivery of this node on which a new message depends; 0 for none."""
         if not self.model.semantic:
             raise SetupError(f"depends_on is for semantic models such as gk; {type(self.model).__name__} orders all")
         if depends_on is PREVIOUS:
@@ -325,6 +339,7 @@ class Core:
             raise FrameError(f"the model fails on a packet of process {link.peer}: {error}") from error
 
     def _settle(self) -> None:
+        """Take all steps that are possible now. A failure of the model is kept, for `take_output` to raise."""
         try:
             self._scheduler.settle()
         except AlgorithmError as error:

@@ -1,4 +1,9 @@
-"""The deliveries that the application has not confirmed yet."""
+"""The deliveries that the application has not confirmed yet.
+
+A node keeps each delivered message until the application says that it has finished with it. The `journal` stores these,
+so that they are delivered again after a crash. They also count against a `limit`, by which a slow application holds
+back the senders; each counts with its *weight*, which grows with the size of its payload.
+"""
 
 from __future__ import annotations
 
@@ -20,8 +25,10 @@ class Inbox:
         self._limit, self._journal = limit, journal
         self.count = 0
         self._weights: deque[int] = deque()
+        """The weight of each unconfirmed delivery. `_weight` is their sum."""
         self._weight = 0
         self._new: list[Delivery] = []
+        """The deliveries that `take_new` has not returned yet."""
 
     @property
     def is_full(self) -> bool:

@@ -6,7 +6,7 @@
 | `state` | the state of the model |
 | `out:P:N` | packet N to process P, until P acknowledges it |
 | `held:P:N` | packet N from process P, until the model takes it |
-| `content:S:N` | message N of process S, while a model that is not direct may still deliver or transmit it |
+| `content:S:N` | message N of process S, while a model with buffers or relays may still deliver or transmit it |
 | `delivery:N` | delivery N, until the application confirms it |
 """
 
@@ -26,6 +26,7 @@ class Journal:
     def __init__(self) -> None:
         self._changes: Changes = {}
         self._written: dict[str, bytes] = {}
+        """The last value of each key that `replace` has set."""
         self._deleted: set[str] = set()
         """The keys of the stored records that have been removed, even if they were added again."""
 

@@ -1,5 +1,11 @@
 """A reliable FIFO channel in each direction between a node and one peer, over frames that may be lost, repeated and
-reordered: sequence numbers, cumulative acknowledgements, resending, and a window for back-pressure."""
+reordered: sequence numbers, cumulative acknowledgements, resending, and a window for back-pressure.
+
+Packets are numbered from 1. Every frame also carries its sender's *status*: up to which number it has received, how
+much it has *released*, and whether it is busy. A packet is released when it no longer waits at its receiver. The window
+counts the *weight* (`weigh`) of the packets that are sent and not yet released. A link does no input or output itself:
+its owner passes frames in, and takes the due ones out.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +30,7 @@ def weigh(data: bytes) -> int:
 
 
 class Counters(NamedTuple):
-    """The durable part of a link, besides its unacknowledged packets."""
+    """The durable part of a link, besides its unacknowledged packets. The fields are the attributes of `Link`."""
 
     acknowledged: int
     sent_weight: int
@@ -45,27 +51,35 @@ class Link:
         """The packets that are transmitted and not acknowledged; those in `_queued` follow them."""
         self._queued: deque[bytes] = deque()
         self._acknowledged = 0
+        """The number of the last packet that the peer has acknowledged."""
         self._transmitted = 0
         """The highest number that the peer can have seen."""
         self._sent_weight = 0
+        """The weight of all packets ever enqueued. The peer has released `_peer_released` of it."""
         self._peer_released = 0
         self.is_peer_busy = False
         self._is_verified = True
         """False from a restart until the peer has shown that it knows no packet that the stored state lacks."""
 
         self.received = 0
+        """The number of the last packet that has arrived in sequence."""
         self.stored_received = 0
         """The value of `received` in the last output, which the caller has stored."""
         self._received_weight = 0
+        """The weight of all packets up to that one. This node has `_released` so much of it."""
         self._released = 0
         self._early: dict[int, bytes] = {}
         """Packets that have overtaken others, by number. They are not acknowledged, so they need not be stored."""
         self._early_weight = 0
 
         self._reported = (0, 0, False)
+        """The status that the peer was last told: (received, released, is busy)."""
         self.owes_status = False
+        """Whether the peer expects a frame with the status. `_wants_status`: whether the next frame asks for the
+        peer's."""
         self._wants_status = False
         self._deadline: float | None = None
+        """When to ask or resend if the peer stays silent. `_backoff` multiplies the interval until then."""
         self._backoff = 1
 
     @property

@@ -23,6 +23,7 @@ class Membership:
         self._configuration = crc32(description.encode())
         own = (instance or 1 + secrets.randbelow(256**INSTANCE_BYTES - 1)).to_bytes(INSTANCE_BYTES)
         self.instances = _UNKNOWN * (me - 1) + own + _UNKNOWN * (processes - me)
+        """The instance numbers of all members in a row, process 1 first; zeros for one that is not known yet."""
 
     @property
     def knows_a_peer(self) -> bool:
@@ -61,6 +62,7 @@ class Membership:
                 f"process {changed[0]} has come back without its state, and process {frame.sender} knows another life "
                 "of it than this node does: start all members anew"
             )
+        # No known numbers differ, so the larger of a pair is the known one.
         self.instances = b"".join(max(pair) for pair in pairs)
 
 

@@ -1,5 +1,8 @@
 """Finds the code that belongs to a model: the classes, functions and constants that its methods can reach by name.
 
+A model is the algorithm that the nodes of an application run. `ModelCode` starts at the model object, and follows its
+class, its methods, and the global names in their bytecode, as far as these are the user's *own* and no library's.
+
 The codec rebuilds values of these classes and no others. Their source also identifies the algorithm, so that two nodes
 with different code refuse each other. Names here do not include modules, because one file may be `__main__` at one node
 and imported at another.
@@ -37,9 +40,13 @@ class ModelCode:
         self.inner_functions: dict[str, tuple[CodeType, dict[str, Any]]] = {}
         """The code and the globals of lambdas and nested functions, which a state may hold (`defaultdict`)."""
         self._scalars: list[str] = []
+        """"name=value" for each immutable global or class attribute."""
         self._definitions: list[Any] = []
+        """The classes and the functions whose source goes into the digest."""
         self._tables: list[tuple[str, Any]] = []
+        """The global lists, dicts and sets, with their names."""
         self._seen: dict[int, Any] = {}
+        """The objects visited, by their id. Holding them keeps the ids in use."""
         self._package = _top_package(type(model).__module__)
         self._visit("self", model)
 
@@ -72,6 +79,7 @@ class ModelCode:
         return not any(folder in file for folder in _LIBRARY_FOLDERS)
 
     def _visit(self, name: str, value: Any) -> None:
+        """Record a value that the code knows under `name`, and all that it leads to."""
         if (text := describe_plain_value(value)) is not None:
             if not name.rpartition(".")[2].startswith("_" * 2):
                 self._scalars.append(f"{name}={text}")

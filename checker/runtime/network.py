@@ -1,5 +1,8 @@
 """Keeps a TCP connection with each peer of a core, and passes frames between the two.
 
+The *core* is the part of a node that orders messages, without any input or output. *Frames* are the bytes that it
+exchanges with the cores of its peers.
+
 A node listens, and dials every peer with which it has no connection, so members may start in any order and it is
 enough if one of two can reach the other. If both dial at once, they keep both connections, and each writes to its
 newer one.
@@ -48,8 +51,11 @@ class Network:
         self._connections: dict[int, list[Connection]] = {peer: [] for peer in endpoints.routes}
         """The established connections with each peer, the newest last."""
         self._lost = {peer: asyncio.Event() for peer in endpoints.routes}
+        """For each peer, an event that is set when its last connection ends."""
         self._handshakes: dict[Connection, None] = {}
+        """The accepted connections that are not established yet, as an ordered set."""
         self._draining: set[Connection] = set()
+        """The connections with so much unwritten data that they get no more frames for now."""
         self._tasks: set[asyncio.Task[None]] = set()
         self._server: asyncio.Server | None = None
         self._is_closed = False

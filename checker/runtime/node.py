@@ -1,4 +1,9 @@
-"""A node for asyncio: a `Core` with TCP connections, and optionally with an SQLite file and a log."""
+"""A node for asyncio: a `Core` with TCP connections, and optionally with an SQLite file and a log.
+
+This is what an application uses to exchange messages in causal order: `connect`, and then `send` and `receive`. The
+core runs the algorithm, and does no input or output. After each of its inputs, the node *flushes* it (`_flush`): it
+stores what has changed, and only then writes the frames and hands out the deliveries.
+"""
 
 from __future__ import annotations
 
@@ -80,6 +85,8 @@ def connect(
 
 
 class _Settings(NamedTuple):
+    """The arguments of `connect` that have these names."""
+
     path: AnyPath | None
     fsync: bool
     log: AnyPath | None
@@ -90,6 +97,8 @@ class _Settings(NamedTuple):
 
 
 class _BlockedSend(NamedTuple):
+    """A send that has to wait. `accepted` gets its result."""
+
     payload: bytes
     depends_on: Dependency
     accepted: asyncio.Future[Sent]
@@ -112,14 +121,17 @@ class Node:
         self._storage: Storage | None = None
         self._log: EventLog | None = None
         self._deliveries: deque[Delivery] = deque()
+        """The deliveries that the application has not read yet."""
         self._blocked: dict[frozenset[int], deque[_BlockedSend]] = {}
         """The sends that must wait, by their destinations."""
         self._waiters: list[asyncio.Future[None]] = []
         """Tasks that wait for the next call of `_flush`."""
         self._is_flush_due = False
         self._timer: asyncio.TimerHandle | None = None
+        """The next tick of the core, if one is scheduled."""
         self._calls = 0
         self._last_read: Delivery | None = None
+        """Without storage: the last delivery that was read and is not yet confirmed to the core."""
         self._has_started = self._is_running = False
         self._failure: Exception | None = None
 

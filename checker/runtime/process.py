@@ -1,5 +1,13 @@
 """Calls a model for one process, with the checker's meaning: a call gets its own copy of the state, a packet is a
-snapshot, and nothing changes until a step is taken."""
+snapshot, and nothing changes until a step is taken.
+
+The model is the ordering algorithm. Its methods `send`, `receive`, `signal` and `internal` return the possible `Step`s.
+Each is validated and frozen as an `Outcome`, which the caller may then `take`. A user's model may change its state in
+place, so such a state is kept as bytes, and decoded for each call.
+
+A *signal* is a packet without a message. A *direct* model sends one packet to each destination, and delivers it on
+receipt. In a *semantic* model, such as gk, each send says on which earlier event it depends.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +40,10 @@ class Transmission:
 
 @dataclass(slots=True)
 class Outcome:
-    """A snapshot of a step. A state that is not immutable is kept only in `packed_state`."""
+    """A snapshot of a step. A state that is not immutable is kept only in `packed_state`.
+
+    `is_atomic` says that the model delivers the messages as a set, without an order.
+    """
 
     state: Any
     packed_state: bytes | None
@@ -53,6 +64,7 @@ class Process:
         self._is_built_in_direct = self._is_built_in and model.direct and not model.semantic
         self.has_internal_steps = not model.direct and type(model).internal is not Model.internal
         self._dependency: int | None = None
+        """During a send of a semantic model: the event on which the message must depend."""
         if self._is_built_in and isinstance(model, GKAlgorithm):
             # gk builds one alternative of a send for each earlier event, which takes ever longer. Only one is wanted.
             self.model = copy.copy(model)
@@ -135,9 +147,8 @@ class Process:
                 return None
             if self._is_built_in_direct and type(result) is list and result:
                 result = result[0]
-            if (
-                self._is_built_in_direct and type(result) is Step and not result.packets
-            ):  # most receipts: nothing to copy
+            # A short cut for most receipts, in which there is nothing to copy.
+            if self._is_built_in_direct and type(result) is Step and not result.packets:
                 return Outcome(result.state, None, [], result.delivered, False)
             steps = self._as_steps(method, result)
             for step in steps if self._dependency is None else self._select_dependent(steps):

@@ -1,6 +1,12 @@
 """Decides which steps the model takes, and carries them out: packets go to the links, and deliveries to the inbox.
 
 The checker covers every order of steps, so the choice cannot break safety. It must only be fair, and not wasteful.
+
+The model is the ordering algorithm of one node. A packet is offered to it on arrival, and waits in the *backlog* if it
+is refused. A *direct* model has only sends and receipts. Any other may buffer messages, whose payloads then stay in
+`contents`, and may have *internal* steps, which it takes by itself. Those that deliver a message or pass it on for the
+first time are *urgent*, and taken at once. The others, such as heartbeats, may be possible for ever, and are *paced*:
+only a few are taken at each tick of the clock.
 """
 
 from __future__ import annotations
@@ -49,7 +55,9 @@ class Scheduler:
         self.transmitted_packets = self.transmitted_bytes = 0
 
         self._is_internal_due = process.has_internal_steps
+        """Whether the state has changed since the internal steps were last looked at."""
         self._has_paced_step = False
+        """Whether a paced step was possible then."""
         self._steps_at_tick = self._events_at_tick = 0
         self._is_restless = False
         """Whether the last tick took all the paced steps that it could, and one that changes the state was left."""
@@ -57,6 +65,7 @@ class Scheduler:
         self._refused_send: tuple[Message, int | None] | None = None
         """The arguments of the last send that the model has not allowed, since the last tick."""
         self._is_interrupted = False
+        """Whether `settle` has stopped at `MAX_STEPS_AT_ONCE`."""
 
     @property
     def needs_tick(self) -> bool:
@@ -88,6 +97,7 @@ class Scheduler:
     def admit(self, arrival: Arrival) -> None:
         """Take a packet that is next on its link, or add it to the backlog."""
         queue = self._backlog.queues[arrival.packet.sender]
+        # Older packets of the same sender are waiting, so this one goes behind them.
         if queue.weight:
             self._backlog.add(arrival)
         elif not self._offer(arrival):

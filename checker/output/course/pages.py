@@ -1,4 +1,8 @@
-"""Render the course as HTML files: an index, and one self-contained page per lesson."""
+"""Render the course as HTML files: an index, and one self-contained page per lesson.
+
+The course (`precede teach`) introduces causal order. A lesson's page holds several *documents*, each the JSON of one
+run for the viewer: the lesson's own run, and one for each step of the algorithm that the reader can switch off.
+"""
 
 from __future__ import annotations
 
@@ -18,17 +22,19 @@ def render_course() -> Iterator[tuple[str, str]]:
     """Yield the name and contents of each file, the index last."""
     lessons, algorithms = read_course()
     contents = [(f"lesson-{number}.html", lesson.title) for number, lesson in enumerate(lessons, 1)]
-    broken: dict[str, list[Document]] = {}
+    without_a_step: dict[str, list[Document]] = {}
     for i, lesson in enumerate(lessons):
         algorithm, model = algorithms[lesson.algorithm], load_lesson_model(lesson.algorithm)
-        if lesson.algorithm not in broken:
-            broken[lesson.algorithm] = list(ablation_documents(algorithm, model))
+        if lesson.algorithm not in without_a_step:
+            without_a_step[lesson.algorithm] = list(ablation_documents(algorithm, model))
         own = build_document(lesson_trace(lesson, model), model=model)
         own["lesson"] = asdict(lesson) | {"number": i + 1, "contents": contents, "course": TITLE}
+        # Fields that all documents of the page get, also the run of the whole algorithm that is shown beside a broken
+        # one.
         shared = {"called": f"{i + 1}. {lesson.title}", "pseudoCode": algorithm.steps | algorithm.switches}
-        for document in broken[lesson.algorithm]:
+        for document in without_a_step[lesson.algorithm]:
             document["beside"]["run"] |= shared
-        documents = [document | shared for document in (own, *broken[lesson.algorithm])]
+        documents = [document | shared for document in (own, *without_a_step[lesson.algorithm])]
         yield contents[i][0], render_page(documents, lesson.title, "lesson.js")
     yield "index.html", _render_index(lessons, [file for file, _ in contents])
 

@@ -27,6 +27,7 @@ def to_dot(trace: Trace) -> str:
         colour = _COLOURS[role_of(trace, packet.message, packet.to).id]
         style = [f'color="{colour}"', f"label={quote(trace.names.message(packet.message))}", "constraint=true"]
         start = f"s{lifetime.sent + 1}p{packet.sender}"
+        # A packet that is never received points at a note. The node of step 3 at process 2 is called s3p2.
         if lifetime.ended is None or lifetime.is_lost:
             end = f"left{packet.number}"
             fate = "in transit" if not lifetime.is_lost else "gone" if packet.inferred else "lost"

@@ -2,6 +2,9 @@
 
 The Python model always replays the run. The file's states are compared with the model's, and its violation is checked
 again instead of being trusted.
+
+ITF is JSON with a list of `states`, and tags such as {"#set": [...]} for the values of TLA+. In a file that precede
+wrote, `#meta.precede` names the model and the bounds, and each state has the `event` that led to it.
 """
 
 from __future__ import annotations
@@ -75,26 +78,26 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
     property is not violated as stated; UsageError if a user's model is not named; and any error of the replay.
     """
     try:
-        head = _parse_metadata(itf)
+        metadata = _parse_metadata(itf)
         schedule = tuple(
-            _parse_event(_event_fields(state, f"states[{i}].event"), head.bounds.processes)
+            _parse_event(_event_fields(state, f"states[{i}].event"), metadata.bounds.processes)
             for i, state in enumerate(itf["states"][1:], 1)
         )
     except TraceFormatError as error:
         raise EnvironmentProblem(f"not an ITF trace of precede: {error}") from None
-    loaded = load_trace_model(head, model)
+    loaded = load_trace_model(metadata, model)
     scenario = None
-    if head.scenario is not None:
-        name, text = head.scenario
+    if metadata.scenario is not None:
+        name, text = metadata.scenario
         scenario = parse_scenario(text, printable(name))
-    stated, counterexample = head.violation, None
+    stated, counterexample = metadata.violation, None
     if stated is not None:
         counterexample = Counterexample(
             schedule, stated.explanation, stated.process, stated.message, stated.before, stated.loop
         )
     trace = record_trace(
-        ModelCalls(loaded, head.bounds), head.bounds, schedule, property=stated.property if stated else None,
-        witness=counterexample, scenario=scenario, source=head.source,
+        ModelCalls(loaded, metadata.bounds), metadata.bounds, schedule, property=stated.property if stated else None,
+        witness=counterexample, scenario=scenario, source=metadata.source,
         classes=None if '"class": ' in json.dumps(itf["states"]) else frozenset(),  # older files name no classes
     )  # fmt: skip
     if stated is not None and stated.step is not None and trace.violation is not None:

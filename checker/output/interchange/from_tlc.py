@@ -1,4 +1,8 @@
-"""Import the counterexample of any TLA+ specification: TLC's saved output, its JSON dump, or an ITF file."""
+"""Import the counterexample of any TLA+ specification: TLC's saved output, its JSON dump, or an ITF file.
+
+TLC, Apalache and Quint are checkers of such specifications. ITF, the Informal Trace Format, is the JSON that the last
+two write. Each form becomes a `TlaTrace`: the states, the action of each step, and where a final cycle begins.
+"""
 
 from __future__ import annotations
 
@@ -60,6 +64,8 @@ def trace_from_json_dump(dump: dict[str, Any], states: list[dict[str, Any]], nam
     back_to = None
     edges = dump["counterexample"].get("action")
     for edge in edges if isinstance(edges, list) else ():
+        # An edge is [[number of a state, the state], action, [number of the next state, that state]]. One from the last
+        # state to an earlier one closes a cycle.
         match edge:
             case [[int(source), _], {"name": str(action), **more}, [int(target), _]] if 1 <= target <= len(states):
                 location = ""

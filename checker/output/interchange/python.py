@@ -13,6 +13,7 @@ from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
 from precede.models.wrapped import WRAPPERS
 
+# In the script, `wrong` collects the properties that have been violated so far.
 _TEMPLATE = '''"""{title}
 
 {steps}{violation}
@@ -51,6 +52,7 @@ def to_python(trace: Trace, model: str | None = None) -> str:
     """Return the script. Raises UsageError for a program's trace, or a user's model not named in `model`."""
     if trace.program:
         raise UsageError("the trace is of a program: `precede trace replay FILE --program COMMAND` replays it")
+    # A built-in model may be named with a layer around it, as in "name@wrapper".
     base, _, wrapper = trace.model.partition("@")
     if model is None and (base not in CATALOG or (wrapper and wrapper not in WRAPPERS)):
         raise UsageError(

@@ -1,4 +1,10 @@
-"""Export the run of a TLA+ specification: its states as ITF, or its messages as any of the diagrams."""
+"""Export the run of a TLA+ specification: its states as ITF, or its messages as any of the diagrams.
+
+ITF, the Informal Trace Format, is the JSON of the tools Apalache and Quint. The diagrams are made from a `Trace`, the
+record of a run of a Python model, with numbered processes and one event in each step. So the messages that
+`find_messages` has recognised in the TLA+ states are converted to such a trace. A `Copy` is one message to one
+receiver, and becomes a packet.
+"""
 
 from __future__ import annotations
 
@@ -90,9 +96,13 @@ class _StepBuilder:
     def __init__(self, messages: Messages) -> None:
         self.messages, self.steps = messages, list[TraceStep]()
         self.numbers = {name: number for number, name in enumerate(messages.processes, 1)}
+        """The number of each process, by its name."""
         self.packets: dict[Copy, TracePacket] = {}
         self.ids: dict[int, MessageId] = {}
+        """For the number that the copies of a message share: its id, (sender, how many messages that has sent with
+        it)."""
         self.dests: dict[int, set[int]] = {}
+        """For the same number: the processes that the message goes to."""
         counts = Counter[str]()
         for copy in sorted(messages.copies + messages.unread, key=lambda copy: copy.sent):
             if copy.message not in self.ids:

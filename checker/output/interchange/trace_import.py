@@ -1,6 +1,8 @@
 """Import another tool's counterexample to one of our TLA+ specifications as a run of the Python model.
 
-Without a model, `from_tlc` imports it as the run of any specification.
+The model then takes, step by step, the events that lead through the file's states. Without a model, `from_tlc` imports
+the file as the run of any specification.
+
 The file is ITF (see `from_itf`), TLC's saved output with or without `-tool`, or TLC's JSON dump (`-dumpTrace json`).
 A dump writes both sets and sequences as lists, so its states cannot be parsed as values. Instead the importer tries
 each enabled step of the model, and keeps the one whose result matches the dump's next state.

@@ -28,6 +28,7 @@ from ..viewer.html_builder import render_page
 MAX_PATH_LENGTH = 300
 """The maximum number of steps that a user can take."""
 MAIN = "stepping.js"
+"""The module of the viewer with which the page starts."""
 MONITORED = (
     "CausalOrder",
     "FifoOrder",

@@ -2,7 +2,8 @@
 
 A *document* is the JSON object that the viewer shows for a run. The parameter `called` is its display name, `ahead` the
 number of nearby states to precompute, and `size` its limit in bytes. A *joint* trace, written by `precede compare`,
-runs two algorithms in lockstep.
+runs two algorithms in lockstep. A *reading* is an interpretation of an ambiguous step of an algorithm's paper, and an
+*ablated* algorithm has had one step removed.
 """
 
 from __future__ import annotations
@@ -117,6 +118,8 @@ def side_by_side(
         a, b = a._replace(name=f"{a.name} (A)"), b._replace(name=f"{b.name} (B)")
     if len(a.trace.steps) < len(b.trace.steps):
         a, b = b, a
+    # Values are compared only if the states of both algorithms have the same fields. Then take the first difference of
+    # each kind.
     comparable = _shape(a.trace.initial[0]) == _shape(b.trace.initial[0])
     in_values = next(_value_differences(a, b), None) if comparable else None
     firsts = [in_values, next(_behaviour_differences(a, b), None), found]
@@ -149,14 +152,16 @@ def _value_differences(a: Side, b: Side) -> Iterator[Difference]:
     names = a.trace.names
     if not is_same_value(list(a.trace.initial), list(b.trace.initial)):
         yield Difference(0, "The initial states differ.")
-    for number, (x, y) in _paired_steps(a, b):
-        for p, q in zip(x.packets, y.packets, strict=False):
+    for number, (step_a, step_b) in _paired_steps(a, b):
+        for p, q in zip(step_a.packets, step_b.packets, strict=False):
             if (p.message, p.to) == (q.message, q.to) and not is_same_value(p.control, q.control):
                 copy = f"{names.message(p.message)} for {names.process(p.to)}"
                 yield Difference(number, f"They attach different information to {copy}.")
-        for s, t in zip(x.states, y.states, strict=False):
-            if parts := [part for part, _ in diff_values(s.state, t.state, a.trace.first_index)]:
-                yield Difference(number, f"The two states of {names.process(s.process)} differ in {', '.join(parts)}.")
+        for new_a, new_b in zip(step_a.states, step_b.states, strict=False):
+            if parts := [part for part, _ in diff_values(new_a.state, new_b.state, a.trace.first_index)]:
+                yield Difference(
+                    number, f"The two states of {names.process(new_a.process)} differ in {', '.join(parts)}."
+                )
 
 
 def _behaviour_differences(a: Side, b: Side) -> Iterator[Difference]:
@@ -170,8 +175,8 @@ def _behaviour_differences(a: Side, b: Side) -> Iterator[Difference]:
         }
 
     names = a.trace.names
-    for number, (x, y) in _paired_steps(a, b):
-        for one, other, only in ((a, b, facts(x) - facts(y)), (b, a, facts(y) - facts(x))):
+    for number, (step_a, step_b) in _paired_steps(a, b):
+        for one, other, only in ((a, b, facts(step_a) - facts(step_b)), (b, a, facts(step_b) - facts(step_a))):
             for message, verb, at in sorted(only, key=str):
                 fact = f"{names.message(message)} {verb} at {names.process(at)}"
                 yield Difference(number, f"{fact} under {one.name}, but not under {other.name}.")
@@ -205,8 +210,10 @@ def _split_joint_trace(trace: Trace) -> tuple[Side, Side] | None:
 
 
 def _extract_side(trace: Trace, side: str, name: str) -> Side:
-    """Return one algorithm's run from a joint trace, whose states and packets hold a value for each side, "a" and
-    "b"."""
+    """Return one algorithm's run from a joint trace, whose states and packets hold a value for each side, "a" and "b".
+
+    If only one algorithm can take a step, the state after it is just {"taken_by": that side}.
+    """
     steps: list[TraceStep] = []
     stop = ""
     for step in trace.steps:

@@ -14,7 +14,9 @@ them by index. Steps and packets are numbered from 1, as in a trace. The main fi
     graph                  the states near the run (see `neighbourhood`), if it could be replayed
     notExecuted            why it could not, or null
 
-A *fact* says "message m must still reach d". The property Minimality demands exactly the required facts.
+A *fact* says "message m must still reach d"; the fields call it an item. Algorithms keep such facts in their states and
+packets, and the property Minimality demands that they keep exactly those that causal order requires. A *wait* is a
+packet that its receiver refuses for now. A trace records only steps and states, so the rest comes from replaying it.
 """
 
 from __future__ import annotations
@@ -139,6 +141,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool) -> Document:
 
 def _pending_before_failure(earlier: Sequence[StepFields], last: StepFields, pool: Pool) -> int:
     """Return the record of the waits after the last step that had begun before it."""
+    # A pending record is [waits, buffered messages], and the record of a wait begins with its packet.
     old_waits, held = pool.values[earlier[-1]["pending"]] if earlier else ([], [])
     new_waits, _ = pool.values[last["pending"]]
     packets = {pool.values[wait][0] for wait in old_waits}

@@ -31,6 +31,7 @@ from .html_builder import escape_html, render_index_page
 WIDTH, HEIGHT, LEFT, TOP = 320, 140, 24, 24
 MAX_STEPS_SHOWN, MAX_LABELLED, MAX_LABELLED_STEPS = 40, 8, 10
 COLOUR_CLASSES = {"plain": "plain", "signal": "signal", "earlier": "0", "offender": "1"}
+"""For each role of a message in the violation (`role_of`), the end of its class in the style sheet."""
 
 
 def render_thumbnail(trace: Trace) -> str:
@@ -68,6 +69,7 @@ class _Thumbnail:
     def __init__(self, trace: Trace) -> None:
         self.trace = trace
         self.first = max(0, len(trace.steps) - MAX_STEPS_SHOWN)
+        """The first step that is shown, from 0."""
         self.arrows = [arrow for arrow in find_arrows(trace) if arrow.sent >= self.first]
 
     def x(self, step: float) -> int:
@@ -211,6 +213,7 @@ def _render_card(run: Exhibit, headline: str = "") -> str:
 
 
 FOLDERS = (("precede.proofs", "refutations"), ("precede.checker.papers", "counterexamples"))
+"""The package and the folder of each collection of shipped traces."""
 FEATURED = {
     "BSS-5b": "Checking only the sender's counter lets an answer overtake its question",
     "RST-1b": "The receiver of a multicast must count the other copies too",

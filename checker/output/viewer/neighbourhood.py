@@ -1,9 +1,11 @@
 """Precompute the graph of global states near a recorded run, so that the viewer can branch without a server.
 
-States nearest to the run are explored first. A send that is not in the run counts as six steps, so that other orders of
-the same messages can be followed to their end before the size limit is reached. A state's *outlook* says whether the
-run's violation is reachable from it. Steps, violations and undelivered messages are given as indices into the viewer's
-table of records (`records.Pool`).
+The viewer is a static page on which the reader may leave the run by taking another step. States nearest to the run are
+explored first, as in Dijkstra's algorithm. A send that is not in the run counts as six steps, so that other orders of
+the same messages can be followed to their end before the size limit is reached.
+
+A state's *outlook* says whether the run's violation is reachable from it. Steps, violations and undelivered messages
+are given as indices into the viewer's table of records (`records.Pool`).
 """
 
 from __future__ import annotations
@@ -91,12 +93,17 @@ class _Graph:
     def __init__(self, trace: Trace, replayed: Replay) -> None:
         self.trace, self.replayed, self.pool = trace, replayed, replayed.recorder.pool
         self.all_sends = offers_all_sends(trace)
+        """Whether every possible send is offered. Otherwise only `sends` are: those of the run, by their message id."""
         self.sends = {step.id: step.event for step in trace.steps if step.is_send}
         self.properties = [property for property, truth in replayed.truths[0].items() if truth is not None]
+        """The properties that can be evaluated in a state."""
         self.nodes: list[_Node] = []
         self._bytes = 0
+        """The size of the nodes as JSON."""
         self._numbers: dict[object, int] = {}
+        """The position in `nodes` of each global state."""
         self._inexact: dict[object, bool] = {}
+        """For each process state and packet: whether it violates Minimality, by too much or too little information."""
 
     def add_node(self, run: Run) -> int:
         """Return the number of the state that `run` has reached, adding a node if it is new."""

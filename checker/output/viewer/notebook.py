@@ -40,6 +40,7 @@ def render_in_notebook(value: Checked | JobResult | Result | Trace | TlaTrace) -
         return result_html(value.result, value.trace)
     if value.trace is None:
         return report_html(value)
+    # A `Checked` is also the text of its command, whose first paragraph is the verdict.
     verdict, _, _ = value.partition("\n\n")
     return f"<p>{escape_html(' '.join(verdict.split()))}</p>{trace_html(value.trace)}"
 

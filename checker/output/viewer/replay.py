@@ -2,7 +2,8 @@
 
 This includes the statements that ran, the reasons for waits, the value of each property, and the enabled steps. A wait
 is a packet that its receiver refuses for now. An item is a fact, "message m must still reach d", with the reason why it
-is required or redundant. Minimality holds if states and packets have exactly the required facts.
+is required or redundant. Minimality holds if states and packets have exactly the required facts. A *record* is an index
+into the `Pool`, the table of JSON values that the page holds.
 """
 
 from __future__ import annotations
@@ -103,10 +104,13 @@ class _Replayer:
         if trace.violation is not None:
             names.append(trace.violation.property)
         self.classes = trace.stored_classes()
+        """The classes whose names the trace stores with their values, as the replayed values must for a comparison."""
         self.result = Replay(Recorder(self.calls, pool, self.classes), tuple(dict.fromkeys(names)), self.claim)
         self.violated: frozenset[str] = frozenset()
+        """The properties that some delivery has violated so far."""
         self.pasts: dict[tuple[int, int], LocalState] = {}  # by (step, process), for the processes that a step changes
         self.sent: dict[int, Transit] = {}
+        """Every packet transmitted so far, by its number."""
 
     def _violated_claim(self) -> UserProperty | None:
         """Return the violated property if it is a paper's claim."""
@@ -188,6 +192,7 @@ class _Replayer:
 
     def _evaluate_minimality(self) -> None:
         """Evaluate Minimality after each step, over all process states and all copies in transit."""
+        # Whether the facts are exactly the required ones: for each process, and for each packet in transit by number.
         exact_state: dict[int, bool] = {}
         in_transit: dict[int, bool] = {}
         for i, truths in enumerate(self.result.truths):
@@ -200,6 +205,7 @@ class _Replayer:
                     in_transit.pop(step.taken, None)
                 in_transit = {number: is_exact for number, is_exact in in_transit.items() if number not in step.cut}
                 for packet in step.packets:
+                    # A packet that is received in the step that sends it is never in transit.
                     if not packet.met:
                         in_transit[packet.number] = _is_exact(self.result.packet_items.get(packet.number, ()))
             truths["Minimality"] = all(exact_state.values()) and all(in_transit.values())

@@ -2,7 +2,8 @@
 
 A fact says "message m must still reach d". The Propagation Constraints of Kshemkalyani and Singhal (Section 3) require
 it from the send of m until the causal past contains the delivery of m at d, or a later message to d that covers m, that
-is, has m in its own past.
+is, has m in its own past. The causal past of a state or a message has all sends and deliveries that precede it. An
+algorithm *asserts* the facts that its state or packet contains; a minimal one asserts exactly the required ones.
 """
 
 from __future__ import annotations
@@ -36,11 +37,14 @@ class FactExplainer:
     def __init__(self, trace: Trace, sent: Iterable[Sent]) -> None:
         """Index the run. `sent` holds each of its messages with its causal past."""
         self._sent_in = {step.id: i for i, step in enumerate(trace.steps, 1) if step.is_send}
+        """The step, from 1, that sends each message."""
         self._delivered_in: dict[Fact, int] = {}
+        """For each fact (m, d), the step that delivers m at d."""
         for i, step in enumerate(trace.steps, 1):
             for message, at in step.delivered:
                 self._delivered_in.setdefault((message, at), i)
         self._covers: dict[Fact, list[MessageId]] = {}
+        """For each fact, the messages that cover it, in the order of sending."""
         for s in sorted(sent, key=lambda s: self._sent_in.get(s.id, 0)):
             for d in s.message.dests:
                 for m in s.past.to(d):
@@ -55,7 +59,10 @@ class FactExplainer:
     def explain(
         self, asserted: frozenset[Fact] | None, past: Past, copy_of: Sent | None = None, to: int = 0
     ) -> tuple[ExplainedFact, ...]:
-        """Return the sorted facts of a state with this past, or of the copy of `copy_of` to `to`."""
+        """Return the sorted facts of a state with this past, or of the packet that takes `copy_of` to process `to`.
+
+        `asserted` are the facts that it contains; None if the model does not report them.
+        """
         others = copy_of.message.dests - {to} if copy_of else frozenset()
         # The message covers all earlier ones to its other destinations, so this copy need not mention those.
         required = frozenset((message, at) for message, at in self.required(past) if at not in others)

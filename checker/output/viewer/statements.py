@@ -1,6 +1,8 @@
 """The labelled statements (such as d1) of a model, for the viewer: their text, and which of them each call executed.
 
-The text comes from the Python source and from the pseudo-code in models/pseudocode.md.
+A model labels a statement with a comment that names the step of its paper: `return None  # d1`. The text
+comes from the Python source and from the pseudo-code in models/pseudocode.md. When a model is loaded, each labelled
+statement is instrumented to set *marks*: bytes of an array that say whether it ran, changed its variable, or waited.
 """
 
 from __future__ import annotations
@@ -22,6 +24,7 @@ from precede.models import Message, Model, Packet, Signal, State
 from precede.models.catalog import CATALOG
 
 _STATEMENT = re.compile(r"^  ([A-Za-z]+\(?\d+[a-z]?\)?) +(.*(?:\n {5,}.*)*)", re.MULTILINE)
+"""A step in the pseudo-code: its label, and its text with any continuation lines."""
 
 
 def statement_texts(model: Model) -> dict[int, str]:
@@ -121,6 +124,7 @@ class TracedCalls(ModelCalls):
         found: dict[str, ExecutedLabel] = {}
         statements = self.loaded.labels.statements if self.loaded.labels is not None else ()
         for s in sorted(statements, key=lambda s: s.line):
+            # `s.fired`, `s.changed` and `s.waited` are the positions of the statement's marks.
             if marks and marks[s.fired]:
                 old = found.get(s.label, ExecutedLabel(s.label, None, False, ()))
                 changed = old.changed if s.changed is None else bool(marks[s.changed] or old.changed)

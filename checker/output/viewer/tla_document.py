@@ -2,6 +2,9 @@
 
 Each step lists its changes as text, and the new values of its variables as indices into "values". A value is nested
 objects by index or field, as far as that helps to read it; a set is {"set": [members]}, and anything else TLA+ text.
+
+The *messages* of the run are guessed from its states, for a diagram; there may be none. A *copy* is one message to one
+receiver, and is drawn as an arrow. Processes and steps are numbered from 1.
 """
 
 from __future__ import annotations

@@ -1,5 +1,8 @@
 """Analyses the bytecode of a program for `precede_state`: what its code can still use from some instruction on.
 
+`precede_state` hashes the state of a running Python program, to notice when two sequences of inputs have led to the
+same one. It needs to know which variables still matter, and how deep the value stack of each waiting frame is.
+
 A variable is *live* at an instruction if some path from there reads it before writing it. The value of any other
 variable, such as the last input line, cannot matter. Defining a function counts as reading all that it names.
 """
@@ -27,6 +30,7 @@ _PATH_ENDS = {
 }  # fmt: skip
 """The instructions that the next one does not follow."""
 _GENERATOR_FLAGS = 0x20 | 0x80 | 0x200
+"""CO_GENERATOR, CO_COROUTINE and CO_ASYNC_GENERATOR."""
 
 
 class Opaque(Exception):
@@ -129,6 +133,7 @@ def _stack_effect(instruction: dis.Instruction, is_jump: bool) -> int:
 
 
 def _describe(constant: object) -> object:
+    """Return a constant in a form whose `repr` is the same in every process; that of a code object has an address."""
     if not isinstance(constant, CodeType):
         return constant
     code = constant
@@ -144,6 +149,7 @@ class Analysis:
     def __init__(self, code: CodeType) -> None:
         self.code = code
         self.description = repr(_describe(code)).encode()
+        """Bytes that identify the code, for hashing."""
         cells = [name for name in code.co_cellvars if name not in code.co_varnames]
         self.variables = (*code.co_varnames, *cells, *code.co_freevars)
         """The names of the slots of a frame that come before its value stack."""

@@ -1,8 +1,12 @@
 """Finds code of a program that can run although nothing that `precede_state` reads leads to it.
 
-Such code was handed to the library, like a replaced `JSONEncoder.default`, or runs when an object is freed. It may read
-variables that seem dead. One search is enough, at the first request for the state: the code that runs after that is
-read, and so is all that it can hand over.
+`precede_state` hashes the state of a running Python program, and leaves out the variables that no reachable code can
+read again. That is wrong if other code exists: code that was handed to Python's standard library (the *library*), like
+a replaced `JSONEncoder.default`, or that runs when an object is freed. Then this module raises `Opaque`, and the
+program is checked without reading its state.
+
+One search is enough, at the first request for the state: the code that runs after that is read, and so is all that it
+can hand over.
 """
 
 from __future__ import annotations
@@ -58,6 +62,7 @@ def refuse_callbacks(packages: set[str], find_library: Callable[[dict], str | No
     if _native_registrations:
         raise Opaque(f"has called {_native_registrations[0]}")
     modules = [each for each in sys.modules.values() if type(each) is ModuleType]
+    # The roots of the search: the variables of those modules, and below the callbacks of all weak references.
     held = [vars(each) for each in modules if find_library(vars(each)) in packages | REGISTRIES]
     objects = gc.get_objects()
     for cls in {id(type(each)): type(each) for each in objects}.values():

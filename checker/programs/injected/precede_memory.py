@@ -1,7 +1,8 @@
 """Reads two things from the memory of CPython that Python code cannot see, although they decide what it does next.
 
 One is the value stack of a frame, which holds, for example, the iterator of each `for` loop. The other is the hash
-table of a set, which decides the order of its present and future elements. Nothing is ever written.
+table of a set, which decides the order of its present and future elements. `precede_state` needs both to tell whether
+two states of a program are the same. Nothing is ever written.
 """
 
 from __future__ import annotations
@@ -17,11 +18,11 @@ except ImportError:  # Python can be built without it
     ctypes = None
 
 WORD = 8
-# Offsets in words. They are the same in all versions that `require_known_layout` accepts, except where that is tested.
-_FRAME_DATA = 3
-_FUNCTION = 0 if sys.version_info < (3, 12) else 2
-_STACK_TOP, _SLOTS = 8, 9
-_SET_MASK, _SET_TABLE, _SET_FINGER = 4, 5, 7
+# Offsets in words of fields of CPython's structs, in the versions that `require_known_layout` accepts.
+_FRAME_DATA = 3  # PyFrameObject.f_frame, which points to a _PyInterpreterFrame
+_FUNCTION = 0 if sys.version_info < (3, 12) else 2  # in that: f_func, later called f_funcobj
+_STACK_TOP, _SLOTS = 8, 9  # in that: stacktop and localsplus
+_SET_MASK, _SET_TABLE, _SET_FINGER = 4, 5, 7  # in PySetObject: mask, table and finger
 
 
 def _read_words(address: int, count: int) -> list[int]:
@@ -73,6 +74,7 @@ def require_known_layout() -> None:
 
 
 def _shows_own_frame(iterator) -> bool:
+    """Test the offsets: in this function's frame, `iterator` must be the first variable and the top of the stack."""
     frame = sys._getframe()
     for _ in iterator:
         slots = read_slots(frame, len(analyse(frame.f_code).variables) + 1)

@@ -1,5 +1,8 @@
 """Computes a digest of the state of a Python program that waits for its next input.
 
+This module is loaded into the program that precede checks. If two sequences of inputs lead to the same digest, only one
+of them needs to be continued. `_Reader` walks the objects and writes them down as tokens, which `digest_state` hashes.
+
 The state is all that the program's code can still reach: the positions, live variables and value stacks of its frames,
 and from there every object, with its type, its order, and which objects are one and the same. Two states with the same
 digest answer all further inputs alike. Anything that is not known to be readable raises Opaque.
@@ -56,6 +59,7 @@ _IMMUTABLES = {int, float, str, bytes, tuple}
 """The types of which only `is` can tell two equal objects apart."""
 _NATIVE_METHODS = types.WrapperDescriptorType, types.MethodDescriptorType
 _IMMUTABLE_TYPE = 1 << 8
+"""Py_TPFLAGS_IMMUTABLETYPE, which marks the types that are written in C."""
 _LIBRARY_MODULES = getattr(sys, "stdlib_module_names", ())
 _CALLS = {"PRECALL": 2, "CALL": 2, "CALL_KW": 3}
 """For each instruction that calls: the number of its operands that are no arguments."""
@@ -66,6 +70,7 @@ _UNSET, _REFUSED = object(), object()
 _streams: dict[int, tuple[str, object]] = {}
 """The standard streams as they were before the program began, by their id, each with a name."""
 _attribute_functions: dict[int, str] = {}
+"""The names of the watching replacements of `getattr` and the like, by their id."""
 _computed_names: set[str] = set()
 """The attributes that the program has named in calls of `getattr` and the like."""
 
@@ -177,6 +182,7 @@ _CONTAINERS = {list, dict, set, frozenset, deque, defaultdict, types.CellType}
 
 
 def _is_native(cls: type) -> bool:
+    """Return whether a class has methods of its own that are written in C."""
     return any(type(each) in _NATIVE_METHODS and each.__objclass__ is cls for each in vars(cls).values())
 
 
@@ -192,6 +198,7 @@ class _Reader:
         """Whether some code that was met may apply `is` to such values."""
         self._frames, self._keeps_identities = frames, keeps_identities
         self._numbers: dict[int, int] = {}
+        """A number for each object met, by its id. A second reference to the object is written as that number."""
         self._objects: list = []
         """The objects that have a number. This keeps them alive, so that no id is used twice."""
         self._attributes = set(_computed_names)
@@ -201,6 +208,7 @@ class _Reader:
         self._globals: dict[int, tuple[int, set[str]]] = {}
         """For the variables of each module, by their id: a number, and the names that have been read."""
         self._dead_cells: list[int] = []
+        """The addresses of the closure cells whose variable their own frame will not read again."""
 
     def read_program(self) -> None:
         """Read the frames, and all that they lead to."""
@@ -272,6 +280,7 @@ class _Reader:
             self._read_instance(value, cls)
 
     def _read_frame(self, frame: types.FrameType, position: Position, slots: list[int]) -> None:
+        """Read a frame's place in its code, its live variables and its value stack. `slots` has their addresses."""
         analysis = analyse(frame.f_code)
         cells = frame.f_code.co_cellvars + frame.f_code.co_freevars
         values = []

@@ -1,5 +1,10 @@
 """The runner: serves a replica class over the line protocol of `precede check --program`. It needs only Python."""
 
+# The class is one copy of the data of a CRDT library. It lists its `operations`, which are methods that change the data
+# and return an *update* for the other replicas. Its method `receive` takes such an update, and `view` returns the value
+# that the replica shows. With a method `sync`, it makes a packet for each peer after every step instead.
+# `serve`, at the end, reads one input per line as JSON, lets a `Server` call the class, and writes the reply.
+
 import base64
 import dataclasses
 import inspect
@@ -163,13 +168,13 @@ def list_unused(replica_class, operations):
 
 
 def find_misspelt(replica_class, unused):
-    """Return a name in `unused` that is one slip away from a part of the interface which the class lacks, and that."""
+    """Return [name, intended name] if a name in `unused` looks like a misspelt part of the interface; else None."""
     attributes = "more_operations groups snapshots batches differences refusals idempotent channel sends jumps"
     for name, value in unused.items():
         is_method = hasattr(value, "__get__")
         for meant in ("reload", "sync") if is_method else attributes.split():
             written, right = name.lower().replace("_", ""), meant.replace("_", "")
-            # Two words are one slip apart if they are equal after at most one letter is taken from each.
+            # Two words are one typo apart if they are equal after at most one letter is taken from each.
             shortened = [{word[:i] + word[i + 1 :] for i in range(len(word) + 1)} for word in (written, right)]
             is_near = sorted(written) == sorted(right) if is_method else shortened[0] & shortened[1]
             if is_near and not hasattr(replica_class, meant):
@@ -260,7 +265,12 @@ class Server:
 
 
 def play_run(replica_class, run, outcomes):
-    """Play a whole run of several replicas, for the random search. Equal views get equal numbers."""
+    """Play a whole run of several replicas, for the random search.
+
+    `run["steps"]` has (replica, input, milliseconds by which its clock jumps); a receipt names the "step" whose update
+    it takes. For each `init` and step, `outcomes` gets None if it was not possible, and else [number of the view,
+    whether there is an update, the refusal or None]. Equal views get equal numbers.
+    """
     control = sys.modules.get("precede_streams")  # gives each replica its own clock and random numbers
     servers, saved, updates, views = {}, {}, {}, {}
 

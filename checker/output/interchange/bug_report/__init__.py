@@ -1,7 +1,9 @@
 """Exports a trace of replicas as a test for a bug report: one file in the library's language that needs no precede.
 
-The file has the replica's class, the steps as plain calls, a pinned clock and seed, and the library's version.
-`javascript` and `python` write it, from the templates `report*` among the wrappers. `calls` plans the steps and the
+The replicas are instances of a class that uses a CRDT library, and the trace is a run in which they fail or disagree.
+The test has that class, the steps as plain calls, a fixed (*pinned*) clock and seed, and the library's version.
+
+`javascript` and `python` write it, from the templates `report*` in replicas/wrappers. `calls` plans the steps and the
 conclusion for both. `coverage` finds the code that a test does not run, `pruning` removes it, and `verification`
 selects the shortest version that still shows the bug. A program that is no class gets the driver of `replica_script`.
 """

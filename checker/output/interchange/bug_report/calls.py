@@ -1,4 +1,14 @@
-"""The parts of an exported test that do not depend on its language: the calls, the conclusion and the header."""
+"""The parts of an exported test that do not depend on its language: the calls, the conclusion and the header.
+
+The test repeats a run in which the replicas of a CRDT library go wrong, for a bug report. A replica is an instance of a
+class; a *wrapper* is such a class that precede ships for a well-known library. An *operation* changes one replica and
+returns an *update*, which the others receive. In a *sync* protocol, the replicas exchange packets of their own instead.
+A replica's *view* is the value that it shows, and the test ends by comparing views:
+
+    update1 = replica1.set("a")
+    replica2.receive(update1)
+    assert replica1.view() == replica2.view()
+"""
 
 from __future__ import annotations
 
@@ -103,6 +113,7 @@ def read_declarations(trace: Trace) -> dict[str, Any]:
 
 
 def _read_answers(trace: Trace, is_initial: bool, omit: int | None = None) -> dict[int, dict[str, Any]]:
+    """Return each replica's answer to `init` if `is_initial`, and else its last later one, ignoring the step `omit`."""
     exchanges = [one for one in trace.program.exchanges if one.step != omit] if trace.program else []
     try:
         return {one.process: {**json.loads(one.answer)} for one in exchanges if (one.step == 0) == is_initial}
@@ -119,6 +130,7 @@ def list_calls(trace: Trace) -> list[Call]:
 
 def _read_calls(trace: Trace) -> Iterator[Call]:
     is_sync = read_declarations(trace).get("sync")
+    # An update needs a variable only if some step takes one of its packets.
     taken = {step.taken for step in trace.steps}
     variables: dict[int | None, str] = {}  # by the number of the packet
     for number, (step, move) in enumerate(list_moves(trace), 1):

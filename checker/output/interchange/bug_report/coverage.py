@@ -1,4 +1,9 @@
-"""Runs a draft of a test, to learn which of its branches and pinned functions it never enters."""
+"""Runs a draft of a test, to learn which of its branches and pinned functions it never enters.
+
+The test is a generated script in Python or JavaScript for a bug report, and should be as short as possible. Code that
+it never runs is *idle*, and `pruning` removes that. Two kinds of line are examined: the first line of a branch, and a
+*pin*, which replaces a clock or a random generator by a function of one line.
+"""
 
 from __future__ import annotations
 
@@ -54,6 +59,7 @@ def find_idle_lines(test: BugTest, folder: Path) -> frozenset[str]:
 
 
 def _survey_python(test: BugTest, folder: Path, scratch: Path) -> Iterator[tuple[str, bool]]:
+    """Run a test under `_TRACER`. Yield each line that starts a branch or is a pin, and whether it was entered."""
     run_test(test, folder, "-c", _TRACER, str(scratch / "log"))
     entered = set((scratch / "log").read_text("utf-8").splitlines())
     lines = test.text.split("\n") if entered else []
@@ -66,7 +72,7 @@ def _survey_python(test: BugTest, folder: Path, scratch: Path) -> Iterator[tuple
 
 
 def _survey_javascript(test: BugTest, folder: Path, scratch: Path) -> Iterator[tuple[str, bool]]:
-    """Read the block coverage of V8, whose ranges count units of UTF-16."""
+    """Like `_survey_python`, from the block coverage of Node's engine V8, whose ranges count units of UTF-16."""
     run_test(test, folder, NODE_V8_COVERAGE=str(scratch))
     scripts = [script for file in scratch.iterdir() for script in json.loads(file.read_bytes())["result"]]
     functions = [

@@ -1,4 +1,13 @@
-"""Writes the test for a replica class in JavaScript. It runs as a script of CommonJS and as an ES module alike."""
+"""Writes the test for a replica class in JavaScript. It runs as a script of CommonJS and as an ES module alike.
+
+The test repeats a run in which the replicas of a CRDT library go wrong, for a bug report. It is assembled as text from
+a template, the source of the class, and one statement for each step. The class is the user's own, or a *wrapper* that
+precede ships for a library. Its *view* is the value that a replica shows.
+
+A *full* test runs each step in a harness that gives every replica its own clock and random numbers. A *plain* one is
+only calls and an assertion, without the `idle` lines, which a trial run has not entered. An operation may take an
+argument `pick`, a function that makes its choices, such as the position of an insertion.
+"""
 
 from __future__ import annotations
 
@@ -141,6 +150,7 @@ def _convert_module(source: ClassSource) -> str:
         names += (item.split()[0] for item in listed.split(",") if item.strip())
     code = re.sub(r"^export default ", "module.exports = ", code, flags=re.MULTILINE)
     code = re.sub(r"^export (\{[^}]*\};?)?", "", code, flags=re.MULTILINE)
+    # Return the class: by its name, or as the only export, or else by searching the exports for one with a view.
     if not re.search(r"\bexports\b", code) and (source.name in names or len(names) == 1):
         return f"{code}\nreturn {source.name if source.name in names else names[0]};"
     if len(re.findall(r"\bexports\b", code)) == 1 and (
@@ -193,6 +203,7 @@ def _simplify_wrapper(code: str, path: Path, users: str, is_short: bool) -> str:
 
 
 def _list_statements(trace: Trace, code: str, is_sync: bool) -> Iterator[str]:
+    """Yield the steps and the conclusion of a full test, which call the functions of its harness."""
     count = trace.bounds.processes
     yield f"const REPLICAS = {count};"
     for me in range(1, count + 1):
@@ -211,6 +222,7 @@ def _list_statements(trace: Trace, code: str, is_sync: bool) -> Iterator[str]:
 
 
 def _list_plain_statements(trace: Trace, code: str, detail: Detail, has_clock: bool) -> Iterator[str]:
+    """Yield the steps and the assertion of a plain test. `has_clock` says that it has the variable `elapsed`."""
     count, is_minimal, calls = trace.bounds.processes, detail is Detail.MINIMAL, list_calls(trace)
     has_choices = any(any(call.move.choices) for call in calls)
     wait = "await " if re.search(r"\b(?:async(?! setup)|Promise)\b", code) else ""
@@ -245,6 +257,7 @@ def _list_plain_statements(trace: Trace, code: str, detail: Detail, has_clock: b
 
 
 def _write_call(call: Call, code: str, is_sync: bool) -> str:
+    """Return the statement for one step of a full test."""
     move, pause = call.move, f", {call.move.jump}" if call.move.jump else ""
     if move.sender and is_sync:
         function = "await deliver" if move.kind == "receive" else move.kind
@@ -267,6 +280,7 @@ def _write_method_call(call: Call, code: str, usual: str, copier: str = "copy") 
     """
     move = call.move
     name = str(move.what) if move.kind == "operation" else move.kind
+    # The parameter list of each definition of the method, so that the call passes only what it takes.
     parameters = re.findall(rf"(?<![\w$.]){re.escape(name)}\(([^()]*)\)\s*\{{", code)
     if move.kind == "operation":
         arguments = [] if parameters and not any(parameters) else [json.dumps(move.value)]

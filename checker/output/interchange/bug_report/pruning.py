@@ -1,5 +1,10 @@
 """Removes from a template or a wrapper the lines that a test does not need.
 
+The test is a generated script in Python or JavaScript for a bug report, and should be short. It is made from a
+*template*, which fixes clocks and random numbers, and a *wrapper*, precede's replica class for a CRDT library. Both are
+our own files, so regular expressions can rely on their layout. `marker` is the language's sign for a comment, and
+`idle` has the stripped lines that a trial run never entered.
+
 Only code that the test does not run is ever removed. A statement that runs without a visible effect may be the very
 one that the library gets wrong, and without it the test would also fail after the repair.
 """
@@ -80,6 +85,7 @@ def drop_idle_branches(code: str, idle: Set[str]) -> str:
         if branch is None or line.strip() not in idle or re.search(r"\b(?:raise|throw) ", "".join([line, *block])):
             kept.append(line)
             continue
+        # Drop this branch with the comments above it, and repair the rest of its statement.
         lines = rest
         if branch["keyword"] == "if" and lines[:1] == [f"{indent}else:\n"]:
             block, rest = _split_block(lines[1:], indent)

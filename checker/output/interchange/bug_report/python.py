@@ -1,4 +1,13 @@
-"""Writes the test for a replica class in Python."""
+"""Writes the test for a replica class in Python.
+
+The test repeats a run in which the replicas of a CRDT library go wrong, for a bug report. It is assembled as text from
+a template, the source of the class, and one statement for each step. The class is the user's own, or a *wrapper* that
+precede ships for a library. Its *view* is the value that a replica shows.
+
+A *full* test runs each step in a harness that gives every replica its own clock and random numbers. A *plain* one is
+only calls and an assertion, without the `idle` lines, which a trial run has not entered. An operation may take an
+argument `pick`, a function that makes its choices, such as the position of an insertion.
+"""
 
 from __future__ import annotations
 
@@ -114,6 +123,8 @@ class _Module:
         self.name = source.name or next(iter([*served, *offering]), "")
         assigned = (node for node in ast.walk(self.tree) if isinstance(node, ast.Name) and node.col_offset == 0)
         self.defined = {node.id for node in assigned} | {n.name for n in self.tree.body if isinstance(n, _DEFINITIONS)}
+        """The names that the file defines at its top level. `imported` are those that it takes with `from ...
+        import`."""
         sources = (node for node in self.tree.body if isinstance(node, ast.ImportFrom))
         self.imported = {name for node in sources for name in _list_bound_names(node)}
         if self.name not in self.defined:
@@ -121,6 +132,7 @@ class _Module:
                 f"{source.path} has no such class at its top level: move it there, or give --model FILE:CLASS"
             )
         self.futures = "".join(self._show(node) + "\n" for node in self.tree.body if _is_future(node))
+        """Its imports from `__future__`, which must come first in the test."""
 
     def _show(self, node: ast.stmt) -> str:
         start = min([node.lineno, *(decorator.lineno for decorator in getattr(node, "decorator_list", ()))])
@@ -130,6 +142,7 @@ class _Module:
         """Return the code that defines the class; if `is_short`, without the definitions that it does not name."""
         nodes = [node for node in self.tree.body if not _is_future(node) and not _starts_program(node)]
         nodes = list({node.lineno: node for node in nodes}.values())  # statements may share a line
+        # Add the words of each needed statement until no new one appears.
         needed, count = {self.name}, 0
         while is_short and count < len(needed):
             count = len(needed)
@@ -187,6 +200,7 @@ def _list_bound_names(node: ast.stmt) -> set[str]:
 
 
 def _list_statements(trace: Trace, module: _Module) -> Iterator[str]:
+    """Yield the steps and the conclusion of a full test, which call the functions of its harness."""
     count, is_sync = trace.bounds.processes, bool(read_declarations(trace).get("sync"))
     for me in range(1, count + 1):
         seed = int.from_bytes(init_line(me, count), "little") % 1_000_000_007  # as in `injected/precede_streams.py`
@@ -204,6 +218,7 @@ def _list_statements(trace: Trace, module: _Module) -> Iterator[str]:
 
 
 def _list_plain_statements(trace: Trace, module: _Module, detail: Detail, has_clock: bool) -> Iterator[str]:
+    """Yield the steps and the assertion of a plain test. `has_clock` says that it has the variable `elapsed`."""
     count, is_minimal, calls = trace.bounds.processes, detail is Detail.MINIMAL, list_calls(trace)
     has_choices = any(any(call.move.choices) for call in calls)
 
@@ -240,6 +255,7 @@ def _list_plain_statements(trace: Trace, module: _Module, detail: Detail, has_cl
 
 
 def _write_call(call: Call, module: _Module, is_sync: bool) -> str:
+    """Return the statement for one step of a full test."""
     move, pause = call.move, f", pause={call.move.jump}" if call.move.jump else ""
     if move.sender and is_sync:
         function = "deliver" if move.kind == "receive" else move.kind
