@@ -1,6 +1,10 @@
 """Reads a model's bytecode and source to tell whether the model uses one of its attributes itself.
 
-That distinguishes a helper from a hook of the same name, and from a misspelt attribute of the interface.
+Two decisions depend on that. A method `recover` that the model never calls is meant for precede to call (a *hook*);
+otherwise it may be the model's own helper. And an attribute `laod` that nothing reads is a misspelling of `load`.
+
+`uses_attribute` reads the bytecode of the model's classes. `find_use` also searches the source of all the user's files,
+and allows for reflection, since a model is refused only if the name is certainly unused.
 """
 
 from __future__ import annotations
@@ -80,6 +84,7 @@ def uses_attribute(cls: type, name: str) -> bool:
         return True
     codes = [code for code in reachable_code(members, [method]) if code.co_name not in GENERATED_METHODS]
     constants = [*members, *(code.co_consts for code in codes)]
+    # The name may occur as a string, in a constant or a table, and then be passed to `getattr`.
     is_spelled = any(type(part) is str and part == name for constant in constants for part in _flatten(constant))
     if is_spelled and any("getattr" in code.co_names for code in codes):
         return True
@@ -131,7 +136,10 @@ def _spells_name_out(call: ast.Call) -> bool:
 
 
 def _classify_use(node: ast.AST, name: str, owners: set[str]) -> Use:
-    """`owners` are the names that commonly stand for the model."""
+    """Return how sure it is that one syntax node reads the attribute `name` of the model.
+
+    `owners` are the names that commonly stand for the model, such as `self`.
+    """
     match node:
         case ast.Attribute(ast.Name(owner), word, ast.Load()) if word == name and owner in owners:
             return Use.EVIDENT

@@ -2,6 +2,10 @@
 
 Python accepts `laod = "broadcast"` and `direct = "False"`, and either would silently change what is checked. The
 checker and the runtime both ask `find_mistake` when they load a model.
+
+The *interface* is the attributes and methods of `Model` that a user may define (`NAMES`). There are four kinds of
+mistake, each with a `_find_*` function that yields one line for each occurrence: a misspelt name, a colon in place of
+`=`, a class attribute that an inherited dataclass field overrides, and a wrong value.
 """
 
 from __future__ import annotations
@@ -25,6 +29,7 @@ CHOICES = {
     "load": ("unicast", "multicast", "broadcast", "groups"),
     "channel": ("unordered", "fifo", "fifo-delivery", "fifo-arrival", "rendezvous"),
 }
+"""The attributes that take one of a few strings, with these strings. `FLAGS` take a bool, and `TEXTS` any string."""
 FLAGS = ("direct", "semantic", "self_addressed")
 TEXTS = ("title", "source", "status", "assumes", "size")
 PROPERTY_TERMS = {
@@ -54,7 +59,7 @@ CLASS_METHODS = ("readings", "parameters")
 NAMES = (*CHOICES, *FLAGS, *COLLECTIONS, *TEXTS, *METHODS)
 
 LONG_NAME = 8
-"""From this length on, a name is still recognised after two slips. Shorter ones would then match unrelated words."""
+"""From this length on, a name is still recognised after two typos. Shorter ones would then match unrelated words."""
 
 
 def find_mistake(model: Model | type[Model]) -> str | None:
@@ -90,9 +95,10 @@ def find_hidden_values(model: Model) -> dict[str, Any]:
 
 
 def _find_ignored_defaults(model: Model | type[Model], cls: type[Model]) -> Iterator[str]:
-    """Yield a line for each hidden value but `claims`, which only precede reads, and takes from the class.
+    """Yield a line for each class attribute that an inherited field overrides (`find_hidden_values`).
 
-    A value that the model itself reads from its class has some effect, so it gets only a warning.
+    `claims` is exempt: only precede reads it, and takes it from the class. A value that the model itself reads from its
+    class has some effect, so it gets only a warning.
     """
     for name, value in ({} if isinstance(model, type) else find_hidden_values(model)).items():
         if name == "claims":
@@ -128,6 +134,7 @@ def _find_annotated_values(model: Model | type[Model], cls: type[Model]) -> Iter
             if isinstance(value, str):
                 with suppress(ValueError, SyntaxError):
                     value = ast.literal_eval(value)  # under `from __future__ import annotations`
+            # A string may be a real annotation, such as "str", unless it looks like a value of this attribute.
             is_type_name = isinstance(value, str) and not (name in CHOICES | COLLECTIONS and _fits(name, value))
             if not is_type_name and (isinstance(value, str | int | float) or _is_collection(value)):
                 yield f"{owner.__name__}.{name} has a colon in place of =: write `{name} = {_show(value)}`"
@@ -180,6 +187,7 @@ def _normalize(name: str) -> str:
 
 
 def _is_misspelling(name: str, meant: str) -> bool:
+    """Return whether `name` is `meant` with a typo, in another case or with a prefix, as in `laod` or `on_receive`."""
     written, right = _normalize(name), _normalize(meant)
     if meant in TEXTS:
         # These change no verdict, so other words (side, sources) get the benefit of the doubt.

@@ -1,4 +1,8 @@
-"""The bounds of a model-checking run: processes, sends, destination sets, channel guarantees and faults."""
+"""The bounds of a model-checking run: processes, sends, destination sets, channel guarantees and faults.
+
+A check explores all runs within its `Bounds`, so "holds" is a statement about these runs only. The bounds come from the
+command line, are validated here, and are stored with every result and trace. Processes are numbered from 1.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,11 @@ from precede.models import Sets
 
 Dests = Literal["unicast", "multicast", "broadcast", "groups"]
 Channel = Literal["unordered", "fifo", "fifo-delivery", "fifo-arrival", "rendezvous"]
+"""What a channel from one process to another promises. "fifo": packets arrive in order, but one may pass older ones
+that the model makes wait. "fifo-delivery": it may not. "fifo-arrival": as "fifo-delivery" for a model with buffers or
+packets of its own, and else as "unordered". "rendezvous": a send and its receipts are one step."""
 SelfAddressed = Literal["forbidden", "network", "at-send"]
+"""A message to its own sender is not allowed, travels like any other, or is received within the send step."""
 DESTS: tuple[str, ...] = get_args(Dests)
 CHANNELS: tuple[str, ...] = get_args(Channel)
 SELF_ADDRESSING_MODES: tuple[str, ...] = get_args(SelfAddressed)
@@ -36,6 +44,7 @@ class Bounds:
     """
 
     channels: ClassVar[tuple[str, ...]] = CHANNELS
+    """The values that `channel` may have."""
 
     processes: int = 3
     sends: int = 3
@@ -130,7 +139,7 @@ class Bounds:
 
 
 BOUND_FLAGS = tuple(field.name for field in fields(Bounds) if field.default is False)
-"""The Boolean bounds. JSON has them only if they are true, as in the files and folders that are older than they are."""
+"""The names of the Boolean bounds. JSON omits a false one, so that it matches data stored before that bound existed."""
 
 
 def describe_send_atomicity(bounds: Bounds) -> str:
@@ -142,10 +151,11 @@ def describe_send_atomicity(bounds: Bounds) -> str:
 
 @dataclass(frozen=True)
 class ReplicaBounds(Bounds):
-    """The bounds for replicas (docs/guides/libraries.md). `sends` counts operations, which are among `operations`.
+    """The bounds for checking the replicas of a replicated data type, such as a CRDT (docs/guides/libraries.md).
 
-    Only the replicas 1 to `writers` make operations. `reloads` bounds how often replicas are saved and loaded, and
-    `jumps` how often a replica's clock jumps ahead.
+    Each operation at a replica broadcasts an update, so `sends` bounds the number of operations. `operations` has the
+    names of those that may be used. Only the replicas 1 to `writers` make operations. `reloads` bounds how often
+    replicas are saved and loaded, and `jumps` how often a replica's clock jumps ahead.
     """
 
     channels: ClassVar[tuple[str, ...]] = REPLICA_CHANNELS

@@ -1,4 +1,9 @@
-"""Finds the code that a user's classes can run, and the attributes that it assigns."""
+"""Reads a user's bytecode to tell whether the objects of a class stay as their constructor has left them.
+
+The checker copies mutable states before each call of a model, which is slow. A hashable class that is not a frozen
+dataclass may still be used like one; `identity` asks `is_assigned_once` to find that out, and then treats it as
+immutable.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,8 @@ from precede.models.attribute_uses import reachable_code
 CONSTRUCTORS = ("__init__", "__new__", "__post_init__")
 
 original_code: dict[FunctionType, CodeType] = {}
-"""The own code of the functions that now run with probes (`model_calls.code_analysis.single_calls`)."""
+"""The real code of each function whose `__code__` is replaced by an instrumented one at present
+(`model_calls.code_analysis.single_calls`). Whoever inspects a user's bytecode must look here first."""
 
 
 def is_assigned_once(cls: type) -> bool:
@@ -22,12 +28,13 @@ def is_assigned_once(cls: type) -> bool:
 
     It looks at the modules of the class and its bases, and at those that import the class or its module.
     """
-    homes = [sys.modules.get(base.__module__) for base in cls.__mro__[:-1]]
-    marks = {id(cls), id(homes[0] or cls)}
+    defining_modules = [sys.modules.get(base.__module__) for base in cls.__mro__[:-1]]
+    class_and_module = {id(cls), id(defining_modules[0] or cls)}
+    # Collect the classes and functions of each module that defines the class, or has it or its module as a global.
     members: list[Any] = [*cls.__mro__[:-1]]
     for name, module in list(sys.modules.items()):
         values = [*vars(module).values()] if type(module) is ModuleType else []
-        if module in homes or not marks.isdisjoint(map(id, values)):
+        if module in defining_modules or not class_and_module.isdisjoint(map(id, values)):
             defined = (value for value in values if isinstance(value, type) or inspect.isfunction(value))
             members += [value for value in defined if value.__module__ == name]
     return not any(code.co_name not in CONSTRUCTORS and _assigns_attribute(code) for code in reachable_code(members))

@@ -3,6 +3,10 @@
 A past consists of the messages sent in it, each with the past of its own send, and the deliveries made in it. It omits
 the order of deliveries, so equivalent interleavings reach the same state. Under *semantic* order, only events that the
 application declares dependent are ordered; a past then also lists the events of its own process.
+
+The checker measures a model against these: a delivery violates causal order if the past of the message's send has
+another message to the same process that is not delivered there yet. If process 1 sends a and then b, both to process 3,
+then a is in the past of b, and `b.must_precede()` has it.
 """
 
 from __future__ import annotations
@@ -43,8 +47,10 @@ class Sent(NamedTuple):
         return self.message[:2]
 
     def must_precede(self) -> frozenset[MessageId]:
-        """Return the messages that must be delivered before this one: those sent in its causal past or, under semantic
-        order, those on whose sends it depends."""
+        """Return the messages that must be delivered before this one, where they have a destination in common.
+
+        These are the messages sent in its causal past or, under semantic order, those on whose sends it depends.
+        """
         if self.depends_on is None:
             return frozenset(s.id for s in self.past.sent)
         return self.past.behind(self.depends_on)
@@ -97,6 +103,7 @@ class Past(NamedTuple):
             return frozenset()
         event = self.events[number - 1]
         own = frozenset() if event.sent is None else event.sent.must_precede() | {event.sent.id}
+        # For a send, `must_precede` has already followed its dependency.
         return own | (frozenset() if event.kind == "send" else self.behind(event.depends_on))
 
     def to(self, destination: int) -> frozenset[MessageId]:

@@ -1,7 +1,12 @@
 """The options that a check gives to a built-in model, so that the runs within the bound execute its steps.
 
-They belong to checking. The classes keep their own defaults, on which programs, stored traces and the runtime's stores
-rely, and a result or a trace records these options as if the user had given them.
+For example, the algorithm SA sends an extra message once a threshold K is reached. With its own default for K, three
+processes never get there, and "holds" would say nothing about that step. So a check adds `--set K=3`, and says so. The
+option may also be a *reading*, which selects an interpretation of the paper: "KS-3a" is variant a of the ambiguous step
+KS-3.
+
+The classes keep their own defaults, on which programs, stored traces and the runtime's stores rely. A result or a trace
+records these options as if the user had given them.
 """
 
 from __future__ import annotations
@@ -17,7 +22,10 @@ if TYPE_CHECKING:
 
 
 class CheckDefault(NamedTuple):
-    """The option `flag` (--set or --reading) with its `value`. `original` restores the default of the class."""
+    """The option `flag` (--set or --reading) with its `value`, and the `reason` for it as a clause.
+
+    `original` is the value that restores the default of the class.
+    """
 
     flag: str
     value: str
@@ -61,12 +69,16 @@ STEP_OPTIONS = {
     "psync-requests": {"a3": "--set repeats=1"},
     "hybrid-buffering": {"c1": "--lose 1"},
 }
-"""The labelled steps that the default check of a model does not execute, each with an option under which it runs.
-They belong to another reading, or are retransmissions, with which the default bound has too many states."""
+"""By model, the steps that its default check does not execute, each with an option under which it runs. A step is named
+by its label: the comment, such as `# a1`, on its statement in the model. These steps belong to another reading, or are
+retransmissions, with which the default bound has too many states."""
 
 
 def find_default_reading(model: object, chosen: Sequence[str]) -> CheckDefault | None:
-    """Return the reading to add for a built-in model that is given by name; None if `chosen` settles that step."""
+    """Return the reading to add for a built-in model that is given by name.
+
+    Return None if it has none, or if the readings that the user has `chosen` include a variant of the same step.
+    """
     default = READINGS.get(model) if isinstance(model, str) else None
     if default is None or any(text.upper()[:-1] == default.value[:-1] for text in chosen):
         return None
@@ -74,7 +86,11 @@ def find_default_reading(model: object, chosen: Sequence[str]) -> CheckDefault |
 
 
 def find_default_setting(model: Model, chosen: Sequence[str], processes: int) -> CheckDefault | None:
-    """Return the setting to add for a model; None if `chosen` has that parameter, or the class has its own value."""
+    """Return the setting to add for a model.
+
+    Return None if it has none, if its parameter is among the names `chosen` by the user, or if a subclass has changed
+    that parameter.
+    """
     cls = type(model)
     bases = (base.__name__ for base in cls.__mro__ if is_built_in_class(base))
     default = next((SETTINGS[name] for name in bases if name in SETTINGS), None)

@@ -1,4 +1,9 @@
-"""The papers' claims as properties, which `--property` and traces name by their ids."""
+"""The papers' claims as properties, which `--property` and traces name by their ids.
+
+A *claim* is a lemma or invariant that a paper states about its algorithm, written as a Python predicate. So `precede
+check ks --property C-KS-L1` tests one such statement in every reachable state. The claims are defined in a higher
+layer; this module has only their type, and the lookup by id.
+"""
 
 from __future__ import annotations
 
@@ -14,10 +19,13 @@ Predicate = Callable[..., bool]
 
 @dataclass(frozen=True)
 class Claim:
-    """A claim about the states, packets or local steps of some models (models/papers/README.md).
+    """A claim about the states, packets or local steps of the built-in `models`, with its `statement` in words.
 
-    `judge` is the predicate. Its parameter names select the kind of property: model, process, state, past; or model,
-    packet, past; or model, process, before, event, after, past (see `PARAMETERS_BY_KIND`).
+    `judge` is the predicate. The names of its parameters select what it is evaluated on:
+
+    - each state of a process: model, process, state, past (the causal past);
+    - each packet: model, packet, past;
+    - each step of a process: model, process, before, event, after, past.
     """
 
     id: str

@@ -1,7 +1,10 @@
 """The default readings that depart from what their source prints, and the notices that tell a user so.
 
+Where a paper is ambiguous or wrong, its model offers several *readings* of that step. The step has an id, such as
+"KS-2", and each reading a letter: "KS-2b". A mapping `readings` gives the selected letter for each id.
+
 Most defaults only choose among interpretations that the text allows. Those listed here repair or omit something, so a
-verdict on them is no verdict on the printed text.
+verdict on them is no verdict on the printed text. Results and traces therefore carry a notice.
 """
 
 from __future__ import annotations
@@ -13,9 +16,11 @@ from precede.models import Model
 
 
 class Departure(NamedTuple):
-    """How a default reading departs from its source, and the readings that follow the source instead.
+    """How a default reading departs from its source.
 
-    `title_suffix` corrects the model's title, if that names what the reading omits.
+    `difference` says what the reading does, as a clause. `literal` are the readings that follow the source instead, and
+    `source` is how the notice refers to that. `title_suffix` corrects the model's title, if that names what the reading
+    omits.
     """
 
     difference: str

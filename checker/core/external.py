@@ -1,4 +1,11 @@
-"""What the semantics and traces know of an external program. The package `programs` runs one, and implements this."""
+"""The interface through which the semantics and traces see an external program that is checked like a model.
+
+With `--program COMMAND`, each process of the algorithm is a child process, in any language. precede sends it one line
+of JSON for each event, and reads one line with its packets and deliveries. The package `programs` does that, in a
+higher layer, and implements the abstract classes here. The other classes are the data that a trace stores of it.
+
+Maelstrom is Jepsen's workbench for distributed algorithms; an adapter lets precede check the nodes written for it.
+"""
 
 from __future__ import annotations
 
@@ -12,14 +19,16 @@ from precede.models import Message, Model
 PROGRAM_MODEL_NAME = "program"
 """The model name that results and traces use for a program."""
 MAX_TIMERS = 1000
+"""The largest value of `--timers`."""
 NO_FAILURE = "NoFailure"
 """The property that a program neither ends nor answers with an "error". It is always checked."""
 MAELSTROM_PROPERTIES, MAELSTROM_SENDS = ("Delivery", "Integrity"), 1
 """The defaults for a Maelstrom node, whose acknowledgements and timers make many runs of each broadcast."""
 BATCH_RULES = ("none", "mentioned", "known")
-"""Which messages a packet is taken to carry besides the one that it names: none but that one's causal past, those
-whose names occur in its body, or all that its sender knows. Each rule makes more states than the one before it, so a
-search moves on to the next only when the program delivers a message that cannot have reached it."""
+"""A program's packet names one message, but its body may hold others (a *batch*), and precede must guess which. "none":
+only those in the causal past of the named one. "mentioned": also those whose names occur in the body. "known": all that
+its sender knows. Each rule makes more states than the one before it, so a search moves on to the next only when the
+program delivers a message that cannot have reached it."""
 
 
 class Body(NamedTuple):
@@ -48,7 +57,11 @@ class Exchange(NamedTuple):
 
 
 class Recording(NamedTuple):
-    """A program's command and options (see `Program`), and all its exchanges in one run."""
+    """A program's command and options, and all its exchanges in one run.
+
+    With `merge_states`, processes that report the same `state` count as equal. `timers` is the bound `--timers`.
+    With `atomic`, the messages that one reply delivers count as a set. `batches` is one of the `BATCH_RULES`.
+    """
 
     command: str
     merge_states: bool

@@ -54,6 +54,7 @@ _all_plain, _all_sets_or_plain = _PLAIN.issuperset, _sets_or_plain.issuperset
 class Shape:
     """Splits the values of one class into parts, and builds them again without running the user's constructor.
 
+    `kind` is the class. `split(value)` returns the parts, and `build(parts)` is its inverse.
     `is_mutable`: a model may change such a value, so it gets a copy. `may_change`: Python does not prevent a change,
     which also holds for a frozen dataclass.
     """
@@ -76,9 +77,11 @@ class Shape:
 
 
 pinned: dict[int, Any] = {}
-"""Mutable objects that stand for themselves, by address: those of a model's globals that a state holds."""
+"""The mutable objects that are compared by identity and never copied, by address. They are globals of a model, such as
+a constant table, to which a state refers."""
 held_code: set[CodeType] = set()
-"""The code of the inner functions and lambdas that states and packets have held."""
+"""The code of the inner functions and lambdas that states and packets have held. It is part of their forms, so it must
+not be replaced by instrumented code."""
 
 
 def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
@@ -100,6 +103,7 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
     cached = _form_cache.get(address) or (_mutables is None and _recent_forms.get(address))
     if cached:
         return cached[0]  # an entry is (form, value)
+    # Split the value into its parts. Some kinds of value have none, and are done here.
     changeable_before = _changeable_count
     if value_type is tuple or value_type is frozenset:
         shape, parts = None, value  # their forms need no shape
@@ -119,6 +123,7 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
                 if shape.is_mutable and _mutables is not None:
                     _mutables.append(value)
             parts = shape.split(value)
+    # Freeze the parts.
     if _are_own_forms(parts):
         form = parts
     else:
@@ -530,6 +535,8 @@ _FALSE, _TRUE = (shape_of(bool), 0), (shape_of(bool), 1)
 _form_cache: dict[int, tuple[Hashable, Any]] = {}
 """The forms of recent deeply immutable values, by address. An entry holds its value, so the address stays taken."""
 _snapshot_forms: dict[int, tuple[Hashable, Any]] = {}
+"""The same for `freeze_snapshot`."""
 _recent_forms: dict[int, tuple[Hashable, Any]] = {}
+"""The same for `remember_form`."""
 _changeable_count = 0
 """Counts the frozen objects that `may_change`. A value is deeply immutable if freezing it leaves the count as it is."""

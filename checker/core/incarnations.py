@@ -1,5 +1,9 @@
 """Tells apart messages that have equal fields because their sender restarted (docs/reference/algorithms.md).
 
+A process that restarts without stable storage numbers its messages from 1 again. So two different sends can both be
+`Message(sender=1, number=1, dests={2})`. The model must not see a difference, but when it delivers one of them, the
+checker must know which.
+
 An *incarnation* is the life of a process between two restarts, identified by the number of messages sent before it. A
 message is *tagged* with it by a subclass of `Message`: a model's `==` ignores the class, and state identity does not.
 """
@@ -22,6 +26,8 @@ _CLASS_PREFIX = "Message_"
 
 
 class _TaggedMessage(Message):
+    """The base of the classes for each tag. `_replace` keeps the tag, unless it changes the sender."""
+
     __slots__ = ()
     tag: ClassVar[int]
 
@@ -62,7 +68,10 @@ def holds_tagged_message(value: Any) -> bool:
 
 
 def can_refer_to(message: Message, sent: Sent, process: int) -> bool:
-    """Return whether `message`, in a step that the model returns at `process`, can refer to the send `sent`."""
+    """Return whether `message`, in a step that the model returns at `process`, can refer to the send `sent`.
+
+    The checker numbers the message in `sent` across restarts; `sent.earlier` is the incarnation that sent it.
+    """
     sender, number, dests = sent.message
     if message[:2] != (sender, number - sent.earlier):
         return False

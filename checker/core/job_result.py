@@ -1,4 +1,8 @@
-"""`JobResult`: the base of what every job returns, and of what a command prints and writes."""
+"""`JobResult`: the base of what every job returns, and of what a command prints and writes.
+
+A *job* is what one command does, such as a check, a proof or an audit. A subclass supplies the text and the JSON; the
+command line and the Python functions then treat all results alike. `HOLDS` (0) and `INCOMPLETE` (3) are exit codes.
+"""
 
 from __future__ import annotations
 
@@ -54,4 +58,5 @@ class JobResult(ABC):
         return str(self)
 
     def _repr_html_(self) -> str:
+        # The code that draws pages is in a higher layer, and registers itself in this list.
         return html_renderers[-1](self)

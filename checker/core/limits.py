@@ -1,8 +1,10 @@
 """Stops a search at its limits on states, time and memory, or on Ctrl-C and SIGTERM.
 
-A search polls its `LimitMonitor` (`must_stop`, `is_interrupted`), and ends in order with a partial result. It cannot
+A search polls its `LimitMonitor` (`must_stop`, `is_interrupted`), and ends cleanly with a partial result. It cannot
 poll while a call of the model does not return. So a timer fires `GRACE_SECONDS` after the time limit or the signal,
 and raises `Aborted` inside that call.
+
+Work that does not count as search time, such as compiling, pauses the clock; `paused_for()` then names that work.
 """
 
 from __future__ import annotations
@@ -77,11 +79,13 @@ class LimitMonitor:
 
     def __init__(self, limits: Limits, on_progress: Callable[[Progress], None] | None, engine: str = "") -> None:
         self.engine = engine
+        """The name under which progress is reported."""
         self.limits = limits
         self.on_progress = on_progress
         self._started = search_time()
         self.reason: Stopped | None = None
         self.finished = False
+        """Set by the search once it only builds its result, which must not be aborted."""
         self._cleanup = ExitStack()
         self._deadline: Deadline | None = None
         """When to look for a model call that is stuck. A nested search leaves that to the enclosing one."""
@@ -90,9 +94,11 @@ class LimitMonitor:
         self._outer = _innermost.get() if limits.is_nested else None
         """The monitor whose stop also stops this nested search."""
         self._pool: ProcessPool | None = None
+        """The worker processes of the search. Their memory counts, and they end with it."""
 
     def __enter__(self) -> LimitMonitor:
         self._enclosing = _innermost.get()
+        """The monitor that was active before this one, whether or not the limits are nested."""
         with ExitStack() as cleanup:
             if not self.limits.is_nested:
                 cleanup.enter_context(on_interrupt(self._on_interrupt, even_if_ignored=True))
@@ -170,7 +176,10 @@ class LimitMonitor:
         return self.reason is not None
 
     def must_stop(self, states: int, transitions: int, frontier: int, depth: int, engine: str = "") -> bool:
-        """Report progress (under the name `engine`, or else `self.engine`); return whether to stop."""
+        """Report progress (under the name `engine`, or else `self.engine`); return whether to stop.
+
+        The counts are those so far: states found, transitions taken, states still to expand, and the depth reached.
+        """
         if self.on_progress is not None:
             engine = (engine or self.engine) if self.limits.states is None else ""
             self.on_progress(Progress(states, transitions, frontier, depth, self.seconds, current_memory(), engine))

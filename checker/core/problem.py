@@ -1,4 +1,8 @@
-"""A verification problem: a model, bounds, properties and search options."""
+"""A verification problem: a model, bounds, properties and search options.
+
+`problem_options` builds a `Problem` from a user's options, and `search.dispatch` checks it. The defaults of those
+options are here too, in a module that loads quickly, since the command line shows them in its help.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ if TYPE_CHECKING:
     from .scenario import Scenario
 
 DEFAULT_STARVATION_SENDS = 2
-"""The default of --sends when --silence measures sender starvation: the fewest sends that can block a sender."""
+"""The default of --sends with --silence, which measures sender starvation: the fewest sends that can block a sender."""
 DEFAULT_PROCESSES = 3
 DEFAULT_SENDS = 4
 TOTAL_ORDER_PROCESSES, TOTAL_ORDER_SENDS = 4, 2
@@ -73,9 +77,12 @@ class Problem:
     """A verification problem: the model, the bounds, the properties to check, how to search, and when to stop."""
 
     calls: ModelCalls
+    """The model, behind the wrapper that checks each of its calls."""
     bounds: Bounds
     properties: tuple[str | UserProperty, ...]
+    """Names of built-in properties, and properties that are Python functions."""
     scenario: Scenario | None = None
+    """A script of sends and arrivals; only the runs that follow it are explored."""
     search: SearchOptions = AUTO_SEARCH
     limits: Limits | None = None
 
@@ -83,6 +90,8 @@ class Problem:
     def notes(self) -> tuple[str, ...]:
         """Remarks on the options, to show with the result."""
         calls, bounds = self.calls, self.bounds
+        # `helpers` are methods with the name of an optional hook that are not taken for that hook. That is worth a note
+        # only if the bounds would have had it called.
         matters = {"optional": True, "recover": bounds.restarts, "peer_crashed": bounds.crashes}
         notes = [
             f"precede does not call the method {name}: {why}" for name, why in calls.helpers.items() if matters[name]

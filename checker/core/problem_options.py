@@ -1,4 +1,11 @@
-"""`ProblemOptions`: the model, bounds and properties that `check`, `explore` and `tlc` share, and their defaults."""
+"""`ProblemOptions`: the model, bounds and properties that `check`, `explore` and `tlc` share, and their defaults.
+
+Each field is declared once, with `option(default, help, type or choices, metavar)`. That gives both the flag of the
+command line and the keyword of the Python function; `keyword` is their name if it differs from the field's.
+
+`build_problem` turns the options into a `Problem`: it loads the model, resolves the properties, and fills in the bounds
+that the user has left open from what the model declares.
+"""
 
 from __future__ import annotations
 
@@ -172,6 +179,7 @@ def build_problem(
 
 
 def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) -> Problem:
+    """Build the problem, with the readings and settings `defaults` that precede adds to those of the user."""
     from .external import MAELSTROM_PROPERTIES, MAELSTROM_SENDS, ExternalProgram
     from .loading import load_model
     from .model_calls import ModelCalls
@@ -187,8 +195,10 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
     is_faulty = any((options.duplicates, options.losses, options.crashes, options.restarts))
     properties = select_properties(options.properties, loaded.model, loaded.name, faulty=is_faulty)
     bounds = _choose_bounds(options, loaded.model, properties)
+    # A model with a parameter `groups` must know the groups of the bounds, so it is loaded again with them.
     if bounds.groups and "groups" in loaded.parameters and "groups" not in loaded.settings:
         return _build_problem(replace(options, settings=(*options.settings, f"groups={options.groups}")), defaults)
+    # A node written for Jepsen's Maelstrom has its own defaults.
     if isinstance(loaded.model, ExternalProgram) and loaded.model.is_maelstrom(bounds.processes):
         properties = properties if options.properties else MAELSTROM_PROPERTIES
         if options.sends is None:
@@ -210,7 +220,10 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
 
 
 def watch_inherited_steps(problem: Problem) -> Problem:
-    """Return the problem with calls that also record which labelled steps of the model's base classes run."""
+    """Return the problem with calls that also record which labelled steps of the model's base classes run.
+
+    A step is labelled by a comment with its number in the paper. The verdict names those that never ran.
+    """
     from .loading.inherited_steps import find_inherited_steps
     from .model_calls import ModelCalls
 

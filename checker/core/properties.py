@@ -3,6 +3,11 @@
 A function's parameter names determine its *kind*: whether it is evaluated on states, packets, steps or global states.
 So `def small(packet): ...` is called for each packet, and `def grows(before, after): ...` for each step. The function
 is wrapped to report its errors, to get copies of mutable values, and to be tested for a dependence on set order.
+
+A *claim* is a paper's lemma as such a function, and is named by an id like C-KS-L1. The attribute `claims` of a model
+is something else: the built-in properties that it is meant to have. A *signal* is a packet without a message, such as
+an acknowledgement. A *program* is an external implementation that is checked like a model. A `spec` is the text by
+which the user names a property.
 """
 
 from __future__ import annotations
@@ -77,6 +82,7 @@ class UserProperty:
     covers_signals: bool = False
     """Whether it is a user's property of packets, which `judge_signal` applies to signals. Precede's own are not."""
     signal_handling: SignalHandling = SignalHandling.UNKNOWN
+    """What the function's code shows about whether it expects signals."""
 
     @property
     def is_about_messages(self) -> bool:
@@ -147,7 +153,10 @@ def add_claim_statement(name: str, explanation: str) -> str:
 
 
 def _find_claim(spec: str, name: str | None) -> UserProperty | None:
-    """Return the paper's claim with the id `spec` as a property; None if there is none."""
+    """Return the paper's claim with the id `spec` as a property; None if there is none.
+
+    Raises UsageError if `name` is a built-in model that the claim is not about.
+    """
     claim = next((c for c in load_claims().values() if c.id.lower() == spec.lower()), None)
     if claim is None:
         return None
@@ -341,6 +350,7 @@ def _test_set_orders(spec: str, predicate: Callable[..., bool]) -> Callable[...,
 
     def tested(**values: Any) -> bool:
         holds = predicate(**values)
+        # `apply` returns a copy whose sets iterate in another order, or the value itself if it has no sets.
         if all(REVERSED.apply(v) is v for name, v in values.items() if name in _MODEL_VALUES):
             return holds
         # Another order gives another verdict. The order is to blame if mere copying (UNCHANGED) keeps the verdict, or

@@ -3,9 +3,10 @@
 The first half has the types by which the semantics recognises such steps and packets. A *batch* is a packet whose
 control information holds whole messages (`messages_in`).
 
-The second half finds a model's *hooks*: the methods `optional`, `recover` and `peer_crashed`, which the checker calls
-if they exist. A model may also have a *helper* of its own that happens to be called `recover`. The two are told apart
-by their parameters, and by reading the model's bytecode for a use of the name (`find_hooks`).
+The second half finds a model's *hooks*: methods that `Model` lacks, and that the checker calls if they exist.
+`optional` gives steps that may but need not happen, `recover` the state after a restart, and `peer_crashed` the
+reaction to a crash. A model may also have a *helper* of its own that happens to be called `recover`. The two are told
+apart by their parameters, and by reading the model's bytecode for a use of the name (`find_hooks`).
 """
 
 from __future__ import annotations
@@ -58,6 +59,8 @@ def is_crash_notice(packet: Packet | Signal) -> bool:
 
 def messages_in(control: Any) -> tuple[Message, ...]:
     """Return the distinct messages inside a packet's control information."""
+    # The search goes through the value's canonical form, in which every object of any class is nested tuples and
+    # frozensets. `thaw` turns a part of that form into a value again.
     found, stack = [], [freeze_snapshot(control)]
     while stack:
         form = stack.pop()

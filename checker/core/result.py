@@ -2,7 +2,8 @@
 
 A *direct* model has no buffers, relays or control messages. A *lasso* is a run whose last steps repeat for ever. The
 engine *histories* explores the states of single processes, with their causal pasts, instead of global states. A step's
-`alternative` is its index among the results of a nondeterministic model.
+`alternative` is its index among the results of a nondeterministic model. A *program* is an external implementation
+that is checked like a model. A verdict is *vacuous* if no explored run could have violated the property.
 """
 
 from __future__ import annotations
@@ -209,10 +210,13 @@ class Result:
 
     engine: str
     search: str
+    """The order of the search, such as "bfs"."""
     model: str
     readings: dict[str, str]
+    """The selected interpretation of each ambiguous step of the model's paper, such as {"KS-2": "b"}."""
     bounds: Bounds
     complete: bool
+    """Whether the search has covered all runs within the bounds, as "holds" requires."""
     stopped: str | None
     """Why the search ended early; None if it did not."""
     properties: tuple[PropertyResult, ...]
@@ -224,7 +228,9 @@ class Result:
     seconds: float
     peak_memory_bytes: int
     labels: tuple[LabelCount, ...] | None = None
+    """How often each statement ran that a comment labels with its step number in the paper."""
     scenario: str | None = None
+    """The name of the script of sends to which the runs were restricted."""
     pairs: int | None = None
     """For histories: the number of pairs of a process state and a packet that can meet."""
     pasts: str | None = None

@@ -1,8 +1,12 @@
 """Finds out from its code whether a user's property of packets was written with signals in mind.
 
-A signal has no `message`, and often other control information than a packet. A property that never expected one must
-keep working, and one that did must not have its mistakes hidden. Calling it does not always tell them apart:
-`is_small(packet.control) and packet.message.number < 3` may return False for a signal without getting to the attribute.
+A property such as `def small(packet): ...` is called for each `Packet`, and also for each `Signal`: a control message
+such as an acknowledgement. A signal has no `message`, and often other control information than a packet. If the
+property never expected one, its failure on a signal is excused, and the signal is skipped. If it did, the failure is a
+mistake that must be reported.
+
+Calling the property does not always tell which it is: `is_small(packet.control) and packet.message.number < 3` may
+return False for a signal without getting to the attribute. So its bytecode is read.
 """
 
 from __future__ import annotations
@@ -33,6 +37,7 @@ class SignalHandling(Enum):
     READS_MESSAGE = auto()
     """It reads `packet.message` without such a test, so it says nothing of signals."""
     UNKNOWN = auto()
+    """It does none of these."""
 
     def excuses(self, error: BaseException | None) -> bool:
         """Return whether a failure on a signal only shows that the property was written for messages.

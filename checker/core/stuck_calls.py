@@ -1,4 +1,9 @@
-"""Lets code that checks its limits between calls of a model also check them during a call that does not return."""
+"""Lets code that checks its limits between calls of a model also check them during a call that does not return.
+
+A user's model may loop for ever, and the prover, for one, would then never look at its time limit again. Inside
+`poll_stuck_calls`, a timer inspects the stack. If it finds the same frame of a call into user code twice in a row, that
+call counts as stuck, and the caller's `poll` gets the chance to raise.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,10 @@
 
 "Every message is delivered in causal order" is vacuously true if no run delivers a message. Every engine passes its
 verdicts through `downgrade_vacuous`, so that this is decided in one place.
+
+The *instances* of a property are the cases on which it was evaluated, such as deliveries or packets. With none, "holds"
+becomes "incomplete", with a note that says why and what to do. The same goes for a bound so small that no algorithm
+could violate the order.
 """
 
 from __future__ import annotations
@@ -40,7 +44,7 @@ ORDER_PROPERTIES = ("CausalOrder", "FifoOrder", "TotalOrder")
 """The properties that take two messages to violate."""
 
 REQUIRED_EVENTS_BY_KIND = {"state": "steps", "step": "steps", "global": "steps"}
-"""The same for user-defined properties, by `UserProperty.kind`. The initial state alone says nothing of a model."""
+"""The same for a user's property, by what it is evaluated on. The initial state alone says nothing of a model."""
 
 
 class Evidence(NamedTuple):
@@ -156,6 +160,7 @@ def explain_vacuity(counts: EventCounts, model: Model) -> str:
 
 
 def _blame_method(model: Model, method: str) -> str:
+    """Return a clause that says why the model's `method` gave no step."""
     name = f"{type(model).__name__}.{method}"
     if _always_returns_none(model, method):
         return f": {name} has no `return` that gives a step"

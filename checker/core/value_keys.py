@@ -1,9 +1,15 @@
 """Encodes model values as *keys*: bytes that are equal exactly for identical values, and can be decoded.
 
-Unlike a canonical form (`identity`), a key means the same in another process, so a search can number the states that
-its workers find without building them. A key is a *tree* in the format of `marshal`, which sorts sets. A value made of
-ints, strings, Booleans, None, tuples and frozensets is its own tree. Any other becomes `(tag, *trees of its parts)`,
-where the tag is a complex number that gives an index in `KeyCodec.table`.
+`freeze` (in `identity`) turns a value into its *canonical form*: nested tuples and frozensets in which an object is
+`(shape, *forms of its parts)`, where the `Shape` stands for its class. `thaw` is the inverse. A mutable object that
+occurs again is an *alias* of its first occurrence, and a `pinned` one is a global that is never copied.
+
+Unlike a form, which refers to classes by address, a key means the same in another process. So a search can number the
+states that its workers find without building them.
+
+A key is a *tree* in the format of `marshal`, which sorts sets. A value made of ints, strings, Booleans, None, tuples
+and frozensets is its own tree. Any other becomes `(tag, *trees of its parts)`, where the tag is a complex number that
+gives an index in `KeyCodec.table`.
 
 For example, `(1, "a")` is its own tree, and the named tuple `Entry(1, "a")` becomes `(tag of Entry, 1, "a")`. Tags are
 complex numbers because `marshal` writes those, and no value that is its own tree contains one.
@@ -29,6 +35,7 @@ _TAG_MARK = -7.318e-301
 _TUPLE, _SET = Shape(tuple, tuple, tuple), Shape(frozenset, tuple, frozenset)
 _BYTES = Shape(bytes, tuple, lambda parts: parts[0].encode("latin-1"))
 _FIXED = (_TUPLE, _SET, _BYTES, _ALIAS, _SORTED_SET)
+"""The shapes with which every table begins."""
 _BOOL = shape_of(bool)
 _all_simple = frozenset({int, str, bool, NoneType, tuple, frozenset}).issuperset
 
@@ -55,17 +62,22 @@ class KeyCodec:
     def __init__(self) -> None:
         self.table: list[Any] = []
         self._tags: dict[Hashable, complex] = {}
+        """The tag of each entry of the table."""
         self._tuple_tags: dict[type, complex] = {}
         """The tags of the named tuples."""
         self._shortcuts: dict[type, int] = {tuple: _FLAT, frozenset: _FLAT, int: _FLAT}
         """For each type, how `encode` guesses the tree of its values."""
         self._is_closed = False
+        """Whether this is the codec of a worker, which must not extend the table."""
         self._max_cached = 1 << 62
         self._keys: set[bytes] = set()
         """The guesses that have turned out to be keys."""
         self._keys_by_form: dict[Hashable, bytes] = {}
+        """A cache of the keys that were built the slow way."""
         self._trees: dict[Hashable, Any] = {}
+        """A cache of the trees of parts, by form."""
         self._values: dict[bytes, Any] = {}
+        """A worker's cache of decoded values."""
         for shape in _FIXED:
             self._tag(shape)
 

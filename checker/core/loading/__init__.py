@@ -1,7 +1,14 @@
-"""Loads a model: a built-in one by name, or a user's class from a Python file.
+"""Loads a model: a built-in one by name, or a user's class from a Python file. Mistakes get one line with advice.
 
-A *label* is a comment that gives a statement its step number in the paper; modules are instrumented to count their
-runs.
+`load_model` finds the class, checks its interface, and creates the instance with two kinds of options. *Settings* are
+parameters, such as "K=5". *Readings* choose among the interpretations of a paper's ambiguous step: "J-3a" is the
+variant with the letter a of the step with the id J-3.
+
+A *label* is a comment that gives a statement its step number in the paper. The model's module is compiled with extra
+code that records which labelled statements run (*instrumented*).
+
+A *wrapper*, as in ks@oldest, changes how a model's packets are buffered or sent. It needs a *direct* model: one without
+buffers or packets of its own. An `ExternalProgram` is an implementation in another process, and needs no loading.
 """
 
 from __future__ import annotations
@@ -220,6 +227,7 @@ def _require_no_mistake(model: Model | type[Model], path: str) -> None:
 
 
 def _instantiate(cls: type[Model], letters: dict[str, str], values: dict[str, Any]) -> Model:
+    """Create the model with its reading `letters` and parameter `values`. Raises SpecificationError if that fails."""
     arguments = values | {f.name: letters[reading_id] for reading_id, (f, _) in cls.readings().items()}
     try:
         with redirect_stdout_to_stderr():
@@ -241,7 +249,11 @@ def _instantiate(cls: type[Model], letters: dict[str, str], values: dict[str, An
 
 
 def _take_class_claims(model: Model) -> Model:
-    """Return the model with the `claims` of its class, if the default of a base class's field has hidden them."""
+    """Return the model with the `claims` of its class, if the default of a base class's field has hidden them.
+
+    `claims` lists the properties to check by default. If a base class declares it as a dataclass field, the inherited
+    `__init__` would otherwise override a plain `claims = (...)` in the user's subclass.
+    """
     if (claims := find_hidden_values(model).get("claims")) is not None:
         model = copy.copy(model)
         object.__setattr__(model, "claims", claims)

@@ -16,8 +16,8 @@ from . import LoadedModel
 
 MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
 DIGESTED_FOLDER = Path(__file__).with_name("digested")
-"""Released texts of files in models/, which stand for today's files in digests. They never change, so that a file can
-be rewritten without making stored results look out of date."""
+"""The texts that some files of models/ had in an earlier release. A digest is computed from these in place of today's
+files. They never change, so a file can be rewritten without making stored results look out of date."""
 UNDIGESTED = {MODELS_FOLDER / "attribute_uses.py", MODELS_FOLDER / "validation.py"}
 """Files that no model runs. A user's file reaches them all the same if it imports the package as a whole."""
 EQUIVALENT_SOURCES = {
@@ -106,6 +106,8 @@ def _source_files(model: Model) -> set[Path]:
     """Return the source files of a model, of the models that it wraps, and of the sibling modules that they use."""
     files: set[Path] = set()
     visited: set[int] = set()
+    # Each entry has the globals of a module, and the file that uses it; None for the modules of the model's own
+    # classes.
     stack: list[tuple[Mapping[str, Any], Path | None]] = [
         (namespace, None) for part in _nested_models(model) for namespace in _method_globals(type(part))
     ]

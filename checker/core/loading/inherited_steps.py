@@ -1,7 +1,12 @@
 """Finds out whether the labelled steps that a model inherits from another file ever run.
 
-Only the model's own file is instrumented (`labels`); its base classes come from ordinary imports, and other models
-share them. So their steps are watched with `sys.settrace`, and only until each has run once.
+A *label* is a comment such as `# s2` that gives a statement its step number in the paper. A verdict says nothing about
+a step that never ran, so results name those steps.
+
+The model's own file is *instrumented* (`labels`): each labelled statement sets a *mark*, one byte of the global
+`__marks__`. The marks of one call are its *coverage record*, and `records` maps each to the number of such calls. But
+base classes come from ordinary imports, and other models share them. So their steps are watched with `sys.settrace`,
+and only until each has run once.
 """
 
 from __future__ import annotations
@@ -28,6 +33,7 @@ class InheritedStep(NamedTuple):
 
 def find_inherited_steps(model: Model) -> tuple[InheritedStep, ...]:
     """Return the labelled steps in those files of a model's classes that are not instrumented."""
+    # A step counts only if its lines are in code that this model can run, and not in an overridden method.
     modules = (sys.modules.get(base.__module__) for base in type(model).__mro__)
     files = [getattr(module, "__file__", None) for module in modules if not hasattr(module, "__marks__")]
     used = {(code.co_filename, line) for code in _list_used_code(type(model)) for _, _, line in code.co_lines()}
@@ -58,6 +64,7 @@ def _list_used_code(cls: type[Model]) -> list[CodeType]:
                 continue
             found[id(member)] = member
             for code in reachable_code([member], excluded=bases):
+                # A name may be looked up on `self`, on `super()`, or on a base class that the code names.
                 add(code.co_names, bases)
                 if "super" in code.co_names:
                     add(code.co_names, bases[bases.index(owner) + 1 :])
@@ -79,8 +86,9 @@ class StepTracer:
         self._marks = bytearray(len(steps))
         self._records: dict[bytes, int] | None = None
         self._record_count = 0
+        """The records that `is_needed` has last seen, and their number then, to tell whether there are new ones."""
         self._pending: dict[tuple[str, int], int] = {}
-        """The mark for each line of the steps that the records lack."""
+        """For each (file, line) of the steps that have not run yet, the index of the step."""
         self._has_pending: dict[tuple[str, int, str], bool] = {}
         """A cache: whether a function, given by its file, first line and name, has such a line."""
 
@@ -89,7 +97,9 @@ class StepTracer:
         if records is not self._records or len(records) != self._record_count:
             self._records, self._record_count = records, len(records)
             executed = self._find_executed(records)
-            pending = {line: at for at, step in enumerate(self._steps) if at not in executed for line in step.lines}
+            pending = {
+                line: index for index, step in enumerate(self._steps) if index not in executed for line in step.lines
+            }
             if pending != self._pending:
                 self._pending, self._has_pending = pending, {}
         return bool(self._pending)
@@ -109,14 +119,18 @@ class StepTracer:
         """Return for each step whether it ran."""
         executed = self._find_executed(records)
         return tuple(
-            InheritedLabelCount(step.label, int(at in executed), is_model_file_labelled=is_model_file_labelled)
-            for at, step in enumerate(self._steps)
+            InheritedLabelCount(step.label, int(index in executed), is_model_file_labelled=is_model_file_labelled)
+            for index, step in enumerate(self._steps)
         )
 
     def _find_executed(self, records: Iterable[bytes]) -> set[int]:
-        return {at for marks in {each[self._offset :] for each in records} for at, mark in enumerate(marks) if mark}
+        """Return the indices of the steps whose mark is set in some record."""
+        return {
+            index for marks in {each[self._offset :] for each in records} for index, mark in enumerate(marks) if mark
+        }
 
     def _enter(self, frame: FrameType, event: str, argument: Any) -> Any:
+        """The global trace function: trace the lines of a function only if it has a step that has not run."""
         code = frame.f_code
         key = code.co_filename, code.co_firstlineno, code.co_name
         if (has_pending := self._has_pending.get(key)) is None:
@@ -125,6 +139,6 @@ class StepTracer:
         return self._note_line if has_pending else None
 
     def _note_line(self, frame: FrameType, event: str, argument: Any) -> Any:
-        if event == "line" and (at := self._pending.get((frame.f_code.co_filename, frame.f_lineno))) is not None:
-            self._marks[at] = 1
+        if event == "line" and (index := self._pending.get((frame.f_code.co_filename, frame.f_lineno))) is not None:
+            self._marks[index] = 1
         return self._note_line

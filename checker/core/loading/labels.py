@@ -127,7 +127,7 @@ def _find_labels(source: str) -> dict[int, str]:
 
 
 class _Instrumenter:
-    """Inserts the code that sets marks into a syntax tree."""
+    """Inserts the code that sets marks into a syntax tree. `comments` has the labels not yet used, by line number."""
 
     def __init__(self, comments: dict[int, str], labels: ModuleLabels) -> None:
         self.comments = dict(comments)
@@ -156,6 +156,7 @@ class _Instrumenter:
         return len(self.labels.marks) - 1
 
     def _instrument_statement(self, statement: ast.stmt, label: str, owner: str | None) -> list[ast.stmt]:
+        """Return a labelled statement with the code for its marks around it, and record it in `labels`."""
         header = _header_lines(statement)
         entry = LabelledStatement(label, statement.lineno, owner, self._allocate_mark(), header=header)
         self.labels.statements.append(entry)

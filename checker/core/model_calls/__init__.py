@@ -10,6 +10,9 @@ works on copies of its arguments (`snapshots`), and is called in one of two ways
 
 For coverage, each call records its *marks*: one flag for each executed statement that is labelled with a step of the
 paper. A *direct* model has no buffers, relays or control messages. A sender's *own copy* is its packet to itself.
+A *hook* is an optional method, such as `recover`. A *program* is an external implementation that stands in for a model.
+
+The public methods mirror those of the model. All go through `_call`, with a validator from `ContractChecker`.
 """
 
 from __future__ import annotations
@@ -95,9 +98,11 @@ class ModelCalls(ContractChecker):
         self._name = type(loaded.model).__name__
         self._is_built_in = loaded.built_in
         self._marks = loaded.labels.marks if loaded.labels else bytearray()
+        """The array in which the model's labelled statements set their marks. It is cleared before each call."""
         self._no_marks = bytes(len(self._marks))
         self._mark_counts: dict[bytes, int] = {}
         self._tracer = StepTracer(loaded.inherited_steps, len(self._marks)) if loaded.inherited_steps else None
+        """Supplies further marks, for labelled statements that the model inherits from another file."""
         self._call_count = 0
         is_sampled = not checks_every_call()
         self._checked_until = FULLY_CHECKED_CALLS if loaded.built_in and is_sampled else math.inf
@@ -107,11 +112,13 @@ class ModelCalls(ContractChecker):
         self._single: SingleCaller | None = None
         """Makes the single calls of a user's model, once the analysis has allowed them."""
         self._calls_with_sets = self._random_calls = 0
+        """How many calls had sets in their arguments, and drew random numbers. Later ones are tested less."""
         self._fills_dict_from_set: str | None = None
         """A method in which the order of a set decides that of a dict. Then no call may depend on a dict's order."""
         self._traits: dict[int, tuple[int, Any]] = {}
         """(traits, value) by the address of recent arguments. Holding the value keeps its address taken."""
         self._hidden_state: HiddenStateDetector | None = None
+        """Watches the globals and attributes of a user's model, from its first call on."""
         if bounds.self_addressed != "forbidden" and not self._allows_self_addressed():
             raise UsageError(_explain_forbidden_self_addressing(loaded, bounds))
         self._pure = PureModel(self.model)
@@ -121,6 +128,7 @@ class ModelCalls(ContractChecker):
         self._is_plainly_direct = self.model.direct and not self.model.semantic
         self._valid_facts = set()
         self.hooks, self.helpers = find_hooks(self.model)
+        """The hooks to call, and for each other method with a hook's name the reason why it is not called."""
         self.recovers = "recover" in self.hooks and bounds.crashes > 0 and bounds.restarts > 0
         self.detects_crashes = "peer_crashed" in self.hooks and bounds.crashes > 0
         self.forwards = self.recovers and not self.model.direct
@@ -132,6 +140,7 @@ class ModelCalls(ContractChecker):
             raise self._error("peer_crashed is for a model with packets of its own: set direct = False")
 
     def _adapt_model_to_losses(self) -> Model:
+        """Return the model as it configures itself for the number of packets that may be lost."""
         model = self._evaluate("for_losses", (self.bounds.losses,))
         if not isinstance(model, type(self.model)):
             raise ModelError(f"{self._name}.for_losses must return an instance of {self._name}")
@@ -275,10 +284,11 @@ class ModelCalls(ContractChecker):
 
     @property
     def findings(self) -> str | None:
-        """What the checks of the contract have learnt that later calls must be tested for, in every process.
+        """The name of a method that was found to fill a dict in the order of a set; None if there is none.
 
-        A worker process has its own `ModelCalls`, which checks its calls. Exchange this value with it in both
-        directions (`adopt_findings`), and raise its ImpureModel as it is: a repetition of the call may succeed.
+        From then on every call, in every process, must be tested for a dependence on the order of dicts. A worker
+        process has its own `ModelCalls`, which checks its calls. Exchange this value with it in both directions
+        (`adopt_findings`), and raise its ImpureModel as it is: a repetition of the call may succeed.
         """
         return self._fills_dict_from_set
 
@@ -333,6 +343,7 @@ class ModelCalls(ContractChecker):
         with user_code_lock:  # models of one module share its marks
             if number <= self._checked_until or not number % FULL_CHECK_INTERVAL:
                 return cast(Validated, self._call_twice(method, validate, arguments))
+            # A single call. It runs millions of times, so it is written out here: call, validate, count the marks.
             marks, counts, single = self._marks, self._mark_counts, self._single
             marks[:] = self._no_marks
             inherited = b""
@@ -383,15 +394,17 @@ class ModelCalls(ContractChecker):
 
     def _call_twice(self, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
         """Call the model again, to detect nondeterminism, changed arguments, hidden state and a use of set order."""
-        remove_patch()
+        remove_patch()  # single calls run instrumented code; a full check runs the model's own
         if self._hidden_state is None and not self._is_built_in:
             self._hidden_state = HiddenStateDetector(self.model, self._start_all, self._is_repeatable)
+        # Save what the call must not change.
         traits = self._traits_of(arguments)
         if traits & IS_MUTABLE:
             self._pure.is_mutable = True
         frozen_arguments = [freeze(value, []) for value in arguments] if traits & MAY_CHANGE else None
         random_states = self._hidden_state.read_generators() if self._hidden_state else []
         self._marks[:] = self._no_marks
+        # Make the call itself, and count its marks.
         if self._tracer and self._tracer.is_needed(self._mark_counts):
             result, inherited = self._tracer.call(self._evaluate, method, arguments)
         else:
@@ -405,6 +418,7 @@ class ModelCalls(ContractChecker):
                 f"{method} changes the state or packet that it is given in a part that is declared immutable, such as "
                 "a tuple or a frozen dataclass: use a plain class, or return a new value"
             )
+        # Repeat it under other conditions. Those calls set marks too, so the first ones are restored at the end.
         call = Call(method, validate, arguments, result)
         if random_states and self._hidden_state and self._hidden_state.read_generators() != random_states:
             self._test_random_call(call)
@@ -460,7 +474,10 @@ class ModelCalls(ContractChecker):
         return entry
 
     def _repeat(self, call: Call, order: SetOrder | None = None) -> Any:
-        """Repeat a call with its sets in `order`. Return `call.result` itself if the new result is identical."""
+        """Repeat a call with its sets in `order`.
+
+        If the new result is identical, return `call.result` itself, so that callers can test that with `is`.
+        """
         method, validate, arguments, result = call
         again = self._evaluate(method, _copy_packets(map(order.apply, arguments) if order else arguments), False)
         if again is None and method in STEP_METHODS and not result:

@@ -2,6 +2,10 @@
 
 A *direct* model, one without buffers, relays or signals (control messages), must send one packet to each destination. A
 *semantic* model orders only events that it declares dependent. A *joint* step changes all processes at once.
+
+A model is a user's code, and a malformed step would otherwise fail deep inside a search, or give a wrong verdict. There
+is a `_validate_*` method for each method of the model. It takes the result, mostly followed by the arguments of the
+call, and returns the result in normal form, such as a tuple of distinct alternative `Step`s.
 """
 
 from __future__ import annotations
@@ -19,14 +23,19 @@ from .values import copy_value, type_with_article
 
 
 class ContractChecker:
-    """Validators for the return values of one model under given bounds. Each raises ModelError, with one line."""
+    """Validators for the return values of one model under given bounds. Each raises ModelError, with one line.
+
+    This is the base class of `ModelCalls`, which sets the attributes and calls the validators.
+    """
 
     model: Model
     bounds: Bounds
     _name: str
+    """The name of the model's class, with which each error begins."""
     _is_plainly_direct: bool
     """Whether the model is direct and not semantic."""
     _valid_facts: set[Fact]
+    """The facts that have passed `_validate_facts`, and need no second test."""
 
     def _error(self, what: str) -> ModelError:
         return ModelError(f"{self._name}.{what}")
@@ -204,6 +213,7 @@ class ContractChecker:
         return self._deduplicate_steps("internal", steps)
 
     def _validate_hook(self, method: str, result: Any, process: int) -> tuple[Step, ...]:
+        """Validate the steps of `optional` or `peer_crashed`, which a model may define besides the usual methods."""
         steps = self._as_steps(method, result)
         for step in steps:
             if self.model.direct:

@@ -68,6 +68,7 @@ class HiddenStateDetector:
         """`start_all` calls `start` for every process; `repeats` says whether a call gives the same result again."""
         self._model, self._start_all, self._repeats = model, start_all, repeats
         self.initial = Snapshot(model)
+        """The variables as they were before the model's first call."""
         self._modules = len(sys.modules)
         """The number of imported modules when `initial` was taken."""
         self._started: Snapshot | None = None
@@ -248,14 +249,20 @@ def find_variables(model: Model) -> dict[int, tuple[str, Any]]:
 
 
 def find_label_owners(model: Model) -> set[str]:
-    """Return the classes in a model's module whose labels belong to it: its own, its bases, and used helpers."""
+    """Return the names of the classes in a model's module that are part of it: its own, its bases, and used helpers.
+
+    One file may define several models. Coverage of labelled statements is reported only for these classes.
+    """
     used = (value for _, value in find_variables(model).values() if isinstance(value, type))
     classes = *type(model).__mro__, *(cls for cls in used if not issubclass(cls, Model))
     return {cls.__name__ for cls in classes if cls.__module__ == type(model).__module__}
 
 
 class _VariableFinder:
-    """Traverses all objects that the code of a model can reach."""
+    """Traverses all objects that the code of a model can reach.
+
+    It enters only the user's modules and, with `enters_built_in`, the models that come with precede.
+    """
 
     def __init__(self, model: Model, enters_built_in: bool = False) -> None:
         self._model, self._enters_built_in = model, enters_built_in
@@ -263,7 +270,9 @@ class _VariableFinder:
         self._queue: deque[tuple[str, Any]] = deque([("self", model)])
         """The objects still to visit, each with its name for messages."""
         self.cached_functions: list[Any] = []
+        """The user's functions under `functools.cache` or `lru_cache`."""
         self.seen: dict[int, tuple[str, Any]] = {}
+        """(name, object) for each object visited, by address."""
         self._names: set[str] = set()
         """The globals and attributes that the functions visited so far mention."""
         self._modules: dict[int, dict[str, Any]] = {}
@@ -342,6 +351,7 @@ class _VariableFinder:
         yield Variable(f"{cls.__name__}.", members, members.copy, write, is_namespace=True)
 
     def _visit_items(self, path: str, value: Any) -> Iterator[Variable]:
+        """Yield `value` as a variable if it is a mutable container, and queue its items."""
         if isinstance(value, dict | list | set | deque | bytearray):
             yield _container_variable(path, value)
         elif variable := _library_variable(path, value):
@@ -352,6 +362,7 @@ class _VariableFinder:
             self._queue += [(path, item) for item in (value.values() if isinstance(value, dict) else value)]
 
     def _visit_attributes(self, path: str, value: Any) -> Iterator[Variable]:
+        """Yield the attributes and slots of a user's object as variables, and queue their values and its class."""
         value_type = type(value)
         has_dict = value_type.__dictoffset__ or isinstance(value, threading.local)
         attributes = vars(value) if has_dict else {}

@@ -1,7 +1,14 @@
 """Reads from a model's bytecode whether its calls give the same results in another process.
 
-A worker gets states and packets by value, so immutable values lose their identity. A spawned worker also hashes strings
-differently, and imports its libraries afresh, without the settings that the user's code has made in them.
+A large search hands the calls of a model to worker processes, but only if that cannot change a result. There are two
+ways in which it could:
+
+- A worker gets states and packets by value, so immutable values lose their identity: `phase is IDLE` may turn false if
+  `IDLE` is a string (`compares_identities`).
+- A worker that is spawned, and not forked, hashes strings differently, and imports its libraries afresh, without the
+  settings that the user's code has made in them (`depends_on_interpreter`).
+
+Both tests answer True when in doubt.
 """
 
 from __future__ import annotations
@@ -33,6 +40,7 @@ def compares_identities(model: Model) -> bool:
             if instruction.argval in ("is_", "is_not") or _load_global(function, instruction) is id:
                 return True
             if instruction.opname == "IS_OP" and code.co_name != "__eq__":  # there it only saves time
+                # The code that precede inserts to measure coverage compares a variable with its `__old0__`.
                 is_label_code = "__old" in instructions[index - 1].argrepr
                 if not is_label_code and not _keeps_identity(_right_operand(function, instructions, index)):
                     return True

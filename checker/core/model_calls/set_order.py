@@ -26,7 +26,8 @@ MAX_CACHED = 1 << 15
 """The cache of copies is emptied when it has this many entries."""
 
 ROTATED_CALLS, ROTATED_SAMPLE = 500, 64
-"""Sets are reversed in every call. The other orders are tried in the first calls with sets, then in a sample."""
+"""Sets are reversed in every call. The other orders are tried in so many first calls with sets, then in one of so
+many."""
 
 DEPENDS_ON_ORDER = (
     "depends on the iteration order of a set, which may differ between equal sets: use sorted(...) or min(...)"
@@ -58,7 +59,7 @@ class SetOrder:
         """Keeps the originals alive, so that their addresses stay taken."""
 
     def apply(self, value: Any) -> Any:
-        """Return a copy of a snapshot with its sets reordered, or the value itself if it has no such set."""
+        """Return a copy of a state or packet with its sets reordered, or the value itself if it has no such set."""
         if len(self._copies) >= MAX_CACHED:  # not in the middle of a value, whose parts may share an object
             self._copies.clear()
             self._originals.clear()
@@ -77,6 +78,7 @@ class SetOrder:
                 return self._copies[key]
         if value_type in ATOMIC_TYPES or isinstance(value, Message) or id(value) in pinned:
             return value
+        # A `Shape` splits an object of any class into its parts, and builds one from parts.
         shape = None if value_type is tuple or value_type is frozenset else shape_of(value_type)
         parts = value if shape is None or value_type is set else shape.split(value)
         copies = [part if type(part) in ATOMIC_TYPES else self._apply(part) for part in parts]
@@ -152,11 +154,16 @@ CANONICAL = SetOrder(lambda items: frozenset(sorted(items, key=hash)))
 REBUILT = (SetOrder(frozenset), SetOrder(lambda items: frozenset(items[::-1])))
 """Plain frozensets with the items inserted in either order. They iterate differently only where hashes collide."""
 REVERSED_DICTS = SetOrder(frozenset, order_keys=lambda keys: keys[::-1])
+"""Reverses the keys of each dict, to test whether a model depends on their order."""
 SORTED_DICTS = SetOrder(frozenset, order_keys=lambda keys: sorted(keys, key=lambda key: hash(freeze(key))))
+"""Sorts the keys of each dict, to compare results apart from that order."""
 
 
 class _LineProbe:
-    """Reorders a set only where one line of code iterates over it, and records all lines that iterate over sets."""
+    """Reorders a set only where one line of code iterates over it, and records all lines that iterate over sets.
+
+    `target` is that line, as (file, number). There a set is rotated by `shift` items, or reversed if that is 0.
+    """
 
     def __init__(self) -> None:
         self.lines: dict[tuple[str, int], None] = {}

@@ -26,6 +26,7 @@ from .hidden_state import find_variables
 from .values import CannotCopy, copy_value, find_defect, is_plain
 
 MAX_ALTERNATIVES = 200
+"""The most steps that one call may return. One more is read, so that an endless generator is noticed."""
 
 STEP_METHODS = ("send", "receive", "signal", "internal", "joint", "optional", "peer_crashed")
 """The model methods that return a choice of steps."""
@@ -52,6 +53,7 @@ class PureModel:
         self.is_mutable = False
         self._is_trusted = is_trusted(model)
         self._results = 0
+        """How many calls have returned something."""
         self._inspection_interval = 1 if checks_every_call() else INSPECTION_INTERVAL
         self._held: dict[int, tuple[str, Any, Hashable]] = {}
         """The model's variables that a state or packet holds: name, object and the form of its contents."""
@@ -60,6 +62,7 @@ class PureModel:
         if id(model) not in _variables and not self._is_trusted:
             _variables[id(model)] = find_variables(model)
         self.variables = _variables.get(id(model), {})
+        """(name, object) for each variable of the model, by address."""
 
     def call(self, method: str, *arguments: Any) -> Any:
         """Return the result of the model's `method`: for a choice of steps None, a Step or a tuple of them.
@@ -150,6 +153,7 @@ class PureModel:
         return True
 
     def _require_unchanged_variables(self, method: str) -> None:
+        """Raise ImpureModel if the call of `method` has changed a pinned object."""
         for name, value, form in self._held.values():
             if freeze(tuple(shape_of(type(value)).split(value))) != form:
                 raise ImpureModel(

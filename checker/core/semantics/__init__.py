@@ -1,7 +1,15 @@
 """The reference interpreter: executes one run step by step in plain Python, independently of the search engines.
 
-It is used to record traces, to replay them, and to follow the counterexamples of other tools. A `Transit` is a packet
-in transit. A *joint* step involves all processes; in a *rendezvous*, a send and its receipts are one step.
+It is used to record traces, to replay them, and to follow the counterexamples of other tools. `System` holds the global
+state, and says why an event is not enabled (its `_why_not_*` methods). `Run` adds the execution of events:
+`run.apply(SendEvent(1, frozenset({2})))` calls the model, updates the state, and returns a `StepTaken`.
+
+In that state, `locals[p]` is process p with its model state and causal past, and `in_transit` has each packet in
+transit, a `Transit`, by number. An `Effect` is what one step of the model does at one process. A *joint* step involves
+all processes; in a *rendezvous*, a send and its receipts are one step.
+
+A process's `last` are the packets of its last step, some of which a crash may *cut off* (--partial-sends). While it is
+down, its `survivor` is the state that it has on stable storage, as given by the model's `recover`.
 """
 
 from __future__ import annotations
@@ -63,6 +71,7 @@ class Run(System):
     """A run in progress: a `System` that starts in the initial state and executes events."""
 
     _packet_count = 0
+    """The number of the latest packet."""
 
     def apply(self, event: Event) -> StepTaken:
         """Execute one event. Raises ImpossibleStep, with the reason, if it is not enabled."""
@@ -125,7 +134,8 @@ class Run(System):
         return self._apply_effect(StepTaken(event, message, transit, self._name_jump(step.name)), p, effect)
 
     def _name_jump(self, name: str) -> str:
-        """Return the name of a send or a receipt if it is a program's, where it tells of a jump of the clock."""
+        """Return the name to show for a send or a receipt: none for a model. An external program names such a step to
+        say that its clock has jumped ahead."""
         return name if self.calls.program else ""
 
     def _internal(self, event: InternalEvent) -> StepTaken:
@@ -144,6 +154,7 @@ class Run(System):
         return StepTaken(event, called=joint.name, states=states)
 
     def _fault(self, event: FaultEvent) -> StepTaken:
+        """Execute a crash, a restart, or the duplication or loss of a packet."""
         p = event.process
         if event.kind not in FAULT_KINDS:
             raise _impossible(f"fault {event.kind}", f"faults are {', '.join(FAULT_KINDS)}")
@@ -159,7 +170,7 @@ class Run(System):
         self.faults[event.kind] += 1
         if event.kind == "crash":
             return self._crash(event)
-        if step.taken is None:
+        if step.taken is None:  # a restart
             self.locals[p] = local = self.locals[p].after_restart(self.calls.start(p))
             return step._replace(states=((p, local.state),), called="recover" if self.calls.recovers else "")
         if event.kind == "duplicate":
@@ -169,7 +180,7 @@ class Run(System):
         return step
 
     def _complete_last_step(self, duplicated: Transit) -> None:
-        """Let no crash cut the step short that has transmitted a packet which is now duplicated: the packet has left.
+        """Record that a duplicated packet has left its sender, so that no crash can cut short the step that sent it.
 
         No behaviour is lost. A crash that cuts off other packets of the step can come before the duplicate.
         """
@@ -187,6 +198,7 @@ class Run(System):
             return FailedRecovery(str(error))
 
     def _crash(self, event: FaultEvent) -> StepTaken:
+        """Take a process down. If the model has `peer_crashed`, send each other process a notice of the crash."""
         p, cut = event.process, self._cut_packets(event) or ()
         for transit in cut:
             del self.in_transit[transit.number]
@@ -216,6 +228,7 @@ class Run(System):
         )
 
     def _transmit(self, transit: Transit) -> Transit:
+        """Give a packet the next number, and put it in transit."""
         self._packet_count += 1
         self.in_transit[self._packet_count] = transit = transit._replace(number=self._packet_count)
         return transit

@@ -1,6 +1,8 @@
 """Formats events, messages and processes, in the same way for errors, traces and diagrams.
 
-A *joint* step involves all processes.
+A message is written as sender.number. A *signal* is a packet without a message, such as an acknowledgement. A *joint*
+step involves all processes. `event.sender` is the process that transmitted a packet, if the event needs to name it. For
+a crash, `event.place` is non-zero if it cuts off some packets of the last step.
 """
 
 from __future__ import annotations
@@ -107,5 +109,8 @@ def _describe_packet(message: MessageId | None, sender: int | None, names: Displ
 
 
 def clarify_quiescence(explanation: str) -> str:
-    """Return an explanation for printing. Stored traces keep a shorter wording, which overlooks further sends."""
+    """Return the explanation of a stuck run as it is printed.
+
+    Results and traces store a shorter wording, which must stay as released, but overlooks that new sends are possible.
+    """
     return explanation.replace("nothing can happen any more", "without a new send, nothing more can happen")

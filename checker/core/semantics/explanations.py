@@ -1,5 +1,9 @@
 """Builds counterexamples from violating runs: finds the offending process and message, and explains the violation.
 
+A search gives only a *schedule*, the list of events. It is executed on a `Run`, the reference interpreter, and the
+final state then yields a sentence such as "process 3 delivers 2.1 although 1.1, sent to it in the causal past of 2.1,
+is not delivered there". Here 2.1 is the first message of process 2. A *copy* is a message to one of its destinations.
+
 For Minimality, a *fact* (m, d) is a piece of control information that says "process d must still get message m".
 Minimality demands exactly the required facts. A *lasso* is a run whose last steps repeat for ever; its *stem* is the
 part before them.
@@ -95,6 +99,8 @@ def replay_and_explain(run: Run, item: str | UserProperty, schedule: Schedule) -
             (p, s.failure) for p, s in run.states.items() if isinstance(s, ProgramState) and s.failure is not None
         )
         return Counterexample(schedule, f"the program fails at process {p}: {excerpt(error, 500)}", p)
+    # `words`, the docstring, is None for the papers' claims. A user's own property is evaluated again, for its
+    # arguments.
     if isinstance(item, UserProperty) and item.words is not None:
         monitor = Monitor((item,))
         if monitor.wrong_at_start(run) if last is None else monitor.wrong_after(run, before, last):
@@ -160,6 +166,7 @@ def explain_violation(run: Run, property: str, schedule: Schedule, last: StepTak
         return Counterexample(schedule, f"{text}, is not delivered there", *overtaking)
     if property == "TotalOrder" and (inverted := find_inversion(run.deliveries, run.simultaneous)):
         p, q, first, second = inverted.one, inverted.other, id_of(inverted.first), id_of(inverted.second)
+        # Name second, and blame, the process whose delivery has completed the violation.
         if schedule and getattr(schedule[-1], "process", None) == p:
             p, q, first, second = q, p, second, first
         a, b = format_message_id(first), format_message_id(second)
@@ -248,6 +255,8 @@ def _explain_minimality(run: Run, schedule: Schedule) -> Counterexample:
 
 
 def _fact_holders(run: Run, acting: int) -> Iterator[FactHolder]:
+    """Yield the state of the process `acting`, the packets in transit, and then the states of the other live
+    processes."""
     processes = [p for p in run.processes if not run.locals[p].down]
     yield from (_state_fact_holder(run, p) for p in processes if p == acting)
     for transit in run.in_transit.values():

@@ -65,7 +65,10 @@ class Transit(NamedTuple):
 
 
 class _Batch(Transit):
-    """A `Transit` that carries messages. They are no field of the tuple, because callers unpack its three."""
+    """A `Transit` with whole messages inside its control information.
+
+    `carried` is an attribute and not a fourth field, because callers unpack a `Transit` into three values.
+    """
 
     carried: frozenset[Sent] = frozenset()
 
@@ -188,6 +191,7 @@ def _apply_step(
 
     `sent` is the message that the step sends or receives, if any. `batches` is as in `after_send`.
     """
+    # First the deliveries, in order: each extends the causal past against which the next one is checked.
     past, violated, delivered = local.past, set(), []
     is_atomic = type(step.delivered) is AtomicDelivery
     for message in step.delivered:
@@ -212,6 +216,7 @@ def _apply_step(
         )
         if not all(is_deliverable(each, past, process) for each in first_deliveries):
             violated.add("CausalOrder")
+    # Then the packets, each with the sends of its message and of those inside its control information.
     transits = []
     for packet in sorted(step.packets, key=lambda p: p.to):
         packet_send = None

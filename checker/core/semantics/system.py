@@ -4,6 +4,10 @@ It follows docs/guides/checking.md in plain Python, apart from the search engine
 steps, its *alternatives*. On a *rendezvous* channel a send and the receipts of its packets form one step. A `Transit`
 is a packet in transit, and a *copy* a pair (message, destination). A *scenario* scripts the sends and some arrivals. In
 a *joint* step all processes change their states together.
+
+`System` only answers questions; its subclass `Run` executes events. Each `_why_not_*` method returns the reason why an
+event is not enabled, or None if it is. A packet *waits* in transit while the model returns no step for it, whereas a
+*held* message has been received but not delivered. `transit.key` is equal for packets with identical contents.
 """
 
 from __future__ import annotations
@@ -30,6 +34,7 @@ Outcome = TypeVar("Outcome")
 Item = TypeVar("Item")
 
 MAX_COMBINATIONS = 1024
+"""The most ways in which the alternatives of a send and of its receipts may combine in one rendezvous."""
 
 
 def combine_receipts(
@@ -100,6 +105,7 @@ class System:
         self.locals: dict[int, LocalState] = {p: LocalState(calls.start(p)) for p in self.processes}
         self.in_transit: dict[int, Transit] = {}
         self.faults: dict[str, int] = dict.fromkeys(FAULT_KINDS, 0)
+        """How many faults of each kind have happened."""
         self.deliveries: tuple[tuple[Message, ...], ...] = ((),) * bounds.processes
         """For each process, the messages that it has delivered, in order. Not part of `global_state`."""
         self.simultaneous: frozenset[tuple[int, int]] = frozenset()
@@ -355,6 +361,7 @@ class System:
         return self._why_not_arrive(transit)
 
     def _why_not_arrive(self, transit: Transit) -> str | None:
+        """Return which message the scenario wants to arrive before this packet; None if there is none."""
         at = transit.packet.to
         if self.scenario is not None and transit.sent is not None:
             for other in required_arrivals(self.scenario, at, transit.sent.id, self.bounds.channel):
@@ -403,6 +410,8 @@ class System:
         return tuple(sorted(cut, key=lambda t: t.number))
 
     def _has_arrived(self, message: MessageId, at: int) -> bool:
+        """Return whether a message has arrived in the sense of a scenario: it is delivered, held, or cannot be
+        received."""
         if (message, at) in self.locals[at].past.delivered or (message, at) in self.held():
             return True
         copies = [t for t in self.in_transit.values() if t.copy == (message, at)]

@@ -3,6 +3,18 @@
 A *lasso* is a run whose last steps repeat for ever. A *fact* (m, d) says "process d must still get message m". A state
 is *quiescent* (`not run.moves()`) if nothing can happen without a new send by the application. A process *holds* a
 message from its receipt to its delivery; the message is *deliverable* once all that must precede it is delivered there.
+
+CausalOrder and Integrity are decided at each delivery, in `local_steps`. The others are violated as follows:
+
+- FifoOrder: a process delivers two messages of one sender in the wrong order.
+- TotalOrder: two processes deliver two messages in opposite orders.
+- Delivery: a sent message is never delivered at a destination that is up.
+- Agreement: the same, for a message that another process has delivered.
+- SendProgress: the algorithm refuses a send for ever.
+- NoNeedlessDelay: a deliverable message is held, or its packet is refused.
+- Minimality: a state or packet asserts other facts than exactly those that causal order requires.
+
+"Never" and "for ever" mean in a quiescent state, or throughout a fair loop.
 """
 
 from __future__ import annotations
@@ -152,9 +164,12 @@ class LoopMonitor:
     def __init__(self, property: str = "Delivery") -> None:
         self._property = property
         self._start_state: tuple[object, ...] | None = None
+        """The global state in which the loop began."""
         self._always_enabled: set[FairAction] = set()
+        """The actions that were enabled in every state of the loop. It is fair if all of them are among `_executed`."""
         self._executed: set[FairAction] = set()
         self._forced: tuple[InternalEvent, ...] = ()
+        """The internal steps that fairness demands in the latest state."""
         self.refused: list[tuple[int, frozenset[int]]] = []
         """The sends that every state of the loop refuses."""
 

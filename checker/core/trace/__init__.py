@@ -5,6 +5,7 @@
 - Printing and replay: `text`, `replay`.
 - Why a message is stuck or too early: `reasons` and `reason_text`. `probed_calls` repeats a call of the model with
   `probes`, which record its `evaluations`; `causes` selects the tests that decided.
+- Fields that older trace files have only as text: `legacy_text`.
 
 The same run always gives the same bytes.
 """

@@ -1,7 +1,13 @@
 """Checks that the steps of an untrusted trace fit together, for example that a received packet was sent.
 
-`step.taken` is the number of the packet that a step receives, duplicates or loses. `packet.met` says that a packet is
-received in the step that sends it (a rendezvous).
+The parser has checked each field alone. After this check too, the code that prints or draws a trace can look up any
+packet or message without failing. No model is run; the check only tracks what is in transit, and who is down.
+
+In a step, `taken` is the number of the packet that it receives, duplicates or loses, `packets` are the new ones, and
+`cut` has the numbers of those that a crash keeps from leaving. `id` is its message as (sender, number). Afterwards,
+`waiting` are the packets that their receivers refuse, and `held` the (message, process) that have arrived but are not
+delivered. A *joint* step changes all processes. `packet.met` says that a packet is received in the step that sends it
+(a rendezvous), and `packet.carries` lists further messages inside it.
 """
 
 from __future__ import annotations
@@ -37,11 +43,14 @@ class _ConsistencyChecker:
     def __init__(self, processes: int) -> None:
         self.processes = range(1, processes + 1)
         self.sent: dict[MessageId, frozenset[int]] = {}
+        """The destinations of each message so far."""
         self.sent_before_restart: set[tuple[MessageId, int]] = set()
         """(message, sender) for each message whose sender has restarted since."""
         self.send_counts = dict.fromkeys(self.processes, 0)
         self.in_transit: dict[int, TracePacket] = {}
+        """The packets by number, the oldest first."""
         self.last_packet = 0
+        """The number of the latest packet."""
         self.down: set[int] = set()
 
     def check_step(self, step: TraceStep) -> None:
@@ -89,6 +98,7 @@ class _ConsistencyChecker:
             raise TraceFormatError("only a process that takes part can deliver")
 
     def _check_send(self, step: TraceStep) -> None:
+        """Check that a send has the next number of its sender, and record its destinations."""
         assert step.message is not None and step.process is not None
         sender = step.process
         number = self.send_counts[sender] = self.send_counts[sender] + 1
@@ -111,6 +121,7 @@ class _ConsistencyChecker:
                 raise TraceFormatError(f"the packet is at place {index} of those from {packet.sender}")
 
     def _check_new_packets(self, step: TraceStep) -> None:
+        """Check the numbers, messages and senders of the packets that a step transmits."""
         for packet in step.packets:
             self.last_packet += 1
             if packet.number != self.last_packet:
@@ -121,6 +132,7 @@ class _ConsistencyChecker:
                 raise TraceFormatError("only the packets of a send can be received in the same step")
             if step.kind != "duplicate" and packet.sender not in {state.process for state in step.states}:
                 raise TraceFormatError("a packet must come from a process that takes part")
+        # A crash may transmit signals without a message, by which the failure detector tells the other processes.
         are_notices = step.kind == "crash" and all(packet.message is None for packet in step.packets)
         if step.kind in ("joint", "lose", "crash", "restart") and step.packets and not are_notices:
             raise TraceFormatError("such a step transmits nothing")

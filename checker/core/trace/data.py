@@ -1,4 +1,12 @@
-"""The data classes of a trace: the run's parameters, every step, every state, and the violation."""
+"""The data classes of a trace: one recorded run, with its parameters, every step, every state, and the violation.
+
+`recorder` builds a `Trace`, `file` and `parser` store and read it, and everything that prints, draws or replays a run
+starts from it. It holds no object of the model: states and packet contents are `Value`s, encoded as JSON data.
+
+Most traces are runs of a Python model. The same classes serve for runs of an external *program*, of the *replicas* of a
+replicated data type (each state is then a *view*: the data as that replica shows it), and for excerpts of logs. A
+*joint* step changes all processes at once. A message id is (sender, number), and processes count from 1.
+"""
 
 from __future__ import annotations
 
@@ -157,9 +165,11 @@ class FailingStep(NamedTuple):
 
 @dataclass(frozen=True)
 class Violation:
-    """The violated property with an explanation. The other fields are as in `Counterexample`.
+    """The violated property with an explanation.
 
-    `step` is the number of the violating step if the run continues after it; None if it is the last step.
+    `process` is where it is violated, `message` the offending message, and `before` the one that this should have
+    waited for. If the run repeats for ever, `loop` is the number of steps before the repeated part. `step` is the
+    number of the violating step if the run continues after it; None if it is the last step.
 
     The last three fields hold as values what the explanation says in words. Older traces lack them, so read them
     through `Trace.failing_step`, `Trace.replica_error` and `Trace.is_about_last_step`.
@@ -218,8 +228,11 @@ class Trace:
     """
 
     tool: str
+    """The name and version of the tool that wrote the trace."""
     source: str
+    """What produced the run, such as "precede check"."""
     model: str
+    """The model as the user named it: "ks", "ks@oldest" (with a wrapper), or "path/to/file.py:Class"."""
     title: str
     readings: dict[str, str]
     """The selected interpretation of each ambiguous step of the paper: id -> variant letter."""
@@ -272,6 +285,7 @@ class Trace:
             return None
         delivered = self.steps[self.violated_after - 1].delivered
         named = [copy for copy in delivered if copy == (violation.message, violation.process)]
+        # If the violation does not name one of the step's deliveries, there must be only one to choose from.
         return next(iter(named or delivered), None) if named or len(set(delivered)) == 1 else None
 
     @property
@@ -363,7 +377,8 @@ class Trace:
         return legacy_text.is_about_last_step(self.violation.property, self.violation.explanation)
 
     def without_waits_of_failure(self) -> Trace:
-        """Return the trace to show: a failed program takes no more packets, but that is no wait of its algorithm."""
+        """Return the trace as it is to be shown. A program that has failed takes no more packets. That is no decision
+        of its algorithm, so its last step is shown with no new waiting or held messages."""
         if not self.ends_in_program_failure:
             return self
         *earlier, last = self.steps

@@ -1,8 +1,13 @@
 """Records the expressions that one call of a model evaluates, with their values and where these came from.
 
-The code of `probes` reports to a `Probe`, one for each call of a function. To tell the tests of one buffered message
-from those of another, each evaluation has a *subject*: the message from whose *entry* its operands derive. An entry is
-a packet, or a tuple or record with one message, such as (sender, stamp, message).
+This is the raw material for explaining why a message waits or is delivered too early; `causes` selects from it. The
+module `probes` rewrites the model's functions so that each expression `e` becomes `probe.leave(probe.enter(i), e)`,
+where `i` is the index of its `Site`: its syntax, and its `role`, such as "test" or "result". Each call of a function
+gets its own `Probe`, which adds an `Evaluation` to the common `Log` for each such expression.
+
+A model often loops over a buffer of undelivered messages. It keeps each in an *entry*: a packet, or a tuple or record
+with one message, such as (sender, stamp, message). To tell the tests of one message from those of another, each
+evaluation has a *subject*: the message from whose entry its value was computed, as in `entry.stamp[k] > clock[k]`.
 """
 
 from __future__ import annotations
@@ -23,9 +28,11 @@ from .values import encode, format_named
 MAX_EVALUATIONS = 50_000
 MAX_VALUE_LENGTH = 120
 MAX_ENTRY_FIELDS = 12
+"""A tuple or record with more fields is not taken for an entry."""
 COLLECTIONS = (tuple, list, deque, set, frozenset, dict)
 SCALARS = (type(None), bool, int, float, str)
 DECISIONS = ("test", "match", "except")
+"""The roles of the sites that choose a branch: a condition, what `match` inspects, and an exception handler."""
 
 
 class TooManyEvaluations(BaseException):
@@ -33,7 +40,7 @@ class TooManyEvaluations(BaseException):
 
 
 class Subject(NamedTuple):
-    """A message, the `time` at which the code picked up its entry, and whether a loop did that."""
+    """A message, and the `time` at which the code picked up its entry. `is_item`: it did so as the item of a loop."""
 
     message: MessageId
     time: int
@@ -42,23 +49,31 @@ class Subject(NamedTuple):
 
 @dataclass(eq=False)
 class Evaluation:
-    """One evaluation of a site, or one item of an iterable. `time` counts the evaluations of the call."""
+    """One execution of an expression, or one item that a loop takes from an iterable."""
 
     site: Site
     probe: Probe
+    """The call of the function in which it ran."""
     time: int
+    """Its position in `Log.evaluations`, from 1."""
     parent: Evaluation | None
+    """The evaluation that it is part of. That may be a call expression in the calling function."""
     guard: Evaluation | None
+    """The innermost test in whose branch it lies."""
     operands: list[Evaluation] = field(default_factory=list)
+    """The evaluations of its subexpressions."""
     value: Any = None
     shown: str = ""
     """The value as text, made at once, because the model may change the value later."""
     truth: bool | None = None
+    """Its Boolean value; None if it has raised, or if asking for that could run the user's code."""
     entry: MessageId | None = None
+    """The message, if the value is one, or is an entry of one."""
     held: frozenset[MessageId | None] = frozenset()
-    """For a dict, the messages of which its values were, or held, entries at that time."""
+    """For a dict: the messages whose entries it held at that time, directly or in a collection."""
     subject: Subject | None = None
     callee: Probe | None = None
+    """The latest call of a rewritten function that this expression has made."""
     variable: Variable | None = None
     """For a name, what had been done to its variable by then."""
     iterable: Evaluation | None = None
@@ -67,9 +82,11 @@ class Evaluation:
 
 
 class Variable(NamedTuple):
-    """A local variable: its last assignment, the time of the one before, and the `+=` and the tests that followed.
+    """The history of a local variable.
 
-    `tests` are those with a branch that changes the variable. `target` is the left side of the assignment.
+    `origin` is the value that was last assigned, `target` the left side of that assignment, and `earlier` the time of
+    the assignment before it, or 0. Since then, `updates` were the right sides of `+=` and the like, and `tests` the
+    tests with a branch that changes the variable.
     """
 
     origin: Evaluation
@@ -80,13 +97,16 @@ class Variable(NamedTuple):
 
 
 class Log:
-    """All evaluations of one call of a model in `state`, in the order in which they began."""
+    """All evaluations of one call of a model, in the order in which they began."""
 
     def __init__(self) -> None:
         self.evaluations: list[Evaluation] = []
         self.stack: list[Evaluation] = []
+        """The evaluations that have begun and not ended, the innermost last."""
         self.calls: list[Probe] = []
+        """The calls of rewritten functions. The first is that of the model's method."""
         self.raised: Evaluation | None = None
+        """The operand of the latest `raise`."""
         self.is_paused = False
         """True while a value is inspected, which may run probed code, such as a `__hash__`."""
 
@@ -103,6 +123,8 @@ class FunctionLog(NamedTuple):
 
 
 class _IdleProbe:
+    """Stands in for a `Probe` while the log is paused, and records nothing."""
+
     def enter(self, index: int) -> None:
         return None
 
@@ -113,20 +135,26 @@ class _IdleProbe:
 
 
 class Probe:
-    """One call of a function. `caller` is the evaluation during which it began, and `result` its last result."""
+    """Records one call of a function. `sites` are its expressions, and `parameters` its arguments by name."""
 
     def __init__(self, log: Log, sites: Sequence[Site], parameters: dict[str, Any]) -> None:
         self.log, self.sites = log, sites
         self.caller = log.stack[-1] if log.stack else None
+        """The evaluation during which the call began; None for the outermost call."""
         self.result: Evaluation | None = None
+        """What it has last returned or yielded."""
         self.decisions: list[Evaluation] = []
+        """Its evaluations that chose a branch."""
         self.variables: dict[str, Variable] = {}
         self._latest: dict[Site | None, Evaluation] = {}
+        """For each test, its latest evaluation, which is the `guard` of the code in its branches."""
         self._parameters = parameters
         self._began = len(log.evaluations)
+        """The time at which the call began, and so picked up its arguments."""
         log.calls.append(self)
         if self.caller is not None:
             self.caller.callee = self
+            # A parameter continues the history of the caller's argument that is the same object.
             arguments = {id(argument.value): argument for argument in self.caller.operands}
             self.variables = {n: Variable(arguments[id(v)]) for n, v in parameters.items() if id(v) in arguments}
 
@@ -178,6 +206,7 @@ class Probe:
             yield value
 
     def _add(self, site: Site) -> Evaluation:
+        """Append a new evaluation to the log, as an operand of the one that is running."""
         log = self.log
         if len(log.evaluations) >= MAX_EVALUATIONS:
             raise TooManyEvaluations
@@ -196,6 +225,7 @@ class Probe:
         return next((call.variables[name] for call in enclosing), None)
 
     def _assign(self, target: ast.expr | None, value: Evaluation) -> None:
+        """Record the assignment of `value`, or the update by it, in the history of each variable in `target`."""
         for name in (node.id for node in _stored_names(target)):
             old = self.variables.get(name)
             if value.site.role != "update":
@@ -204,12 +234,14 @@ class Probe:
                 self.variables[name] = old._replace(updates=(*old.updates, value))
 
     def _decide(self, test: Evaluation) -> None:
+        """Record a test, also in the history of each variable that one of its branches changes."""
         self.decisions.append(test)
         self._latest[test.site] = test
         for name in {name for branch in test.site.branches.values() for name in branch.changes} & set(self.variables):
             self.variables[name] = self.variables[name]._replace(tests=(*self.variables[name].tests, test))
 
     def _inspect(self, evaluation: Evaluation, value: Any) -> None:
+        """Store the value of an evaluation, with all that must be read from it before the model can change it."""
         evaluation.value = value
         self.log.is_paused = True
         try:
@@ -223,11 +255,15 @@ class Probe:
             self.log.is_paused = False
 
     def _find_subject(self, evaluation: Evaluation) -> Subject | None:
+        """Return the message that a value is about. Most values inherit it from their operands; an entry starts
+        anew."""
         inherited, value = _inherited_subject(evaluation), evaluation.value
         if evaluation.entry is None:
+            # A collection that holds the entry is a buffer, and is about no single message.
             is_buffer = inherited is not None and inherited.message in map(find_entry, _parts_of_collection(value))
             return None if is_buffer else inherited
-        # A bare message that derives from an entry is its own, or one on which it depends.
+        # A `Message` that was read from an entry may be another one, for which the entry waits: the subject stays.
+        # It also stays if a variable merely holds the entry that was picked up earlier.
         if inherited and (
             isinstance(value, Message) or (evaluation.variable and inherited.message == evaluation.entry)
         ):
@@ -268,7 +304,10 @@ def _subject_of_flag(variable: Variable) -> Subject | None:
 
 
 def find_entry(value: Any, depth: int = 2) -> MessageId | None:
-    """Return the message of which a value is an entry, or None. A buffer with one message is no entry."""
+    """Return the message of which a value is an entry, or None. A buffer with one message is no entry.
+
+    This is a guess: an entry has at least two fields, and exactly one message within `depth` levels of nesting.
+    """
     if isinstance(value, Packet):
         value = value.message
     if isinstance(value, Message):

@@ -1,7 +1,11 @@
 """Computes from a trace when each packet is sent, waits and is received, and how long arrived messages are held.
 
-A packet *waits* while its receiver refuses it; a message is *held* from its receipt to its delivery. `step.taken` is
-the packet that a step receives, duplicates or loses; `packet.met` says that it is received in the step that sends it.
+A trace lists steps, but a space-time diagram needs intervals: an arrow for each packet, and a bar for each wait.
+
+A packet *waits* in transit while its receiver refuses it. A message is *held* from its receipt to its delivery. Each
+step lists both as they are after it, in `waiting` and `held`. `step.taken` is the number of the packet that it
+receives, duplicates or loses, and `step.cut` has those that a crash keeps from leaving. `packet.met` says that a packet
+is received in the step that sends it. A message id is (sender, number), and a *copy* is (message id, process).
 """
 
 from __future__ import annotations
@@ -63,6 +67,7 @@ def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
         released.update({number: i for number in refused_before if number in waits and number not in ended})
         for number in refused:
             released.pop(number, None)
+        # A refused packet begins to wait now, unless an older one on its FIFO channel is still on its way.
         blocked_channels = set()
         for packet in under_way:
             if packet.number in refused and (packet.sender, packet.to) not in blocked_channels:
@@ -106,6 +111,7 @@ def sender_waits(trace: Trace) -> tuple[HoldInterval, ...]:
     since: dict[MessageId, int] = {}
     dests = {step.id: step.message.dests for step in trace.steps if step.message}
     for i, step in enumerate(trace.steps):
+        # A send begins a wait, unless the message is already held at all its destinations.
         if step.is_send and step.message and step.id and any((step.id, d) not in step.held for d in step.message.dests):
             since[step.id] = i
         departed = {message for packet in step.packets for message in (packet.message, *packet.carries)}

@@ -1,6 +1,11 @@
-"""Parses an untrusted trace, checking every value before it is used.
+"""Turns the decoded JSON of an untrusted trace file into a `Trace`, checking every value before it is used.
 
-Version 1 of the format is still read. Its missing fields get defaults or are derived from the others.
+`JsonFields` checks the type and range of one field, and names its path in the error. The `MAX_*` limits only keep a
+damaged file from exhausting memory. `check_consistency` then checks that the steps fit together. The classes in `data`
+say what each field means; `n` is the number of processes throughout.
+
+A field that was added to the format later is read only if it is present. Version 1 of the format is still read too. Its
+missing fields get defaults or are derived from the others.
 """
 
 from __future__ import annotations
@@ -37,6 +42,7 @@ from .values import MAX_EXACT_INT, Value, is_set, printable
 
 MAX_SENDS = 1_000_000
 MAX_COPIES = 100_000
+"""The longest list of packets, deliveries or the like."""
 MAX_PACKETS = 10_000_000
 MAX_GROUPS = 10_000
 MAX_NAME_LENGTH = 200
@@ -83,6 +89,7 @@ def parse_trace(document: object) -> Trace:
 
 
 def _parse_bounds(fields: JsonFields, is_version_1: bool) -> Bounds:
+    """Parse the bounds. Those with "operations" belong to a run of replicas of a data type, and have more fields."""
     processes = fields.integer("processes", 2, 62)
     faults: dict[str, Any] = {}
     groups: tuple[frozenset[int], ...] = ()
@@ -131,6 +138,7 @@ def _is_integer(value: Value) -> bool:
 
 
 def _parse_program(fields: JsonFields, bounds: Bounds, steps: int) -> Recording:
+    """Parse the command of an external program, and its inputs and answers in a run of `steps` steps."""
     n = bounds.processes
     exchanges = tuple(
         Exchange(e.integer("step", 0, steps), e.integer("process", 1, n), e.string("input"), e.string("answer"))
@@ -188,6 +196,7 @@ def _parse_failing_step(violation: JsonFields, processes: int) -> FailingStep:
 
 
 def _parse_sides(top: JsonFields) -> tuple[str, str]:
+    """Parse the names of the two models in a trace of `precede compare`."""
     names = top.strings("sides", 2)
     if len(names) != 2:
         raise TraceFormatError("sides: must be the names of two models")
@@ -195,6 +204,7 @@ def _parse_sides(top: JsonFields) -> tuple[str, str]:
 
 
 def _parse_reasons(top: JsonFields, bounds: Bounds, steps: int) -> tuple[Reason, ...]:
+    """Parse the tests in the model's source that explain why messages are stuck, or were delivered wrongly."""
     n, reasons = bounds.processes, []
     for one in top.objects("reasons", MAX_REASONS):
         if (kind := one.string("kind")) not in REASON_KINDS:

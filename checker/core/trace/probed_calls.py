@@ -1,7 +1,10 @@
-"""Repeats one call of a model with probes in its functions, and returns what it evaluated.
+"""Repeats one call of a model, and returns a log of the expressions that it evaluated, with their values.
 
-The call gets copies of its arguments, like every call that the checker repeats. The functions have their own code back
-when it returns.
+`reasons` uses this to explain a counterexample in terms of the user's own code. `_find_functions` finds the functions
+that the method may call. For the duration of the call, their `__code__` is replaced by code with *probes*, which report
+each value (`probes`).
+
+The call gets copies of its arguments, and the model's caches are set aside, so it leaves no mark on later calls.
 """
 
 from __future__ import annotations
@@ -64,6 +67,7 @@ def _probes_inserted(functions: Sequence[FunctionType], log: Log) -> Iterator[No
 def _find_functions(model: Model, method: str) -> list[FunctionType]:
     """Return the model's functions that `method` may call, judging by the names that their code uses."""
     named = _NamedFunctions(model).by_name
+    # Methods such as `__le__` are called without being named, so all of them are included, after the named ones.
     operators = [name for name in named if name.startswith("__") and name not in ("__init__", "__post_init__")]
     found: dict[FunctionType, None] = {}
     seen = {method, *operators}
@@ -87,7 +91,9 @@ class _NamedFunctions:
     def __init__(self, model: Model) -> None:
         self.by_name: dict[str, list[FunctionType]] = {}
         self._packages = {cls.__module__.partition(".")[0] for cls in type(model).__mro__ if cls not in Model.__mro__}
+        """The top-level packages of the model's classes."""
         self._seen: set[tuple[str, int]] = set()
+        """(name, address) of what was visited. A function may have several names; a class or module counts once."""
         self._visit("", type(model))
         self._visit_namespace(getattr(model, "__dict__", {}))
 
@@ -104,6 +110,7 @@ class _NamedFunctions:
             self._visit(str(name), value)
 
     def _visit(self, name: str, value: Any) -> None:
+        """Record `value` if it is a function of the model, and visit the namespaces to which it leads."""
         key = "" if isinstance(value, type | ModuleType) else name, id(value)
         if key in self._seen:
             return
@@ -134,6 +141,6 @@ def _wrapped_functions(value: Any) -> list[Any]:
     if isinstance(value, partial | cached_property):
         return [value.func]
     if isinstance(value, FunctionType):
-        cells = [cell for cell in value.__closure__ or () if cell != type(cell)()]
+        cells = [cell for cell in value.__closure__ or () if cell != type(cell)()]  # not the empty cells
         return [cell.cell_contents for cell in cells if isinstance(cell.cell_contents, FunctionType)]
     return [value.__wrapped__] if type(value).__name__ == "_lru_cache_wrapper" else []

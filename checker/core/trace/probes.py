@@ -1,9 +1,12 @@
-"""Compiles a copy of a model's function in which every expression reports its value to a probe.
+"""Compiles a copy of a model's function in which every expression reports its value to a recorder, the *probe*.
+
+That lets precede tell a user which test in their code made a message wait, and with which values:
 
     if stamp[k] > clock[k]:    becomes    if __probe__.leave(__probe__.enter(7), stamp[k] > clock[k]):
 
-and so on for the operands. Each expression is still evaluated once, and in Python's order. The number is the index of a
-`Site`, which has what the source says about that expression. `evaluations` implements the probe.
+and so on for the operands. `leave` returns the value that it is given, so each expression is still evaluated once, and
+in Python's order. The number is the index of a `Site`, which has what the source says about that expression.
+`evaluations` implements the probe, and `probed_calls` runs the new code in place of the old.
 """
 
 from __future__ import annotations
@@ -27,7 +30,11 @@ COMPREHENSIONS = (ast.GeneratorExp, ast.ListComp, ast.SetComp, ast.DictComp)
 
 
 class Branch(NamedTuple):
-    """What a branch can do: the source of the `results` that it returns, yields or raises, and the names it changes."""
+    """What the statements in one branch of a test can do.
+
+    `results` has the source text of whatever they return, yield or raise. `changes` has the variables that they assign
+    or call a method of. The flags say whether they contain a `break`, a `continue` or a `raise`.
+    """
 
     results: frozenset[str] = frozenset()
     changes: frozenset[str] = frozenset()
@@ -49,6 +56,7 @@ class Site:
     text: str
     guard: Site | None
     loops: tuple[ast.AST, ...]
+    """The `for` and `while` statements around it, the innermost last."""
     role: str = ""
     target: ast.expr | None = None
     """The variable or the pattern to which the value, or each item of an iterable, is assigned."""
@@ -81,6 +89,7 @@ def with_log(code: CodeType, log: object) -> CodeType:
 
 @lru_cache(maxsize=512)
 def _compile(code: CodeType, file: str, source: str) -> ProbedCode | None:
+    """Do the work of `compile_with_probes`, given the present `source` of the function's file."""
     definition = _find_definitions(source).get((code.co_name, code.co_firstlineno))
     if definition is None:
         return None
@@ -107,6 +116,8 @@ def _find_definitions(source: str) -> dict[tuple[str, int], ast.FunctionDef]:
 
 def _compile_definition(definition: ast.FunctionDef, like: CodeType) -> CodeType:
     """Compile a function alone, but with the free variables and the private names (`self.__x`) of `like`."""
+    # The definition is put into a class inside a function. The function's parameters provide the free variables, and
+    # the class has the name of the real one, on which the mangling of private names depends.
     scopes = like.co_qualname.split(".")
     owners = [name for name, inner in pairwise(scopes) if "<locals>" not in (name, inner)]
     free = ", ".join(name for name in like.co_freevars if name != "__class__")
@@ -131,6 +142,7 @@ def _is_source_of(fresh: CodeType, running: CodeType) -> bool:
 
 
 def _summarize(statements: Sequence[ast.stmt]) -> Branch:
+    """Return what a block of statements can do."""
     results, changes = set(), set()
     nodes = [node for statement in statements for node in ast.walk(statement)]
     for node in nodes:
@@ -144,12 +156,16 @@ def _summarize(statements: Sequence[ast.stmt]) -> Branch:
 
 
 def _call_probe(method: str, *arguments: ast.expr | int) -> ast.Call:
+    """Return the syntax of `__probe__.method(*arguments)`."""
     function = ast.Attribute(ast.Name(PROBE, ast.Load()), method, ast.Load())
     return ast.Call(function, [ast.Constant(a) if isinstance(a, int) else a for a in arguments], [])
 
 
 class _ProbeInserter(ast.NodeTransformer):
-    """Inserts probes into one function. The fields describe the position of the node that is being visited."""
+    """Inserts probes into one function, and lists its `sites`.
+
+    `guard` and `loops` are as in `Site`, for the node that is being visited. `depth` counts the expressions around it.
+    """
 
     def __init__(self, file: str, source: str) -> None:
         self.file, self.lines, self.sites = file, source.split("\n"), list[Site]()
@@ -237,6 +253,7 @@ class _ProbeInserter(ast.NodeTransformer):
         return probed
 
     def _visit_block(self, statements: Sequence[ast.stmt]) -> list[ast.stmt]:
+        """Visit statements. A test in one of them does not guard the next."""
         block, guard = [], self.guard
         for statement in statements:
             block.append(self.visit(statement))
@@ -247,6 +264,7 @@ class _ProbeInserter(ast.NodeTransformer):
         outer, self.guard, self.loops = self.loops, None, ()
         names = [a.arg for a in (*node.args.posonlyargs, *node.args.args, *node.args.kwonlyargs)]
         parameters = ", ".join(f"{name!r}: {name}" for name in names)
+        # A first statement gets the probe for this call. A last `return None` makes the implicit result visible.
         begin = ast.parse(f"{PROBE} = {PLACEHOLDER!r}.begin({{{parameters}}})").body
         end = ast.Return(None, lineno=node.end_lineno or node.lineno, col_offset=0)
         node.body = [*begin, *self._visit_block([*node.body, end])]

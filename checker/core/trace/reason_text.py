@@ -1,4 +1,15 @@
-"""Words why the messages of a counterexample are stuck, or were delivered too early, for the terminal and the page."""
+"""Puts into words why the messages of a counterexample are stuck, or were delivered too early.
+
+The input is a trace with its `Reason`s: for a message and a process, the tests in the model's source that decided
+(`Condition`s). The terminal prints `explanation_lines`, and the HTML viewer formats `explain_messages`. For example:
+
+    Why 1.2 waits at 3: in the final state, receive refuses it here:
+      model.py:14: `stamp[k] > clock[k]` is true
+        stamp[2] = 2, clock[2] = 0
+
+Here 1.2 is the second message of process 1. A message waits in one of two ways: the model *refuses* its packet, which
+stays in transit; or it has taken it into a buffer in its state, and *passes it over* when it scans that buffer.
+"""
 
 from __future__ import annotations
 
@@ -82,6 +93,7 @@ def _explain_delivery(trace: Trace, reason: Reason) -> Explanation:
 
 
 def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason | None) -> Explanation:
+    """Explain one stuck message, with the final state of its process. `reason` is None if no test is known."""
     name, last = trace.names.message(message), trace.steps[trace.violated_after - 1]
     state = trace.state_before(trace.violated_after, process)
     is_refused = any((one.message, one.at) == (message, process) for one in last.waiting)
@@ -101,6 +113,7 @@ def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason
 
 
 def _describe_wait(trace: Trace, reason: Reason | None, is_refused: bool) -> str:
+    """Return the end of the sentence "Why ... waits at ...:". `is_refused`: the message's packet is in transit."""
     if reason is None or not reason.conditions:
         who, excuse = ("program", NO_SOURCE_OF_PROGRAM) if trace.program else ("model", NO_SOURCE_OF_MODEL)
         return f"the {who} {'refuses it' if is_refused else 'holds it back'}. {excuse}"
@@ -115,11 +128,13 @@ def _describe_wait(trace: Trace, reason: Reason | None, is_refused: bool) -> str
 
 
 def _index_remark(trace: Trace, reason: Reason) -> tuple[str, ...]:
+    """Return a warning if the values show an index, while the rest of the trace counts from 1, as the paper does."""
     has_index = any("[" in row.partition(" = ")[0] or "] = " in row for one in reason.conditions for row in one.values)
     return ("Indices in these tests are Python's, from 0.",) if has_index and trace.first_index else ()
 
 
 def _fields_holding(state: Value, message: MessageId) -> tuple[str, ...]:
+    """Return the names of the fields of an encoded state in which a message occurs."""
     return tuple(name for name, _ in format_fields(state, lambda part: holds_message(part, message)))
 
 

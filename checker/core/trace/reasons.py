@@ -1,6 +1,16 @@
-"""Finds out why a message of a counterexample is stuck, or was delivered too early.
+"""Finds out why a message of a counterexample is stuck, or was delivered too early, in terms of the model's source.
 
-It repeats, with probes, the few calls of the recorded run that decided about the message. The search is not traced.
+The search records nothing of that. Instead, this module repeats the few calls of the finished run that decided about
+the message, with a `Log` of the expressions that they evaluate (`probed_calls`). `causes` picks the deciding tests from
+the log. The result is a `Reason`, of one of four kinds:
+
+- "admitted": the tests that the message passed before its wrong delivery.
+- "refused": the tests by which the model declines to receive its packet, which stays in transit.
+- "passed over": the message is in the model's own buffer, and this test last left it there.
+- "untested": no call has looked at the buffered message, so the last test of the process is all there is to show.
+
+In a `StepTaken` of the run, `taken` is the packet received, `met` has the numbers of the packets that were received in
+the step that sent them, and `waiting` has the packets that their receivers refuse afterwards.
 """
 
 from __future__ import annotations
@@ -49,6 +59,8 @@ def find_reasons(
 
 
 class _ReasonFinder:
+    """Repeats calls of one run. `initial` has the initial state of each process, and `steps` end at the violation."""
+
     def __init__(self, model: Model, initial: Sequence[State], steps: Sequence[StepTaken]) -> None:
         self.model, self.initial, self.steps = model, initial, steps
 
@@ -66,9 +78,12 @@ class _ReasonFinder:
     def explain_wait(self, message: MessageId, process: int) -> Reason | None:
         """Return the test that refuses a message in the last state, or that last passed it over in a buffer."""
         state, end = self._state_after(len(self.steps), process), len(self.steps)
+        # First case: the packet is still in transit.
         refused = [transit for transit in self.steps[-1].waiting if transit.packet.to == process]
         if copies := [transit.packet for transit in refused if transit.message == message]:
             return self._explain_refusal(message, _receipt(end, state, copies[0], None))
+        # Otherwise it is buffered. Go back through the calls that may have scanned the buffer, beginning with
+        # `internal` in the final state.
         calls = list(self._calls_at(process))[:MAX_CALLS]
         if type(self.model).internal is not Model.internal:
             calls.insert(0, _Call(end, process, "internal", (state,), None))
@@ -88,6 +103,7 @@ class _ReasonFinder:
         return fallback
 
     def _explain_refusal(self, message: MessageId, call: _Call) -> Reason | None:
+        """Return the tests because of which `call` gives no step, as the reason why `message` waits."""
         if (log := self._repeat(call)) is None:
             return None
         return Reason("refused", message, call.process, call.step, call.method, describe_conditions(find_refusal(log)))
@@ -122,10 +138,12 @@ class _ReasonFinder:
         return log if any(is_same_value(encode(step.state), expected) for step in outcomes) else None
 
     def _state_after(self, number: int, process: int) -> State:
+        """Return the state of a process after the first `number` steps; None if it is down."""
         changes = (state for step in reversed(self.steps[:number]) for p, state in step.states if p == process)
         return next(changes, self.initial[process - 1])
 
     def _deliveries(self, number: int) -> list[Delivery]:
+        """Return (message, process) for each delivery in step `number`, counted from 1."""
         return [((message.sender, message.number), at) for message, at in self.steps[number - 1].deliveries]
 
     def _delivered_since(self, call: _Call, log: Log, time: int) -> tuple[MessageId, ...]:
@@ -137,6 +155,7 @@ class _ReasonFinder:
 
 
 def _receipt(number: int, before: State, packet: Packet | Signal, after: State | None) -> _Call:
+    """Return the call that offers `packet` to its receiver in step `number`, with the states around that call."""
     if is_crash_notice(packet):
         return _Call(number, packet.to, "peer_crashed", (before, packet.sender), after)
     return _Call(number, packet.to, "receive" if isinstance(packet, Packet) else "signal", (before, packet), after)

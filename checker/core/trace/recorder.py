@@ -1,6 +1,11 @@
-"""Records a trace by executing a schedule (a sequence of events) on the reference interpreter.
+"""Records a trace by executing a schedule (a sequence of events) on the reference interpreter, `Run`.
 
-Each event gives a `StepTaken`, whose field `taken` is the packet that it received, duplicated or lost.
+A search finds only the events of a counterexample. Executing them again in plain Python gives all states and packets,
+and confirms that the run is possible. These values are encoded as JSON data, so that a trace needs no model to be read.
+
+Each event gives a `StepTaken`, whose field `taken` is the packet that it received, duplicated or lost, and whose `met`
+are the packets received in the step that sent them. A `Transit` is a packet in transit. The encoding drops the names of
+the user's classes, except those in `classes`: the ones without which different values would look alike.
 """
 
 from __future__ import annotations

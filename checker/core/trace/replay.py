@@ -1,4 +1,12 @@
-"""Replays a trace with the current model: does the model behave the same, and is the violation still there?"""
+"""Replays a trace with the current model: does the model behave the same, and is the violation still there?
+
+This is `precede trace replay`. The recorded events are executed on the reference interpreter (`Run`), each step is
+encoded as the recorder would encode it, and is compared with the recorded one. Meanwhile the violated property is
+evaluated again. `load_trace_model` also serves the other commands that need the model of a trace.
+
+A trace's *readings* select among the interpretations of its paper, and its *settings* are the model's parameters. A
+*claim* is a paper's statement as a property. If `trace.loop` is set, the steps after that many repeat for ever.
+"""
 
 from __future__ import annotations
 
@@ -68,7 +76,11 @@ class ReplayResult(JobResult):
 
 @dataclass
 class _ReplayState:
-    """The first difference and the violations that a replay has found so far."""
+    """The first difference and the violations that a replay has found so far.
+
+    `finished` says that all steps were possible. `violated` names the properties that some step up to the recorded
+    violation has violated. `loop` watches the repeated steps, if there are any.
+    """
 
     step: int | None = None
     difference: str | None = None
@@ -184,6 +196,7 @@ def _make_monitor(trace: Trace, run: Run) -> Monitor:
 
 
 def _violation_status(trace: Trace, run: Run, state: _ReplayState) -> str:
+    """Return `ReplayResult.violation`. A property is evaluated on steps, on the violating state, or on the loop."""
     if trace.violation is None:
         return "none recorded"
     if not state.finished:
@@ -198,6 +211,7 @@ def _violation_status(trace: Trace, run: Run, state: _ReplayState) -> str:
 
 
 def _build_result(trace: Trace, state: _ReplayState, violation: str, is_changed: bool) -> ReplayResult:
+    """Word the outcome. `is_changed` says that the model's source differs from the recorded one."""
     is_same = state.difference is None
     if is_same and not trace.steps:
         text = "the same initial states; the trace has no steps, so nothing else was compared"
@@ -230,6 +244,7 @@ def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedM
         if name not in known:
             hint = f"it has {', '.join(known)}" if known else "it has none"
             raise ConfigurationError(f"{loaded.name} has no parameter {printable(name)[:60]!r}; {hint}")
+    # An encoded parameter is an integer, or a list of sets of processes, each as {"set": [...]}.
     values = {k: tuple(frozenset(s["set"]) for s in v) if isinstance(v, list) else v for k, v in settings.items()}
     changed = {name: value for name, value in values.items() if value != known[name][0].default}
     try:

@@ -1,4 +1,12 @@
-"""Names signals (control messages) by their kind, such as "ack" or "permit"."""
+"""Chooses a short name for a signal in a printed or drawn trace, such as "ack" or "permit".
+
+A *signal* is a packet of the algorithm's own, with no application message to name it after. Its content (`control`) is
+up to the model, so its *kind* is guessed from that: `{"type": "ack"}`, `Ack(number=1)` and `("ack", 1)` all state one.
+A *batch* is a signal that carries whole messages, and is named by these.
+
+Contents are in the JSON encoding of traces: a dict may be {"map": [[key, value], ...]}, and the key `CLASS` holds the
+name of a class.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,12 @@
-"""Formats a trace as plain text: numbered steps, with the states in the variable names of the paper."""
+"""Formats a trace as plain text: numbered steps, with the states in the variable names of the paper.
+
+This is the output of `precede trace show`, and the list of steps under a counterexample. A message is written as
+sender.number, unless the trace has display `names`. A *signal* is a packet without a message. After each step come the
+messages that are `held` (arrived but not delivered) and the packets that are `waiting` (refused by their receiver).
+
+A trace may come from an untrusted file, so all its strings pass through `printable`. One of a log has no model or
+initial states, and one of replicas of a data type has no packets or deliveries to show.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +26,7 @@ from .values import Value, diff_values, format_fields, format_record, format_val
 
 PAPER_NUMBERING = "Vectors and matrices are indexed from 1, as in the paper."
 _INDEXED_CHANGE = re.compile(r" +[\w.]+(\[\d+\])+: ")
+"""Matches a printed change of one element, such as " SENT[1][2]: 0 -> 1", which needs `PAPER_NUMBERING` below it."""
 
 
 def format_trace(trace: Trace, differences: bool = False, process: int | None = None) -> str:
@@ -64,7 +73,10 @@ def run_lines(
 
 
 def heading_lines(trace: Trace, default_readings: bool = True, violation: bool = True) -> list[str]:
-    """Format the heading of a trace: model, readings (interpretations of the paper), bounds, violated property."""
+    """Format the heading of a trace: model, readings (interpretations of the paper), bounds, violated property.
+
+    The two flags say whether to include the readings that are the model's defaults, and the violation.
+    """
     model = None if default_readings else CATALOG.get(trace.model.partition("@")[0])
     lines = [f"{printable(display_title(trace)) or 'model'} ({printable(trace.model)})"]
     if readings := readings_suffix(trace.readings, model):
@@ -139,7 +151,10 @@ def format_waiting(waiting: Iterable[Waiting], names: DisplayNames = NO_NAMES) -
 
 
 def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket | None, only_changes: bool) -> list[str]:
-    """Format step `number`: its label, packets, deliveries and undelivered messages, then the new states."""
+    """Format step `number`: its label, packets, deliveries and undelivered messages, then the new states.
+
+    `taken` is the packet that the step receives, duplicates or loses, if any.
+    """
     names = trace.names
     label = trace.label(step)
     if taken is not None and taken.message is None:
@@ -216,6 +231,7 @@ def _state_lines(title: str, state: Value) -> list[str]:
 
 
 def _final_lines(trace: Trace) -> list[str]:
+    """Format what follows the last step: the violation or failure, the loop, and the packets still in transit."""
     violation = trace.violation
     assert violation is not None
     lines = [_format_violation(violation)] if trace.violated_after == len(trace.steps) else []

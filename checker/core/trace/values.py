@@ -33,6 +33,7 @@ MAX_EXACT_INT = 2**53
 CLASS = "class"
 """The key of a class name. It is a keyword of Python, so no field has this name."""
 _PLAIN = (NoneType, bool, int, tuple, frozenset, str, float)
+"""Of classes that look alike, the one that comes first here is stored without its name."""
 
 
 def encode(value: object, depth: int = 0, classes: Set[str] = frozenset()) -> Value:
@@ -49,6 +50,7 @@ def encode(value: object, depth: int = 0, classes: Set[str] = frozenset()) -> Va
 
 
 def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
+    """Encode a value without the name of its own class."""
     if isinstance(value, Enum):
         return value.name
     if value is None or isinstance(value, bool | float):
@@ -246,6 +248,7 @@ def printable(text: str) -> str:
 def _diff_parts(
     old: dict[str, Value], new: dict[str, Value], first_index: int, prefix: str = ""
 ) -> list[tuple[str, str]]:
+    """Compare two records, or two mappings, by name. `prefix` is the path that leads to them."""
     changes: list[tuple[str, str]] = []
     for name in [*old, *(n for n in new if n not in old)]:
         if name not in old:
@@ -258,6 +261,7 @@ def _diff_parts(
 
 
 def _diff_field(name: str, old: Value, new: Value, first_index: int) -> list[tuple[str, str]]:
+    """Return the changes within the field `name`, as finely as its type allows; else "old -> new"."""
     if is_same_value(old, new):
         return []
     before, after = unwrap_list(old), unwrap_list(new)

@@ -1,5 +1,7 @@
 """Reads the code of a user's model, to call it once where a *full check* would repeat the call.
 
+A search assumes that a model is a pure function. A full check tests that by repeating each call, also with its sets in
+other orders, which is several times as slow. This package shows from the code that the repetition would find nothing.
 "Holds" trusts this analysis, and it replaces the `__code__` of the user's functions while they run. It is therefore
 frozen: it gets corrections, but learns no further construct. What it cannot judge raises `NotAnalysable`, and all calls
 of that model then get full checks. So do all calls with PRECEDE_FULL_CHECKS=1, which leaves this package unused.

@@ -43,6 +43,7 @@ UNKNOWN: Any = object()
 
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 _DISPLAYS = ast.List | ast.Set | ast.Dict | ast.ListComp | ast.SetComp | ast.DictComp
+"""The expressions that create a new list, set or dict, such as `[]`."""
 _CONSTRUCTORS = (list, set, dict, deque, frozenset, tuple, sorted)
 _CLASS_FACTORIES = ("Enum", "Flag", "IntEnum", "IntFlag", "NamedTuple", "StrEnum", "make_dataclass", "namedtuple")
 
@@ -53,7 +54,9 @@ class Scope:
     def __init__(self, source: SourceFunction) -> None:
         self.function, self.node = source.function, source.node
         self.nodes = [*walk(source.node)]
+        """The nodes of the function that can run, parents first. The first is the definition itself."""
         self.parents = {id(child): node for node in self.nodes for child in ast.iter_child_nodes(node)}
+        """The parent of each node, by the node's address."""
         self.bindings: dict[str, list[ast.AST]] = defaultdict(list)
         """For each local name, the nodes that bind it: an assignment, a parameter, a `def`, or something else."""
         for node in self.nodes[1:]:
@@ -109,6 +112,7 @@ class Effects:
 
     def __init__(self, reachable: ReachableObjects) -> None:
         self.scopes = [*{id(source.function): Scope(source) for source in reachable.functions}.values()]
+        """One scope for each function that the model can reach."""
         self.function_names = {scope.function.__name__ for scope in self.scopes}
         self.assigns_attributes = "__new__" in self.function_names  # it may return an old object
         """Whether the code assigns a global, or an attribute outside the constructor of its object."""

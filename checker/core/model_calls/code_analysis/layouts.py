@@ -11,8 +11,9 @@ whose leaves are immutable values or containers of such values. So two functions
         if type(v1) is not list: return None            value_new.me, value_new.clock = v0, v1.copy()
         return (<State>, names, v0, (<list>, *v1))      return value_new
 
-`<State>` is the `Shape` of the class. A value has no layout if it holds one object twice, or a variable of the model,
-such as a global table.
+`<State>` is the `Shape` of the class, which can `split` an object into its parts and `build` one from them. `names` is
+one string with the names of the attributes. A value has no layout if it holds one object twice, or a variable of the
+model, such as a global table; those that a state is known to hold are `pinned`, and count as immutable leaves.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ from ...identity import ATOMIC_TYPES, freeze, is_opaque, pinned, shape_of, slots
 from ..values import SCALAR_TYPES, is_plain
 
 MAX_LAYOUTS, MAX_OBJECTS = 500, 100
+"""The most layouts of one model, and the most mutable objects in one. Other values use the general functions."""
 MAX_UNROLLED = 8
 """A container with at most so many items gets faster code for the size that it had at first."""
 TRIED_LAYOUTS = 4

@@ -47,6 +47,7 @@ class Observations:
 seen = Observations()
 
 TEXT_CALLS = ("ascii", "format", "format_map", "print", "repr", "str")
+"""The functions that turn a value into text, which may show the order of a set or an address."""
 UNORDERED_METHODS = SET_METHODS | {"difference_update", "intersection_update", "symmetric_difference_update"}
 """The methods that iterate over an argument, and do not depend on its order."""
 OPAQUE_CALLS = UNORDERED_METHODS | {
@@ -68,6 +69,7 @@ class LooseList(list[Any]):
 _SETS = frozenset, set
 _no_sets = frozenset(_SETS).isdisjoint
 _LOOSE_TYPES = frozenset({dict, LooseList, type({}.items()), type({}.keys()), type({}.values())})
+"""The types with a length whose values may be loose."""
 
 
 def ordered(value: Any) -> Any:

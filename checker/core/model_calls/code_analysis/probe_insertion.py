@@ -13,6 +13,10 @@ exception, and is recorded. A dict or generator that is filled from a set inheri
 There are three passes. `_ProbePlanner` reads the unchanged syntax tree, and lists the edits for each node.
 `_ApplyEdits` makes them. `_fill_constants` puts the probes into the compiled code as constants, so the model's modules
 need no new names.
+
+The probes are `ordered` (the order is used), `loose` (it is passed on), `skippable` (it matters if the loop is left
+early), `shown` (a text or an identity is used) and `called` (an unknown function is called). A function's `Scope`
+resolves its names, and `Effects.occur_in` says whether an expression may change anything.
 """
 
 from __future__ import annotations
@@ -75,6 +79,8 @@ def compile_with_probes(reachable: ReachableObjects, effects: Effects) -> list[t
 
 
 def _fill_constants(code: CodeType) -> CodeType:
+    """Return compiled code with each placeholder string replaced by the object that it stands for."""
+
     def fill(value: Any) -> Any:
         if isinstance(value, CodeType):
             return _fill_constants(value)
@@ -108,6 +114,8 @@ _Edit = list[Any]
 
 
 class _ApplyEdits(ast.NodeTransformer):
+    """Rewrites a tree from the leaves up. `edits` are keyed by the address of the original node."""
+
     def __init__(self, edits: dict[int, _Edit]) -> None:
         self._edits = edits
 
@@ -262,6 +270,7 @@ class _ProbePlanner:
             self._probe_arguments(call, arguments)
 
     def _probe_arguments(self, call: _CallSite, arguments: list[ast.expr]) -> None:
+        """Put a probe around each argument of a library function, which may iterate over it or format it."""
         node, function, name, _ = call
         # In `map(max, a, b)`, the function compares two items and iterates over neither.
         if function is map and len(node.args) > 2 and any(self._scope.resolve(node.args[0]) is f for f in (min, max)):
@@ -270,6 +279,7 @@ class _ProbePlanner:
         self._probe_all(arguments, probes.shown if is_text else probes.ordered)
 
     def _unordered_methods(self) -> frozenset[str]:
+        """Return the names of the set methods that ignore their argument's order, unless the model defines one too."""
         return probes.UNORDERED_METHODS - self._effects.function_names
 
     def _shows_only_ties(self, keys: list[ast.expr]) -> bool:

@@ -50,6 +50,10 @@ class Patch:
     """The changes to a model that single calls need: code with probes, and cached forms of its frozen dataclasses.
 
     At most one patch is applied at a time, and none while a call is checked in full.
+
+    `codes` has each function with its new code. `frozen` has the `Shape`s (descriptions of classes) of the frozen
+    dataclasses. The analysis has shown that nothing changes their values, so clearing `may_change` lets `freeze` cache
+    their forms.
     """
 
     applied: Patch | None = None
@@ -87,7 +91,11 @@ def remove_patch() -> None:
 
 
 class SingleCaller:
-    """Does the work of `PureModel.evaluate` after an analysis of the model. The constructor raises NotAnalysable."""
+    """Calls a model's methods once each, on copies of the arguments, and returns snapshots of the results.
+
+    It replaces `pure`, which does the same more slowly and watches less. The constructor analyses the model, and raises
+    NotAnalysable if that fails.
+    """
 
     def __init__(self, pure: PureModel) -> None:
         remove_patch()
@@ -99,15 +107,19 @@ class SingleCaller:
             _require_no_assignable_constants(value_classes)
         may_change = effects.changes_values or effects.has_default_dicts
         self._caches = _find_cache_tables(reachable) if may_change else []
+        """The tables of the model's `functools` caches, if it could change a cached result; `_cache_sizes` has their
+        sizes after the last call."""
         self._cache_sizes = [0] * len(self._caches)
         self._save_variables(reachable, may_change, effects.assigns_attributes)
         self._prints = any(function is print for function in reachable.library)
+        """Whether the model may print, so that its output must be redirected."""
         frozen = [shape_of(cls) for cls in value_classes if is_frozen_dataclass(cls)]
         codes = compile_with_probes(reachable, effects)
         self._patch = Patch(codes, [shape for shape in frozen if shape.may_change and not shape.is_mutable])
         weakref.finalize(self, self._patch.remove)
         versions = (version for function, code in codes for version in (function.__code__, code))
         self._replaced_code = {inner for version in versions for inner in nested_code(version)}
+        """All code, old and new, that the patch exchanges."""
         self._held_code_count = 0
         """The size of `held_code` when it was last checked for functions whose code the patch replaces."""
         has_sentinel = any(type(value) is object for _, value in pure.variables.values())
@@ -116,8 +128,9 @@ class SingleCaller:
         change that before it is inspected as an argument."""
         self._layouts = Layouts(pure.variables)
         self._immutable: dict[int, Any] = {}
+        """Recent arguments that need no copy, by address. Holding a value keeps its address taken."""
         self._copiers: dict[int, tuple[Callable[[Any], Any], Any]] = {}
-        """These two classify recent arguments by address. They hold the value, so that its address stays taken."""
+        """(function that copies it, value) for the other recent arguments, by address."""
 
     def _save_variables(self, reachable: ReachableObjects, may_change: bool, assigns_attributes: bool) -> None:
         """Choose the variables to compare after each call (`_live`), and keep copies of them (`_saved`)."""
@@ -147,6 +160,7 @@ class SingleCaller:
                 result = self._snapshot_result(method, getattr(self._model, method)(*arguments))
         elif (result := getattr(self._model, method)(*arguments)) is not None:
             result = self._snapshot_result(method, result)
+        # Check fact 2 of the module's docstring: nothing that outlives the call has changed.
         if self._live != self._saved or (self._dicts and [*map(list, self._dicts)] != self._saved_keys):
             raise VariableChanged
         if self._caches and [*map(len, self._caches)] != self._cache_sizes:
