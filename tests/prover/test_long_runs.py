@@ -12,7 +12,7 @@ import sys
 import time
 from contextlib import suppress
 from dataclasses import replace
-from itertools import islice
+from itertools import count, islice
 from pathlib import Path
 
 import pytest
@@ -50,7 +50,7 @@ BITS = 11
 
 
 def run_long_on(model, effort=100, **options):
-    """Make the long runs of a model. The default effort is so high that machine speed does not matter."""
+    """Make the long runs of a model. The default effort is so high that no run is cut short."""
     problem = build_problem(model, **options)
     return run_long(problem.calls, problem.properties, effort)
 
@@ -77,7 +77,7 @@ def test_a_late_exception_is_an_error_of_the_model(case, line):
 @pytest.mark.parametrize("name", sweep_except(PROVED, {"synchronous", "cykas"}))
 def test_a_proved_model_raises_no_alarm(name):
     found = run_long_on(name, effort=1)
-    assert found.violation is None and {run.stopped for run in found.runs} <= {None, "time budget"}
+    assert found.violation is None and {run.stopped for run in found.runs} <= {None, "work budget"}
 
 
 class Crowded(BSS):
@@ -162,7 +162,7 @@ def test_unreached_constants_and_lines_are_reported():
     found = run_long_on(Unreached)
     assert (found.violation, found.constants_beyond) == (None, [2**32])
     assert found.never_ran[__file__] == [inspect.getsourcelines(Unreached.is_next)[1] + 2]
-    assert {run.stopped for run in run_long_on("bss", effort=0).runs} == {"time budget"}
+    assert {run.stopped for run in run_long_on("bss", effort=0).runs} == {"work budget"}
 
 
 @pytest.mark.parametrize(("name", "channel"), [
@@ -184,6 +184,36 @@ def test_the_reference_semantics_allows_the_run_and_agrees_on_causal_order(name,
     *before, last = ("CausalOrder" in run.take(event).wrong for event in simulator.schedule)
     assert not any(before) and last == is_wrong == (name == "null")
     assert is_wrong or not run.undelivered()
+
+
+@pytest.mark.slow
+def test_the_runs_are_the_same_on_a_slow_and_on_a_fast_machine(monkeypatch):
+    """`ks` uses up its budget, and its Minimality is checked at a sample of the steps."""
+    results = []
+    for seconds_per_reading in (0, 0.005):
+        monkeypatch.setattr(time, "thread_time", count(step=seconds_per_reading).__next__)
+        results.append(run_long_on("ks", effort=0.05).as_json())
+    assert results[0] == results[1]
+    assert {run["stopped"] for run in results[0]["runs"]} == {"work budget"} and results[0]["evaluated"]["Minimality"]
+
+
+class Laborious(BSS):
+    """Has the same states and steps as BSS, but computes for longer at each send."""
+
+    def send(self, state, message):
+        for _ in "many" * 250:
+            sorted(state.V)
+        return super().send(state, message)
+
+
+def test_a_model_that_computes_longer_gets_shorter_runs():
+    quick, slow = (run_long_on(model, effort=0.02).runs[0].messages for model in (BSS, Laborious))
+    assert quick > 2 * slow > 0
+
+
+def test_a_run_whose_cost_has_no_lines_is_cut_by_time_and_says_so(monkeypatch):
+    monkeypatch.setattr(time, "thread_time", count(step=100).__next__)
+    assert str(next(run_long_on("bss", effort=1).lines())).endswith("cut short: time budget")
 
 
 class Spinning(BSS):

@@ -7,6 +7,9 @@ open, they often find the counterexample.
 `run_long` is the entry point. `model_code` finds the constants in the model's code, and `workloads` plans traffic that
 exceeds them. `simulator` executes each run, `monitor` checks the properties, and `coverage` notes the lines that never
 ran. `result` has the outcome, and `counterexample` turns a violation into a trace.
+
+A run is limited by a count of executed lines (`work`), and so is the same on an idle and on a busy machine. Processor
+time is only a safety net, for what lines cannot measure: a call that never returns, or long computations in C.
 """
 
 from __future__ import annotations
@@ -25,10 +28,15 @@ from .model_code import ModelCode
 from .monitor import Violation, reads_past
 from .result import STUCK_CALL, LongRuns, RunSize
 from .simulator import Simulator
+from .work import WORK_PER_SECOND, WorkMeter
 from .workloads import Workload, plan_crash_workloads, plan_workloads
 
 CALL_GRACE_SECONDS = 10.0
 """Processor time that one call may take beyond the limit of its whole run, so that a slow step is still checked."""
+MAX_SLOWDOWN = 20
+"""A run is broken off if its processor time is this many times what its budget of work should take, plus the grace."""
+OUT_OF_WORK, OUT_OF_TIME = "work budget", "time budget"
+"""Reasons why a run is shorter than planned. Only the second depends on the machine."""
 
 
 def run_long(
@@ -41,20 +49,21 @@ def run_long(
     """Check provable properties in long runs, under the load, the channel and the kind of crashes of `calls`.
 
     The first violation ends the work, unless its property is named in `unproved`: then the runs go on with the other
-    properties. `effort` multiplies the processor time that a run may take. `on_progress` may raise to stop the work.
+    properties. `effort` multiplies the budget of each run. `on_progress` may raise to stop the work.
     Raises ModelError or PropertyError if the user's code raises before any violation.
     """
     functions = [item.function for item in properties if not isinstance(item, str)]
-    constants = ModelCode([calls.model, *functions]).constants
+    code = ModelCode([calls.model, *functions])
     coverage = LineCoverage(ModelCode([calls.model]).functions)
     result = LongRuns(sampled=[property_name(item) for item in properties if reads_past(item)])
-    planned = [*(plan_crash_workloads() if calls.bounds.crashes else ()), *plan_workloads(constants)]
-    workloads = [workload._replace(seconds=workload.seconds * effort) for workload in planned]
+    planned = [*(plan_crash_workloads() if calls.bounds.crashes else ()), *plan_workloads(code.constants)]
+    workloads = [workload._replace(budget=workload.budget * effort) for workload in planned]
     remaining = list(properties)
     while workloads and remaining:
         try:
             with redirect_stdout_to_stderr(), coverage.record():
-                violated = _execute(workloads[0], calls, remaining, on_progress, result).violated
+                meter = WorkMeter(code.files, coverage)
+                violated = _execute(workloads[0], calls, remaining, meter, on_progress, result).violated
         except (ModelError, PropertyError):
             if result.violation is None:
                 raise
@@ -65,24 +74,26 @@ def run_long(
             remaining = [item for item in remaining if property_name(item) != violated]
         else:
             break
-    result.constants_beyond = sorted(c for c in constants if all(c >= run.messages for run in result.runs))
+    result.constants_beyond = sorted(c for c in code.constants if all(c >= run.messages for run in result.runs))
     result.never_ran = coverage.missed_lines()
     return result
 
 
 class _OverBudget(Exception):
-    """A run has used up its processor time. The message is the reason that the result gives."""
+    """A run has used up its work or its processor time. The message is the reason that the result gives."""
 
 
 def _execute(
     workload: Workload,
     calls: ModelCalls,
     properties: Sequence[str | UserProperty],
+    meter: WorkMeter,
     on_progress: Callable[[str], None],
     result: LongRuns,
 ) -> RunSize:
     """Execute one run, add it to the result, and return its size."""
     started = time.thread_time()
+    expected_seconds = workload.budget / WORK_PER_SECOND
     stopped = None
     violated = None
 
@@ -94,22 +105,24 @@ def _execute(
 
     def poll() -> None:
         on_progress(f"long run, {workload.name}: {size()}")
-        if time.thread_time() - started > 3 * workload.seconds:
-            raise _OverBudget("time budget")
+        if meter.total > 3 * workload.budget:  # sends stop at the budget; the rest is for delivering them
+            raise _OverBudget(OUT_OF_WORK)
+        if time.thread_time() - started > MAX_SLOWDOWN * expected_seconds + CALL_GRACE_SECONDS:
+            raise _OverBudget(OUT_OF_TIME)
 
     def poll_call(seconds: float) -> None:
-        if seconds > 3 * workload.seconds + CALL_GRACE_SECONDS:
+        if seconds > 3 * expected_seconds + CALL_GRACE_SECONDS:
             raise _OverBudget(STUCK_CALL)
 
-    run = Simulator(calls, workload.processes, properties, poll)
+    run = Simulator(calls, workload.processes, properties, poll, meter)
     try:
         with poll_stuck_calls(poll_call):
             run.start()
             for sender, dests in workload.sends(run):
                 if not run.send(sender, dests):
                     stopped = "the model refused sends"
-                if time.thread_time() - started > workload.seconds:
-                    stopped = "time budget"
+                if meter.total > workload.budget:
+                    stopped = OUT_OF_WORK
                     break
             if not run.drain():
                 stopped = "messages stayed undelivered"

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 
 class _Definition(NamedTuple):
-    """Where a function is defined. This identifies it even while it runs recompiled code, as it does with probes."""
+    """Where a function is defined. This identifies it even after a search has recompiled it to instrument it."""
 
     file: str
     first_line: int
@@ -30,21 +30,29 @@ class LineCoverage:
 
     def __init__(self, functions: Iterable[CodeType]) -> None:
         self._unreached = {_definition_of(code): lines for code in functions if (lines := _body_lines(code))}
+        """For each function with lines that have not run yet, their numbers."""
 
-    def on_call(self, frame: FrameType, event: str, argument: object) -> Any:
-        """Return the local trace function of a frame, as `sys.settrace` expects."""
-        code = frame.f_code
+    def has_unreached_lines(self, code: CodeType) -> bool:
+        """Return whether this is one of the functions, and some line of it has not run yet."""
         # This runs in every call of every function, so it looks up a plain tuple, which equals the named one.
-        return self._on_line if (code.co_filename, code.co_firstlineno, code.co_name) in self._unreached else None
+        return (code.co_filename, code.co_firstlineno, code.co_name) in self._unreached
 
-    def _on_line(self, frame: FrameType, event: str, argument: object) -> Any:
+    def mark_reached(self, frame: FrameType) -> None:
+        """Record that the current line of the frame has run."""
         definition = _definition_of(frame.f_code)
         lines = self._unreached.get(definition, set())
         lines.discard(frame.f_lineno)
         if not lines:
             self._unreached.pop(definition, None)
-            if not self._unreached:
-                sys.settrace(None)
+
+    def on_call(self, frame: FrameType, event: str, argument: object) -> Any:
+        """Return the local trace function of a frame, as `sys.settrace` expects."""
+        if not self._unreached:
+            sys.settrace(None)
+        return self._on_line if self.has_unreached_lines(frame.f_code) else None
+
+    def _on_line(self, frame: FrameType, event: str, argument: object) -> Any:
+        self.mark_reached(frame)
         return self._on_line
 
     @contextmanager

@@ -1,6 +1,8 @@
-"""Finds the functions and the integer constants of a model, which tell the long runs what to cover and how large to be.
+"""Finds the functions and the integer constants of a model, by reading its bytecode and the objects that it refers to.
 
-A bug behind `if number > 500` shows only in a run with over 500 messages.
+A model is a user's Python class for a message-ordering algorithm, and `precede prove` tests it in long random runs. A
+bug behind `if number > 500` shows only in a run with over 500 messages, so the constants decide how large the runs are.
+The functions tell which lines the runs should reach. Finding too much only makes the runs larger than needed.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from precede.checker.core.bytecode import original_code
 from precede.checker.core.trace.probed_calls import PACKAGE_FOLDERS
 
 HANDLERS = ("start", "send", "receive", "signal", "internal")
+"""The methods of a model that a run calls. The search begins with them."""
 IMPLICIT = ("__init__", "__post_init__", "__call__", "__get__", "__set__", "_value_")
 """Members that Python uses although no code names them."""
 MAX_EXPONENT = 16
@@ -34,13 +37,17 @@ class ModelCode:
         roots = list(roots)
         self.functions: list[CodeType] = []
         """The functions in the user's source files."""
-        self._own_packages = {_top_package(getattr(root, "__module__", None)) for root in roots} | {"precede"}
+        self.files: set[str] = set()
+        """Those files, and the ones of which only a lambda is used."""
         self.constants: set[int] = set()
-        self._seen: dict[int, object] = {}
-        self._user_objects: list[object] = []
-        self._names_in_code = {*HANDLERS, *IMPLICIT}
-        self._names_with_super: set[str] = set()
-        self._has_powers = False
+        """The absolute values of the integers."""
+        self._own_packages = {_top_package(getattr(root, "__module__", None)) for root in roots} | {"precede"}
+        """The packages that count as the user's source even if they are installed."""
+        self._seen: dict[int, object] = {}  # the visited values by id; keeping them stops an id from being reused
+        self._user_objects: list[object] = []  # the instances, classes and modules whose attributes are searched
+        self._names_in_code = {*HANDLERS, *IMPLICIT}  # the attributes and globals that the code found so far names
+        self._names_with_super: set[str] = set()  # those of them in a function that calls `super`
+        self._has_powers = False  # whether some code uses **, << or >>
         for root in roots:
             self._visit(root)
         count = 0
@@ -75,6 +82,7 @@ class ModelCode:
             parts = self._read_function(value)
         elif _is_user_module(value.__name__ if isinstance(value, ModuleType) else getattr(value, "__module__", None)):
             self._user_objects.append(value)
+            # A decorator keeps its function in `__wrapped__`, and a named tuple its defaults in `_field_defaults`.
             parts = (type(value), *map(getattr(value, "__dict__", {}).get, ("__wrapped__", "_field_defaults")))
         for part in parts:
             self._visit(part)
@@ -87,6 +95,7 @@ class ModelCode:
             yield from found if name in self._names_with_super else found[:1]
 
     def _read_function(self, function: FunctionType) -> Iterator[object]:
+        """Yield the values that a function of the user refers to. Its code is read as it was before instrumentation."""
         if _is_user_module(function.__module__):
             yield from (function.__defaults__, function.__kwdefaults__)
             for cell in function.__closure__ or ():
@@ -102,8 +111,10 @@ class ModelCode:
 
     def _read_code(self, code: CodeType, namespace: dict[str, Any]) -> Iterator[object]:
         """Record a function and the names in it; yield the constants and globals that its bytecode loads."""
-        if not code.co_name.startswith("<") and self._is_user_source(code.co_filename, namespace):
-            self.functions.append(code)
+        if self._is_user_source(code.co_filename, namespace):
+            self.files.add(code.co_filename)
+            if not code.co_name.startswith("<"):  # as in <lambda> and <listcomp>
+                self.functions.append(code)
         self._names_in_code.update(code.co_names)
         if "super" in code.co_names:
             self._names_with_super.update(code.co_names)
@@ -117,7 +128,7 @@ class ModelCode:
             elif instruction.opname == "BINARY_OP":
                 self._has_powers |= instruction.argrepr.startswith(("**", "<<", ">>"))
             elif instruction.opname.endswith(("_CONST", "_SMALL_INT")) and previous != "__marks__":
-                yield value  # an index into __marks__ comes from the counting of labels, not from the model
+                yield value  # `__marks__[i]` is code that precede has inserted, to count how often a step is taken
             previous = value
 
 

@@ -11,11 +11,17 @@ Terms:
 - A *signal* is a control message, such as an acknowledgement.
 - A `Sent` is a message with the causal past of its send.
 - Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
+
+The built-in properties:
+
+- CausalOrder, FifoOrder: no message is delivered before one that precedes it causally, or has the same sender.
+- Integrity: none is delivered twice. NoNeedlessDelay: none waits longer than causal order demands.
+- Delivery: each message is delivered in the end. Agreement: at least each that some process has delivered.
+- Minimality: states and packets store exactly the *facts* "m must still reach d" that causal order requires.
 """
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
@@ -31,13 +37,19 @@ from precede.checker.support.errors import ModelError
 from precede.checker.support.verdicts import violation_exit_code
 from precede.models import Message, Packet, Signal, Step
 from .coverage import trace_with
+from .work import WorkMeter
 
 MAX_PAST = 1200
 """Explicit causal pasts take quadratic memory. Properties that read them are checked up to this many messages."""
+PAST_MEASURING_INTERVAL = 5
+"""The cost of checking those properties grows fast, and so is measured more often than that of the model's calls."""
 
 
 class Violation(Exception):
-    """A run violates `item`; `str(error)` says how. The other arguments are those of a `Counterexample`."""
+    """A run violates the property `item`, at this `process` and about this `message`; `str(error)` says how.
+
+    If the violation is an endless cycle, `loop` is the number of steps before the cycle begins.
+    """
 
     def __init__(
         self,
@@ -68,12 +80,12 @@ class _Sent(Sent):
 
 @dataclass(slots=True)
 class _Record:
-    """A message's bit, the mask of the messages that must precede it, and the destinations that still lack it."""
+    """What the monitor knows about one message."""
 
-    index: int
-    predecessors: int
-    lacking: set[int]
-    sent: Sent | None
+    index: int  # the position of its bit in a mask
+    predecessors: int  # the mask of the messages that must precede it
+    lacking: set[int]  # the destinations that have not delivered it
+    sent: Sent | None  # the message with its past, if a property needs that
 
 
 def reads_past(item: str | UserProperty) -> bool:
@@ -84,7 +96,8 @@ def reads_past(item: str | UserProperty) -> bool:
 class Monitor:
     """Checks properties along one run; the methods raise Violation. `call` calls a model's method.
 
-    The only faults are crashes, which may cut a send short if `cuts_sends`.
+    The cost of the user's properties goes to `meter`. The only faults are crashes, which may cut a send short if
+    `cuts_sends`.
     """
 
     def __init__(
@@ -93,33 +106,36 @@ class Monitor:
         call: Callable[..., Any],
         processes: range,
         properties: Sequence[str | UserProperty],
+        meter: WorkMeter,
         cuts_sends: bool = False,
     ) -> None:
         self._model = model
         self._call = call
         self._cuts_sends = cuts_sends
-        self.down: set[int] = set()
-        self._sent_by = dict.fromkeys(processes, 0)
-        self._delivered_somewhere = 0
+        self._meter = meter
+        self.down: set[int] = set()  # the crashed processes
+        self._sent_by = dict.fromkeys(processes, 0)  # for each process, the mask of its messages
+        self._delivered_somewhere = 0  # a mask
+        # The properties, in three groups. A built-in one is given by its name.
         self._built_in = {item for item in properties if isinstance(item, str)}
         self._checked_every_step = [item for item in properties if not isinstance(item, str) and not reads_past(item)]
         self._sampled = list(filter(reads_past, properties))
-        self._next_sample = 0.0
+        self._next_sample = 0.0  # the meter's total from which on the sampled properties are checked again
         self.evaluated = dict.fromkeys(map(property_name, properties), 0)
         """For each property, how many deliveries, waits, states or copies could have violated it."""
         self.judged_signals = Counter[str]()
         self.skipped_signals = Counter[str]()
         """For each property of packets, the signals to which it could be applied, and the others."""
-        self.messages: list[Message] = []
+        self.messages: list[Message] = []  # in the order of their sends
         self._records: dict[Message, _Record] = {}
         self.undelivered = dict.fromkeys(processes, 0)  # for each process, the mask of the messages that it awaits
         self._addressed = dict.fromkeys(processes, 0)  # the same, with those that it has delivered
         self._judged = Counter[str]()  # for Delivery and Agreement, the copies that their last check covered
-        self._past_masks = dict.fromkeys(processes, 0)
+        self._past_masks = dict.fromkeys(processes, 0)  # for each process, the mask of its causal past
         self._event_masks = {p: [0] for p in processes}
         """Under semantic order, the mask of the sends on which each event of a process depends."""
-        self._held: dict[int, set[Message]] = {p: set() for p in processes}
-        self._pasts = dict.fromkeys(processes, Past())
+        self._held: dict[int, set[Message]] = {p: set() for p in processes}  # arrived at p, but not yet delivered
+        self._pasts = dict.fromkeys(processes, Past())  # explicit causal pasts, only for the sampled properties
 
     def on_send(self, message: Message, step: Step) -> None:
         """Record a new message."""
@@ -209,8 +225,9 @@ class Monitor:
         for message in self._in_delivery_order(step.delivered):
             self._deliver(p, message, step)
         for item in self._checked_every_step:
-            self._check(item, p, step)
-        if self._sampled and time.thread_time() >= self._next_sample:
+            with self._meter.charge(("property", property_name(item)), [step]):
+                self._check(item, p, step)
+        if self._sampled and self._meter.total >= self._next_sample:
             self.check_pasts(p, step)
 
     def _in_delivery_order(self, delivered: Iterable[Message]) -> Iterable[Message]:
@@ -220,12 +237,14 @@ class Monitor:
         return delivered
 
     def check_pasts(self, p: int, step: Step) -> None:
-        """Check the properties that read the past. They get a third of the processor time."""
-        started = time.thread_time()
-        with trace_with(None):
+        """Check the properties that read the past. They get a third of the run's work."""
+        if not self._sampled:
+            return
+        before = self._meter.total
+        with trace_with(None), self._meter.charge("pasts", [step], interval=PAST_MEASURING_INTERVAL):
             for item in self._sampled:
                 self._check(item, p, step)
-        self._next_sample = started + 3 * (time.thread_time() - started)
+        self._next_sample = before + 3 * (self._meter.total - before)
 
     def check_delivery(self, loop: int | None = None) -> None:
         """Check Delivery and Agreement. Call it only if the deliveries can no longer change without a new send.
@@ -246,6 +265,7 @@ class Monitor:
                         raise Violation(name, explanation, p, message, loop)
 
     def _deliver(self, p: int, message: Message, step: Step) -> None:
+        """Check the delivery of a message at p against the built-in properties, and then record it."""
         record = self._get_record(message)
         if p not in message.dests:
             raise ModelError(f"process {p} delivers {_label(message)}, which is not addressed to it")

@@ -24,16 +24,15 @@ STUCK_CALL = "a call did not return"
 
 
 class RunSize(NamedTuple):
-    """The size that one run reached. `backlog` is the most packets on one channel; `stopped`, why it ended early;
-    `violated`, the property whose violation ended it."""
+    """The size that one run reached."""
 
     workload: str
     processes: int
     messages: int
     steps: int
-    backlog: int
-    stopped: str | None
-    violated: str | None = None
+    backlog: int  # the most packets that were in transit on one channel
+    stopped: str | None  # why it ended early
+    violated: str | None = None  # the property whose violation ended it
     crashes: int = 0
 
     def __str__(self) -> str:
@@ -43,26 +42,21 @@ class RunSize(NamedTuple):
 
 @dataclass
 class LongRuns:
-    """The result of `run_long`.
-
-    Each of the `violations` has a run of its own. `violation` is the one that decides the exit code, and `schedule` has
-    the events of its run; `lesser` has the others, with theirs. `sampled` names the properties checked at only some
-    steps, `never_ran` has the uncovered lines by file, and `constants_beyond` the model's integer constants that no
-    run's message count exceeded. `evaluated` counts, for each property, the instances that could have violated it. A
-    property of packets says nothing of its `skipped_signals`.
-    """
+    """The result of `run_long`. A violation ends its run, so each violated property has a run of its own."""
 
     runs: list[RunSize] = field(default_factory=list)
     constants_beyond: list[int] = field(default_factory=list)
-    sampled: list[str] = field(default_factory=list)
-    never_ran: dict[str, list[int]] = field(default_factory=dict)
-    violation: Violation | None = None
-    schedule: Schedule = ()
-    violations: dict[str, Violation] = field(default_factory=dict)
-    lesser: list[tuple[Violation, Schedule]] = field(default_factory=list)
-    evaluated: Counter[str] = field(default_factory=Counter)
+    """The integers in the model's code that no run's number of messages exceeded."""
+    sampled: list[str] = field(default_factory=list)  # the properties that were checked at only some steps
+    never_ran: dict[str, list[int]] = field(default_factory=dict)  # by file, the model's lines that no run executed
+    violation: Violation | None = None  # the one that decides the exit code
+    schedule: Schedule = ()  # the events of its run
+    violations: dict[str, Violation] = field(default_factory=dict)  # all of them, by property
+    lesser: list[tuple[Violation, Schedule]] = field(default_factory=list)  # the others, with the events of their runs
+    evaluated: Counter[str] = field(default_factory=Counter)  # by property, the cases that could have violated it
     judged_signals: Counter[str] = field(default_factory=Counter)
     skipped_signals: Counter[str] = field(default_factory=Counter)
+    """For each property of packets, the number of signals to which it could be applied, and that of the others."""
 
     @property
     def violating_run(self) -> RunSize:

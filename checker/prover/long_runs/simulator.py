@@ -1,7 +1,16 @@
 """Simulates one long run of a model: its processes and channels, and the operations that a workload can use.
 
-The model is called directly, without purity checks. The search within the small bound has made those checks, and they
-would cost several times as much here.
+A model is a user's message-ordering algorithm. Its methods `send`, `receive`, `signal` and `internal` take the state of
+one process, and return the possible `Step`s: a new state, packets to transmit, and messages to deliver. Returning no
+step *refuses*: the send is blocked, or the packet stays in its channel. A `Packet` is one *copy* of an application
+message, for one receiver; a `Signal` is a control message. A workload (workloads.py) decides who sends and which
+channels are slow, and the monitor (monitor.py) checks the properties at each step.
+
+The rule of the channels is one of: `unordered`; `fifo`, where only a refused packet may be overtaken; `fifo-delivery`,
+where none may; and `rendezvous`, where a send and its receipts are one step.
+
+The model is called directly, without the checks that it is deterministic and leaves its arguments alone. An exhaustive
+search of short runs has made those checks before, and they would cost several times as much here.
 """
 
 from __future__ import annotations
@@ -19,6 +28,7 @@ from precede.checker.core.result import Event, FaultEvent, InternalEvent, Receiv
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Model, Packet, Signal, Step
 from .monitor import Monitor
+from .work import WORK_PER_COPIED_ITEM, WORK_PER_ITEM, WorkMeter
 
 Channel = tuple[int, int]
 """(sender, receiver)."""
@@ -32,32 +42,42 @@ CALLS_PER_POLL = 16
 class Simulator:
     """A seeded run. Its methods raise Violation, ModelError, PropertyError, and whatever `poll` raises.
 
-    `poll` is called regularly. The channels in `delayed` transport nothing, and the processes in `reversing` are
-    offered the newest packet first where the channel allows that.
+    `poll` is called regularly, and `meter` adds up the cost of the run.
+
+    The channels in `delayed` transport nothing, and the processes in `reversing` are offered the newest packet first
+    where the channel allows that.
     """
 
     def __init__(
-        self, calls: ModelCalls, processes: int, properties: Sequence[str | UserProperty], poll: Callable[[], None]
+        self,
+        calls: ModelCalls,
+        processes: int,
+        properties: Sequence[str | UserProperty],
+        poll: Callable[[], None],
+        meter: WorkMeter | None = None,
     ) -> None:
-        self.model, self.load = calls.model, calls.bounds.dests
-        self._pure = snapshots.PureModel(self.model)
+        self.model = calls.model
+        self.load = calls.bounds.dests  # whom a message addresses: "unicast", "multicast" or "broadcast"
+        self._pure = snapshots.PureModel(self.model)  # calls the model on copies, so that it may mutate its arguments
+        self._meter = meter or WorkMeter()
         self._channel_rule, self._poll = calls.channel_rule, poll
         self.processes, self.random = range(1, processes + 1), Random(processes)
-        self.monitor = Monitor(self.model, self._call, self.processes, properties, calls.bounds.cuts_sends)
-        self._cuts_sends = calls.bounds.cuts_sends
-        self._last_packets = dict[int, Sequence[Packet | Signal]]()
-        self.schedule: list[Event] = []
+        self._cuts_sends = calls.bounds.cuts_sends  # whether a crash may lose packets of the process's last step
+        self.monitor = Monitor(self.model, self._call, self.processes, properties, self._meter, self._cuts_sends)
+        self._last_packets = dict[int, Sequence[Packet | Signal]]()  # by process, those of its last step
+        self.schedule: list[Event] = []  # the events so far, from which the run can be replayed
         self.delayed: set[Channel] = set()
         self.reversing: set[int] = set()
         self.backlog = 0
         """The most packets that were in transit on one channel."""
         self._states: dict[int, Any] = {}
         self._inboxes: dict[int, dict[int, list[Packet | Signal]]] = {p: {} for p in self.processes}
+        """For each receiver and sender, the packets in transit, oldest first."""
         self._refused: dict[int, dict[int, int]] = {p: {} for p in self.processes}
         """For each receiver and sender, how many of the oldest packets the receiver's current state has refused."""
         self._send_counts = dict.fromkeys(self.processes, 0)
         self._has_internal = type(self.model).internal is not Model.internal
-        self._has_joint = type(self.model).joint is not Model.joint
+        self._has_joint = type(self.model).joint is not Model.joint  # a step that several processes take together
         self._call_count = 0
 
     def start(self) -> None:
@@ -97,7 +117,8 @@ class Simulator:
     def crash(self, p: int) -> None:
         """Crash a process. With partial sends, cut off the packets of its last step to a random set of receivers."""
         last = sorted(self._last_packets[p], key=lambda packet: packet.to) if self._cuts_sends else []
-        share, cut = self.random.choice((0.5, 1)), 0
+        share = self.random.choice((0.5, 1))  # the probability that a receiver loses its packets
+        cut = 0  # bit i says that last[i] is lost
         for to in sorted({packet.to for packet in last}):
             positions = [i for i, packet in enumerate(last) if packet.to == to]
             queue = self._inboxes[to][p]
@@ -288,16 +309,18 @@ class Simulator:
     @calls_user_code
     def _call_for_steps(self, method: str, *arguments: Any) -> Sequence[Step]:
         """Call a method of the model; return its alternative steps, or none if it refuses."""
+        work_per_item = WORK_PER_COPIED_ITEM if self._pure.is_mutable else WORK_PER_ITEM
         self._call_count += 1
         if self._call_count % CALLS_PER_POLL == 0:
             self._poll()
         try:
-            answer = self._pure.call(method, *arguments)
-            if answer is None:
-                return ()
-            if isinstance(answer, Step):
-                return (answer,)
-            steps = tuple(answer)
+            with self._meter.charge(method, arguments, work_per_item):
+                answer = self._pure.call(method, *arguments)
+                if answer is None:
+                    return ()
+                if isinstance(answer, Step):
+                    return (answer,)
+                steps = tuple(answer)
         except BaseException as error:
             raise self._model_error(method, error) from error
         if not all(isinstance(step, Step) for step in steps):

@@ -1,7 +1,11 @@
-"""The traffic patterns (workloads) of the long concrete runs that test a proved theorem.
+"""The traffic patterns (workloads) of the long concrete runs with which `precede prove` tests an algorithm.
 
 A workload is a generator that yields sends, and lets the simulator deliver packets between them. Its size grows with
 the integer constants in the model's code, so that a run exceeds thresholds such as `if number > 500`.
+
+The `Simulator` argument `run` controls the network. Its channels `delayed`, pairs (sender, receiver), transport nothing
+for now, and its processes `reversing` are offered their newest packet first. `advance` lets processes receive what they
+can, and `drain` releases all channels and runs until everything is delivered. Processes are numbered from 1.
 """
 
 from __future__ import annotations
@@ -12,26 +16,28 @@ from typing import NamedTuple
 
 from precede.checker.core.bounds import MAX_SENDS
 from .simulator import Simulator
+from .work import WORK_PER_SECOND
 
 PROCESSES, MESSAGES, MARGIN = 7, 300, 20
 """The default size of a run, and the number of messages by which a run exceeds a constant of the model."""
 MAX_PROCESSES, MAX_BACKLOG, MAX_STREAM = 128, 1024, 2**16
 """The largest constants of a model that set a number of processes, a backlog, and a number of messages."""
 CRASH_SIZES = (3, 4, 5, 6, 8)
-SECONDS, MESSAGES_PER_SECOND = 0.6, 4000
-"""The processor time for a run of the default size, and the speed for which a longer run gets more time."""
+"""The numbers of processes in the runs with crashes."""
+BUDGET, BUDGET_PER_MESSAGE = 0.6 * WORK_PER_SECOND, WORK_PER_SECOND / 4000
+"""The work for a run of the default size, and what a long run gets for each message; in lines of Python (work.py)."""
 
 Sends = Iterator[tuple[int, Sequence[int]]]
 """Each sender with its destinations. A unicast goes to the first of them, and a broadcast to all processes."""
 
 
 class Workload(NamedTuple):
-    """A traffic pattern. After `seconds` of processor time it stops sending; thrice that ends the run."""
+    """A traffic pattern. It stops sending when the run has used up its `budget` of work; thrice that ends the run."""
 
     name: str
     processes: int
     sends: Callable[[Simulator], Sends]
-    seconds: float = SECONDS
+    budget: float = BUDGET
 
 
 def plan_workloads(constants: Collection[int]) -> list[Workload]:
@@ -42,16 +48,16 @@ def plan_workloads(constants: Collection[int]) -> list[Workload]:
 
     backlog = beyond_constants(MAX_BACKLOG)
     exchanges = beyond_constants(MAX_STREAM)
-    traceable = max(beyond_constants(MAX_SENDS - MARGIN), MESSAGES)
+    traceable = max(beyond_constants(MAX_SENDS - MARGIN), MESSAGES)  # few enough for a counterexample to be saved
     long_dialogue = partial(dialogue, messages=max(exchanges, MESSAGES), marks=constants)
     workloads = [
-        Workload("stream", 2, partial(stream, messages=traceable), SECONDS / 3 + traceable / MESSAGES_PER_SECOND),
+        Workload("stream", 2, partial(stream, messages=traceable), BUDGET / 3 + traceable * BUDGET_PER_MESSAGE),
         Workload("random traffic", PROCESSES, partial(random_traffic, messages=150)),
         Workload("backlog", PROCESSES, partial(burst, messages=MESSAGES)),
-        Workload("dialogue", 3, long_dialogue, SECONDS + exchanges / MESSAGES_PER_SECOND),
+        Workload("dialogue", 3, long_dialogue, BUDGET + exchanges * BUDGET_PER_MESSAGE),
     ]
     if backlog > MESSAGES:
-        workloads.append(Workload("backlog", 3, partial(burst, messages=backlog), seconds=2))
+        workloads.append(Workload("backlog", 3, partial(burst, messages=backlog), budget=2 * WORK_PER_SECOND))
     # A constant may be a number of processes. Large systems are slow, so try the two smallest, and exceed the largest.
     if sizes := sorted(c for c in constants if PROCESSES - 2 < c <= MAX_PROCESSES):
         for processes in sorted({*sizes[:2], sizes[-1] + 2} - {PROCESSES}):
@@ -61,7 +67,7 @@ def plan_workloads(constants: Collection[int]) -> list[Workload]:
 
 def plan_crash_workloads() -> list[Workload]:
     """Return the workloads for a theorem about crashes. A crash happens once, so there are several short runs."""
-    return [Workload("crashes", processes, crashes, SECONDS / 2) for processes in CRASH_SIZES]
+    return [Workload("crashes", processes, crashes, BUDGET / 2) for processes in CRASH_SIZES]
 
 
 def stream(run: Simulator, messages: int) -> Sends:
