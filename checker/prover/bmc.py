@@ -12,6 +12,9 @@ Terms:
 - A `Transit` is a packet in a channel. A *signal* is a control message, such as an acknowledgement.
 - A *reading* is one interpretation of an ambiguous step of a paper, and has an id such as GK-9b.
 - A property holds *vacuously* if no run has the events that it speaks of. Its verdict is then "incomplete".
+- A `Finding` is Z3's result for the property `name`: a violating `run` of `steps` steps, or none up to that length. Its
+  `happens` lists the kinds of events that some run has. ORDERED_PAIRS is one: two causally ordered messages that go to
+  one process.
 """
 
 from __future__ import annotations
@@ -73,7 +76,7 @@ class BoundedResult:
     steps: int
     findings: tuple[Finding, ...]
     witnesses: dict[str, Counterexample]
-    stopped: str | None
+    stopped: str | None  # why the search ended early
     seconds: float
 
     def _missing_event(self, finding: Finding) -> str | None:
@@ -226,7 +229,7 @@ def _to_event(run: Run, step: FoundStep, transmitted: Sequence[tuple[Transit, ..
     transit = matching[0]
     # Under the reading GK-9b (Gambhire and Kshemkalyani), a receipt chooses the earlier event on which it depends.
     alternative = step.depends_on if run.calls.loaded.readings.get("GK-9") == "b" else 0
-    if run.is_short:
+    if run.is_short:  # the message identifies the packet; otherwise its sender and its place in the channel do
         return ReceiveEvent(step.process, transit.message, alternative)
     return ReceiveEvent(step.process, transit.message, alternative, transit.packet.sender, run.place_of(transit))
 

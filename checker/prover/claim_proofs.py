@@ -10,6 +10,8 @@ Terms:
 - A claim is *proved*, *refuted* (shown to be false) or *open* (neither). A refuted claim may have a *repair*, a
   corrected statement that is proved in its place.
 - An argument *on paper* is a part of a proof that Z3 does not check.
+- The `Theorem` of a claim has its `conditions`, the transition systems on whose invariants it `rests_on`, and for a
+  false claim a `refutation`. A `Proof` is the result of checking one.
 """
 
 from __future__ import annotations
@@ -60,9 +62,10 @@ class ClaimProofs(JobResult):
                 f"{unknown.args[0].upper()} is not among the claims: `precede prove` lists them. "
                 "A model is a name from `precede list`, or path/to/file.py:Class"
             ) from None
-        self._seeds, self._formulas, self._in_detail = seeds, formulas, bool(ids) or formulas
-        self._proofs: list[Proof] = []
-        self._counterexamples: dict[str, Path] = {}
+        self._seeds, self._formulas = seeds, formulas
+        self._in_detail = bool(ids) or formulas  # whether the text outlines each proof, below the table of verdicts
+        self._proofs: list[Proof] = []  # those decided so far
+        self._counterexamples: dict[str, Path] = {}  # by the id of a refuted claim, the file of its trace
         self._stopped = ""  # why the work ended early
 
     def run(

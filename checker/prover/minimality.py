@@ -117,6 +117,7 @@ def check_minimality(
 ) -> MinimalityResult:
     """Check every state and copy of all runs within the bounds, or those of `sample` pasts selected by `seed`.
 
+    `calls` is the loaded model, and `more` the most sends in a continuation.
     Raises UsageError if the model does not declare its facts, is not direct, or has a semantic order.
     """
     require_facts(calls)
@@ -126,6 +127,7 @@ def check_minimality(
     problem = Problem(calls, bounds, recorder.properties, search=STATE_SEARCH, limits=Limits(None, time_limit, None))
     explored = model_check(problem, on_progress)
     result = MinimalityResult(calls, bounds, more, disordered=recorder.disordered)
+    # If the search has met no state or no copy at all, a note says so, and the result is incomplete.
     vacuous = next((p.note for p in explored.properties if p.empty), None)
     result.stopped = vacuous if explored.complete else explored.stopped
     result.held = Counter(held.kind for held in recorder.found)
@@ -209,7 +211,7 @@ def _check_past(result: MinimalityResult, group: Group, deadline: float | None) 
         result.not_unique += holders
     for dropped in optimum.dropped:  # one for each needed fact: what goes wrong if it is dropped
         result.lengths[len(dropped.continuation)] += holders
-        if dropped.indistinguishable:
+        if dropped.indistinguishable:  # without this fact no algorithm at all could be correct
             result.indistinguishable[first.kind] += holders
     # The set was found for the first holder. The canonical numbering of the processes carries it to the others.
     smallest = {permute_fact(fact, permutation) for fact in optimum.facts}

@@ -8,6 +8,9 @@ Terms:
 - A *fact* ((k, t), d) says that message t of process k must still reach process d.
 - A *holder* of facts is the state of a process, or a *copy*: a message on its way to one destination.
 - A `Cut` is the causal past of a holder as a run of its own, and a *continuation* adds sends and deliveries to it.
+- The *theorem* is that of Kshemkalyani and Singhal: the smallest set is unique, and consists of the facts that their
+  rule *requires* a holder to keep.
+- A *reading* is one interpretation of an ambiguous step of a paper.
 """
 
 from __future__ import annotations
@@ -85,8 +88,8 @@ class WrongFact:
 class MinimalityResult(JobResult):
     """The result of `precede minimal`. It counts distinct states or copies with their pasts, in Counters by kind."""
 
-    calls: ModelCalls
-    bounds: Bounds
+    calls: ModelCalls  # the loaded model
+    bounds: Bounds  # the numbers of processes and sends of the explored runs
     more: int
     """The maximum number of sends in a continuation of a past."""
     held: Counter[str] = field(default_factory=Counter)
@@ -115,7 +118,7 @@ class MinimalityResult(JobResult):
     """The number of states and copies with a "missing" fact, and with a "redundant" one."""
     questions: int = 0
     """The number of queries to Z3."""
-    stopped: str | None = None
+    stopped: str | None = None  # why not all pasts were decided
     seconds: float = 0.0
     evaluated: int = 0
     """The number of examined states and copies with a message in their past. The others can lack no fact."""

@@ -8,6 +8,12 @@ Terms:
 
 - A *copy* is a message on its way to one destination.
 - A *fact* ((k, t), d) says that message t of process k must still reach process d.
+- The *causal past* of a state or a copy is all sends and deliveries that happened before it. In a `Past`, each send is
+  a `Sent` with the past of its own. A `Cut` has the same in flat form: `sends` pairs each message id (k, t) with its
+  destinations, the messages `known` at its send and the deliveries before it.
+- The *holder* of a cut is the process `at`, or else the `copy` (message id, destination). Copies and deliveries have
+  the same form as facts.
+- A `Move` continues a cut: its `process` delivers the message `taken`, or else sends one to `dests`.
 """
 
 from __future__ import annotations

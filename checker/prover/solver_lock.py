@@ -1,4 +1,8 @@
-"""The lock that lets threads take turns with Z3 and with the prover."""
+"""The lock that lets threads take turns with Z3 and with the prover.
+
+Neither Z3's global context nor the prover's caches of terms are thread-safe. So each function of the Python API that
+uses Z3 runs inside `exclusive_solver`, and a program may call them from several threads.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ import z3
 from precede.checker.support.portable import hold_while_forking
 
 _lock = RLock()
-hold_while_forking(_lock)
+hold_while_forking(_lock)  # or a forked child could inherit the lock from a thread that it does not have
 
 
 @contextmanager

@@ -11,6 +11,10 @@ Terms:
 - A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
 - A *hint* is a candidate for the invariant that the user has written.
+- The *protocol*, or `encoding`, is the model as formulas, with the types of a `state` and of a packet's metadata
+  (`control`). A *conjunct* is one statement of the invariant.
+- Of a slot, `value` is its function applied to its axes, `takes` has their sorts, and `present` says where it exists. A
+  collection is a Boolean slot: "it has this entry".
 """
 
 from __future__ import annotations
@@ -47,16 +51,18 @@ def find_order_free_candidates(protocol: SymbolicProtocol, samples: Samples) -> 
 
 
 class OrderFreeStrategy(Strategy[SymbolicProtocol]):
-    """The strategy for the user's properties of a model that is not direct, and may violate causal order."""
+    """The strategy for a user's properties of a model with buffers, relays or signals that violates causal order."""
 
     def sample_runs(self) -> Samples:
         """Sample random runs, each up to its first violation of causal order."""
+        # The runs are the short ones that suit relays too, and the observer splits a loop into its iterations.
         return sample_protocol(self.loaded, self.encoding, self.bounds, self.on_progress, RELAY_RUNS, IteratingObserver)
 
     def create_search(
         self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
     ) -> InvariantSearch:
         """Create a search without the usual templates, which all speak of causal pasts."""
+        # A built-in property is given by its name, and has no proof here.
         names = [item.name for item in self.problem.properties if not isinstance(item, str)]
         conditions = OrderFreeConditions(self.encoding, self.bounds, names)
         candidates = [*hints, *find_order_free_candidates(self.encoding, samples)]

@@ -11,6 +11,8 @@ Terms:
 - A *copy* is a message on its way to one destination.
 - A *signal* is a control message, such as an acknowledgement.
 - A *hint* is a candidate for the invariant that the user has written.
+- *Long runs* are large random runs of the Python model, which test the result without Z3.
+- CausalOrder is proved as a *lemma* if the user has not asked for it, since most proofs assume it.
 """
 
 from __future__ import annotations
@@ -50,7 +52,7 @@ class ProofRecord:
     proved: list[str] = field(default_factory=list)  # names of properties, as is `violated`
     violated: list[str] = field(default_factory=list)
     reasons: dict[str, str] = field(default_factory=dict)  # by property, why its proof failed
-    invariant: list[Conjunct] = field(default_factory=list)
+    invariant: list[Conjunct] = field(default_factory=list)  # that of the proved properties
     guessed: list[Conjunct] = field(default_factory=list)  # the candidates that held in the sampled runs
     lost: dict[Conjunct, Condition] = field(default_factory=dict)  # dropped candidates, with the failed condition
     uses: dict[Condition, tuple[Conjunct, ...]] = field(default_factory=dict)
@@ -62,8 +64,8 @@ class ProofRecord:
     queries: list[Query] = field(default_factory=list)
     """The verification conditions that `--smt2` writes."""
     long_runs: LongRuns | None = None
-    trace: Trace | None = None
-    violation_code: int = VIOLATED
+    trace: Trace | None = None  # the counterexample
+    violation_code: int = VIOLATED  # the exit code for the kind of violation
     outside: Unsupported | None = None  # the error for code that cannot be translated
     stopped: str | None = None  # why the attempt ended early
     holds_within_bound: bool = False  # whether model checking found no violation before the proof
@@ -77,7 +79,7 @@ class ProofRecord:
     sending: SendingReport | None = None  # senders that the model blocks
     falsely_proved: list[str] = field(default_factory=list)  # proved by Z3, but violated in a long run
     evaluated_within_bound: Counter[str] = field(default_factory=Counter)  # by property, in model checking
-    skipped_within_bound: Counter[str] = field(default_factory=Counter)
+    skipped_within_bound: Counter[str] = field(default_factory=Counter)  # the signals that it could not be applied to
     rewrite: str | None = None  # how to write the model so that a proof which has failed may succeed
     hit_limit: bool = False  # whether a proof failed at a limit that `--effort` raises
     only_for_copies: list[str] = field(default_factory=list)  # proved properties that cannot be applied to signals
@@ -129,6 +131,7 @@ class ProofRecord:
     @property
     def on_paper(self) -> list[str]:
         """Everything that Z3 does not check: the arguments that are not mechanised, and the hypotheses."""
+        # A direct model delivers each packet as it receives it, so only its receipts must be fair.
         fair = FAIR_RECEIPTS if self.question.calls.model.direct else FAIR_STEPS
         fairness = [fair] if any(name in self.proved for name in LIVENESS) else []
         crashes = [CRASH_LEMMA] if self.question.bounds.crashes else []
@@ -137,7 +140,7 @@ class ProofRecord:
 
     @property
     def hypotheses(self) -> list[str]:
-        """The theorem's assumptions about a run, besides its load and its channels."""
+        """The theorem's assumptions about a run, besides the kinds of its sends and channels."""
         return [text for text in self.on_paper if text in (FAIR_RECEIPTS, FAIR_STEPS, *GENERAL_HYPOTHESES)]
 
     @property

@@ -3,6 +3,11 @@
 A violation is shown with its counterexample. Otherwise the report has, in this order: the scope of the theorem and the
 verdict on each property; the hypotheses; the invariant; what the proof trusts; the long test runs; and, if something is
 not proved, advice on what to try next.
+
+The invariant is a list of *conjuncts*, grouped by their `holder`, the thing that they speak of: each process (STATE),
+each *copy* of a message to one destination (CONTROL), each control message or *signal* (SIGNAL), or the whole SYSTEM.
+Of the record, `question` is the model with its bounds, `outside` the error for code that cannot be translated, `lost`
+the guesses that some step does not preserve, and `on_paper` all that Z3 has not checked.
 """
 
 from __future__ import annotations
@@ -37,10 +42,12 @@ COMMON_NOTES = {
 }
 """The footnotes that any proof may need, by the term that each explains. A strategy adds its own `notes`."""
 MAX_LOST_SHOWN = 3
+"""How many of the guesses that could not be proved are printed."""
 INTERNAL_ERROR = "this is a fault of precede: please report it"
 
 
 def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str, str]) -> Iterator[str]:
+    """Yield the conjuncts under a heading for each holder, and the `notes` that explain their special words."""
     if not conjuncts:
         return
     yield f"\n{title} (k and d are any processes, V[k] is the item of k, k.t is message t of k)"
@@ -55,6 +62,7 @@ def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str
 def format_report(outcome: ProofRecord) -> Iterator[str | Text]:
     """Yield the report for the terminal."""
     loaded = outcome.question.calls.loaded
+    # The heading names the model, its *readings* (interpretations of ambiguous steps of a paper) and its parameters.
     details = [loaded.model.title, readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
     details += [f"{name}={value}" for name, value in loaded.settings.items()]
     heading = f"{loaded.name}: {', '.join(part for part in details if part)}".removesuffix(": ")

@@ -19,6 +19,8 @@ Terms:
   *protocol*.
 - Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
 - A *hint* is a candidate for the invariant that the user has written.
+- A *theory* is a set of axioms for one kind of algorithm. A *token* is a permission to send, passed around in signals.
+- A built-in property is given by its name, and a user's own as a `UserProperty`.
 """
 
 from __future__ import annotations
@@ -64,6 +66,7 @@ def choose_strategies(
     Raises UsageError for a channel that no theory covers.
     """
     model, properties = problem.calls.model, problem.properties
+    # First the problem as it is asked; then with CausalOrder as a lemma; and last without any order of deliveries.
     if "CausalOrder" in properties or not needs_causal_order(problem):
         yield from _choose_by_model(problem, hints, on_progress)
     if "CausalOrder" in properties or (model.direct and model.semantic):
@@ -109,14 +112,17 @@ def _choose_by_model(
 
 
 def _translate_model(problem: Problem) -> SymbolicAlgorithm | SymbolicProtocol:
+    """Translate the model into formulas, in the simplest way that fits it. Raises Unsupported."""
     model = problem.calls.loaded.model
     if model.direct:
         with defer_signals():
             return translate_direct(model)
+    # Random runs tell whether a message reaches a process in several packets, or inside that of another (`batches`).
     traffic = observe_traffic(problem.calls.loaded, problem.bounds)
     with defer_signals():
         if traffic.batches:
             return translate_protocol(model, problem.bounds.dests, translate_batch_method, traffic)
         with suppress(Unsupported):
             return translate_protocol(model, problem.bounds.dests, traffic=traffic)
+        # Each iteration of a loop over a buffer becomes a step of its own.
         return translate_with_loops(model, problem.bounds.dests, traffic=traffic)

@@ -16,6 +16,10 @@ Terms:
 - *Bookkeeping* is the fields of a model's state on which no step depends, such as statistics. The first attempt leaves
   them out of the formulas.
 - A *copy* is a message on its way to one destination, and a *signal* is a control message.
+- A *strategy* pairs a *theory*, the axioms for one kind of algorithm, with a way to guess invariants. Its `encoding` is
+  the model as formulas. An invariant is a list of *conjuncts*.
+- A `Problem` is a model with its properties and `bounds`. A model is *direct* if it has no buffers, relays or signals.
+- `Unsupported` is the error for code that cannot be translated. record.py explains each field of the `Outcome`.
 """
 
 from __future__ import annotations
@@ -194,6 +198,7 @@ class _ProofAttempt:
         self.loaded = self.problem.calls.loaded
         self.bounds = self.problem.bounds
         self.bookkeeping = Bookkeeping(is_enabled=False)
+        """Which fields the translation has left out (`untracked`), and which it must keep (`used`)."""
         self.is_lemma_refuted: bool | None = None
         """Whether model checking has found a violation of CausalOrder as a lemma; None until it has been asked."""
 
@@ -222,7 +227,7 @@ class _ProofAttempt:
     def run(self, may_lower_sends: bool = False) -> None:
         """Model-check the small bound, keep the best outcome of the strategies, then search larger runs."""
         outcome = self.outcome
-        strategies, lookahead = tee(self._all_strategies())
+        strategies, lookahead = tee(self._all_strategies())  # lazy, since creating a strategy translates the model
         properties = [*self.problem.properties, *(hint for hint in self.hints if hint.name not in outcome.names)]
         bounded = self._model_check(self.problem, properties, None if self.loaded.model.direct else INITIAL_STATE_LIMIT)
         if _has_hit_state_limit(bounded):
@@ -265,7 +270,7 @@ class _ProofAttempt:
         for strategy in self._choose_strategies():
             if isinstance(strategy, Unsupported) or not self._reads_untracked(strategy):
                 yield strategy
-            else:
+            else:  # a property needs a field that was left out: translate again, with it
                 yield from self._all_strategies()
                 return
         if bookkeeping.untracked:
@@ -331,6 +336,7 @@ class _ProofAttempt:
         while outcome.verdict not in (Verdict.PROVED, Verdict.VIOLATED) and not outcome.stopped:
             if not (strategy := next(strategies, None)):
                 break
+            # Each further strategy fills in an outcome of its own, which replaces the present one if it says more.
             other = replace(initial, reasons={}, uses={}, only_for_copies=[])
             _ProofAttempt(other, self.hints, self.effort, self.deadline, self.on_text)._try_strategy(strategy)
             says_more = outcome.outside or other.violated or len(other.proved) > len(outcome.proved)

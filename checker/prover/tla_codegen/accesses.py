@@ -54,6 +54,7 @@ def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: 
             return format_access(read, args, f"{path}.first", f"{text}[1]", first)
         return format_access(read, args, f"{path}.rest", f"Tail({text})", rest)
     if isinstance(shape, Fields):
+        # Descend into the part whose path is a prefix of the function's name.
         for (inner, part), selector in zip(shape.with_paths(path), selectors(shape), strict=True):
             if f"{read.data.name}.".startswith(f"{inner}."):
                 return format_access(read, args, inner, text + selector, part)
@@ -71,6 +72,7 @@ def _format_entry_access(read: Term, args: Iterator[str], path: str, text: str, 
         fields = [x for position in ("m_", "n_") for x in key_expressions(shape.item, f"{text}[{position}]")]
         have_keys = "".join(f" /\\ {field} = {next(args)}" for field in fields)
         return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{have_keys}"
+    # `kind` is the Python type; `sorted` stands for a sorted sequence. A sequence is searched as the set of its items.
     text = f"Range({text})" if shape.kind in (tuple, sorted) else text
     entry = "entry" + "_" * path.count(".entry")  # nested collections need different bound names
     keyed = shape.item

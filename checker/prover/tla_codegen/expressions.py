@@ -10,6 +10,12 @@ Terms:
 - A *shape* is the inferred type of a stored value.
 - A *path* is the dotted name of a part of a stored value, such as `state.clock`.
 - A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
+- A `SymCollection` is such a union, a `SymTuple` a tuple or record of the type `kind`, a `SymString` one of several
+  `words`, and a `Maybe` a value or None. A collection is a `vector` if it has an item for each process, `padded` if an
+  unused item 0 precedes those, and `ascending` if it is sorted.
+- A queue is encoded as a set of entries, with a relation `ahead` for their order. A `HeadChoice` has variables that
+  stand for the scalars (the *key*) of its first entry.
+- A `Cell` is an SMT function with its value after a step. DEST(k, t, d) says that message t of k is addressed to d.
 """
 
 from __future__ import annotations
@@ -55,9 +61,11 @@ DEFAULTDICT_ERROR = "TLA+ cannot follow the keys that reading adds to a defaultd
 
 DOMAINS = {PROCESS: "Procs", INT: "Numbers", BOOL: "BOOLEAN", smt.GROUP: "(SUBSET Procs)"}
 LETTERS = {PROCESS: "kdqr", INT: "tuv", BOOL: "b", smt.GROUP: "gh"}
+"""For each sort, the TLA+ set over which a bound variable ranges, and the names that it may get."""
 INFIX = {"and": "/\\", "or": "\\/", "div": "\\div", "mod": "%"}
 SEPARATOR = "-" * 79
 Names = Mapping[Term, str]
+"""The TLA+ text of each variable."""
 
 
 class Verbatim(NamedTuple):
@@ -100,8 +108,8 @@ class DefinitionWriter:
         self.free_names = free_names
         self.dests = dests
         self.reserved = reserved
-        self._lets: dict[Term, tuple[str, str]] = {}
-        self._sizes: dict[Term, int] = {}
+        self._lets: dict[Term, tuple[str, str]] = {}  # for each term that the LET names: its name, and its definition
+        self._sizes: dict[Term, int] = {}  # the cache of `_size`
 
     def format_definition(self, head: str, value: Value, choices: Sequence[HeadChoice] = ()) -> str:
         """Format `head == value`. Long subterms, and the keys of queue heads, get names in a LET."""
@@ -172,7 +180,7 @@ class DefinitionWriter:
             return join_with(" \\o", sequences) or "<<>>"
         if not value.vector:
             return join_with(" \\cup", [self._format_set(branch.freshen(), names) for branch in value.branches]) or "{}"
-        (p,), _, item, _ = value.branches[0].freshen()
+        (p,), _, item, _ = value.branches[0].freshen()  # a vector is one branch, `item for p`; `freshen` renames p
         names = self._name_variables([p], names)
         body = self._format_value(item, names)
         match = re.fullmatch(rf"(?P<vector>[\w.\[\]]+)\[{names[p]}\]", body)

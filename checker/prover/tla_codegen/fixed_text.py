@@ -8,6 +8,10 @@ in tla/, which have the network and the properties. There are three variants:
 - TAKE_STEP and TRANSPORT_SYSTEM, for all other models. They extend CausalTransport.
 
 Bound names end in an underscore, so that they cannot clash with the model's variables.
+
+The specifications in tla/ provide the variables `network` (the packets in transit), `past` (each process's causal past)
+and `held` (the messages that it has received and not delivered), with operators such as Transmit and Deliver. A packet
+is Ready if its receiver would accept it. A Signal is a control message, and Control the metadata on any other packet.
 """
 
 from __future__ import annotations
@@ -16,6 +20,7 @@ from typing import NamedTuple
 
 from ..trusted.symexec.translation.model_interface import SIGNAL
 
+# For semantic order, in which a message waits only for the messages on which its send depends.
 EVENTS_VARIABLE = r"VARIABLE events \* events[i]: the events of process i, with their dependencies"
 EVENTS_INIT = "\n    /\\ events = [i \\in Procs |-> <<>>]"
 SEMANTIC_NUMBERS = r"""(* The numbers that an entry of a set can have: those of messages and of events. *)
@@ -100,6 +105,8 @@ HELPERS = {  # each definition is included if its key occurs in the generated te
     r"Listed(S_) == IF S_ = {} THEN <<>> ELSE LET x_ == CHOOSE y_ \in S_ : TRUE IN <<x_>> \o Listed(S_ \ {x_})",
     "GoesTo(": r"GoesTo(k_, t_, d_) == \E s_ \in SentBy(k_) : s_.msg.number = t_ /\ d_ \in s_.msg.dests",
 }
+
+# For a model that delivers each packet as it receives it. modules.py appends a conjunct for each variable to an action.
 SEND = r"""Send(i, Dests) ==
     LET msg == NextMessage(i, Dests) IN
     /\ MaySend(i) /\ CanSend(i, msg)
@@ -128,6 +135,7 @@ MissingInPacket == NothingMissingInPacket(PacketFacts)
 RedundantInPacket == NothingRedundantInPacket(PacketFacts)"""
 
 
+# For all other models. Each method gives a set of steps, which are records [state, packets, delivered].
 TAKE_STEP = r"""(* Process i takes a step; before_ is its past, athand_ has arrived there, net_ stays in transit. *)
 TakeStep(i, step_, before_, athand_, net_) ==
     LET Wire_(p_) ==
@@ -171,3 +179,4 @@ NoNeedlessDelay ==
 NotStuck == AllDelivered \/ ENABLED Move
 Integrity == NothingTwice"""
 PARAMETERS = {"start": "i", "send": "i, msg", "receive": "packet", SIGNAL: "packet", "internal": "i"}
+"""For each method of a model, the parameters of its TLA+ operator."""

@@ -17,6 +17,12 @@ Terms:
 - A *shape* is the inferred type of a stored value.
 - A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
   (`cells`), transmissions and deliveries.
+- An `Action` is the same for a direct model, with only one move. The formulas call the running process ME, the message
+  of the step NUMBER of SENDER, and the receiver of a packet TO. CONTROL is the metadata on a packet.
+- A *path* is the dotted name of a part of a stored value, such as `state.clock`. Each type of signal has a number, its
+  `kind`.
+- A model may declare which *facts* "message m must still reach d" it stores. The property Minimality compares them with
+  those that causal order needs.
 """
 
 from __future__ import annotations
@@ -93,12 +99,14 @@ def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
     except Unsupported as error:
         raise add_other_obstacles(error, loaded.model) from None
     body = "\n\n".join(module.definitions())
+    # The body decides which standard modules are extended, and which helper operators are defined.
     standard = "Integers"
     if loaded.model.direct and any(word in body for word in ("Listed(", "Tail(", "\\o")):  # CausalTransport has both
         standard, body = "Integers, Sequences", "Range(s_) == {s_[n_] : n_ \\in DOMAIN s_}\n\n" + body
     helpers = HELPERS
     if loaded.model.semantic:
         standard, helpers = f"SemanticHistory, {standard}", HELPERS | {"Numbers": SEMANTIC_NUMBERS}
+    # The header names the model with its options, such as its interpretation (*reading*) of an ambiguous step.
     options = [id + letter for id, letter in loaded.readings.items()]
     options += [f"{n}={x}" for n, x in loaded.settings.items()]
     model_text = re.sub(r"[^\w =,-]", "", " ".join([type(loaded.model).__name__, *options]), flags=re.ASCII)
@@ -110,7 +118,7 @@ def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
     if bounds.dests == "unicast" and not loaded.model.direct:
         assumption += '\n       /\\ Load = "unicast"'
     head, variables = [title, assumption], [module.base_variables]
-    if module.is_coarser:
+    if module.is_coarser:  # the marker tells the cross-check with TLC that the counts of states may differ
         head.append(f"\\* {COARSER_MARKER}")
     if module.variables:
         head.append(f"VARIABLES {', '.join(module.variables)} \\* each has one value for each process")
@@ -141,6 +149,7 @@ class _DirectModule:
     def __init__(self, model: Model) -> None:
         self.model, self.algorithm = model, direct.translate_direct(model)
         self.variables = state_variables(self.algorithm.state)
+        """By the name of each TLA+ variable: the indexes of its part of the state, and that part's path and shape."""
         self.is_coarser = _is_coarser(self.algorithm.sharing, self.algorithm.state, self.algorithm.control)
         _require_known_order(self.algorithm.send.location, self.algorithm.state, self.algorithm.control)
 
@@ -218,6 +227,7 @@ class TransportModule:
         if bounds.self_addressed == "forbidden":
             self.protocol = simplify_without_self_sends(model, bounds.dests, self.protocol)
         self.variables = state_variables(self.protocol.state)
+        """By the name of each TLA+ variable: the indexes of its part of the state, and that part's path and shape."""
         protocol = self.protocol
         self.is_coarser = _is_coarser(protocol.sharing, protocol.state, protocol.control, *protocol.signals)
         _require_known_order(protocol.handler("send").location, protocol.state)
@@ -234,7 +244,7 @@ class TransportModule:
             step_text += f"\n        /\\ {variable}' = [{variable} EXCEPT ![i] = step_.state.{variable}]"
         yield init
         yield f"{SEPARATOR}\n(* Each method of the model, as the set of the steps that it gives. *)"
-        kinds = []
+        kinds = []  # for each kind of signal, an arm of the CASE that dispatches to its handler
         for handler in handlers:
             number = "" if handler.kind is None else handler.kind + 1
             head = f"{handler.name.title()}Steps{number}({PARAMETERS[handler.name]})"
@@ -247,6 +257,7 @@ class TransportModule:
         yield f"{SEPARATOR}\n{step_text}\n\n{TRANSPORT_SYSTEM}"
 
     def _create_writer(self, handler: Handler) -> DefinitionWriter:
+        """Return a writer that knows the TLA+ text for each stored value and each variable of this method."""
         me, msg = ("packet.to", "packet.msg") if PARAMETERS[handler.name] == "packet" else ("i", "msg")
         roots = {path: (f"{variable}[{me}]", shape) for variable, (_, path, shape) in self.variables.items()}
         roots[CONTROL] = "packet.control", self.protocol.control

@@ -2,6 +2,9 @@
 
 A *lemma* is an argument that is not mechanised: the docstrings of the theories give it in words. A *hypothesis* is an
 assumption about the run, such as fairness, without which the theorem may be false.
+
+A *causal past* is the set of messages that precede an event. A *copy* is a message on its way to one destination, and
+it is *ready* while its receiver would accept it.
 """
 
 from __future__ import annotations
@@ -9,17 +12,22 @@ from __future__ import annotations
 from .symexec import hypotheses as translation_hypotheses
 
 FINITE_PAST_LEMMA = "a causal past is finite"
+"""Every proof uses it: if some predecessors of a message are missing, one of them is the last."""
 CRASH_LEMMA = "a crashed process, and a packet that its crash cuts off, behave like slow ones that have not moved yet"
 CRASH_LIVENESS_LEMMA = (
     "at the end of a fair run, each packet that no crash has cut off has reached its receiver if that is up and "
     "accepts it, and a process that lacks a message which it is owed lacks an earliest one"
 )
+"""The two lemmas of a proof with crashes: the first for all properties, the second for Delivery and Agreement."""
 TERMINATION_HYPOTHESIS = "the model's recursion or `while` loop ends in every call"
 GENERAL_HYPOTHESES = (TERMINATION_HYPOTHESIS, *translation_hypotheses.ALL)
 """The hypotheses on which every property relies. Fairness matters only to liveness."""
 FAIR_RECEIPTS = "a copy that stays ready is received in the end (weak fairness)"
 FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is taken in the end (weak fairness)"
+"""The hypothesis of liveness: for a model that delivers each packet as it receives it, and for any other."""
 
 FIFO_LEMMA = "an older copy of a channel waits for no more than a younger one, so FIFO channels deliver in order"
+"""For a model that keeps an order weaker than causal order, and leaves the order of one sender to the channel."""
 
 DELTA_LEMMA = "on a FIFO channel, the receiver rebuilds from the copies what the sender would rebuild from them"
+"""For a model that transmits only the differences from its previous packet on a channel."""

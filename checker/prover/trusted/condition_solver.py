@@ -1,7 +1,11 @@
 """Asks Z3 whether a verification condition follows from some conjuncts of an invariant, and caches the results.
 
+A `Condition` is one thing to prove about one step of an algorithm, such as "`receive` preserves this formula". A
+`Conjunct` is one statement of the invariant, and a `Theory` has the axioms about channels and causal order.
+
 Both the search for an invariant and the final check (proof_checker.py) ask their questions here. The theory builds
-every query, so a caller chooses only the conjuncts, the random seed and the resource limit.
+every query, so a caller chooses only the conjuncts, the random seed and the resource limit. That limit (Z3's `rlimit`)
+counts work and not time, so a busy machine gets the same answers.
 """
 
 from __future__ import annotations
@@ -39,7 +43,7 @@ class ConditionSolver:
         """Every attempt so far, oldest first."""
 
     def solve(self, condition: Condition, conjuncts: tuple[Conjunct, ...], seed: int, limit: int) -> SolverResult:
-        """Return whether the conjuncts imply the condition, and which of them Z3 has used.
+        """Return whether the conjuncts imply the condition (None if undecided), and which of them Z3 has used.
 
         Raises TimeoutError after the deadline, a time of `time.monotonic()`.
         """

@@ -10,6 +10,10 @@ proposal is believed. For each property, `ProofChecker.check` requires:
 5. Z3 proves that the conjuncts imply the property's goals, hold initially, and are preserved by every step.
 
 `conclude` then returns the proved properties, unless the axioms and the invariant contradict each other.
+
+A `Theory` has the axioms for one kind of algorithm. It generates each `Condition`, a formula about one step for Z3 to
+prove; the *goals* of a property are the conditions that make it true. `Requirements` has the properties that were
+written in Python, translated into conjuncts. CausalOrder says that no message is delivered before one that precedes it.
 """
 
 from __future__ import annotations
@@ -54,7 +58,7 @@ class ProofChecker:
         self._seeds = seeds
         self._theory = solver.theory
         self._goals_of = cache(lambda name: self._theory.goals_of(name, problem.bounds))
-        self._proved: list[str] = []
+        self._proved: list[str] = []  # the names of the properties that are accepted so far
         self.invariant: list[Conjunct] = []
         """The conjuncts of all accepted proofs."""
         self.confirmed: dict[Condition, tuple[Conjunct, ...]] = {}
@@ -104,7 +108,10 @@ class ProofChecker:
         return None
 
     def _confirm(self, condition: Condition, suggested: tuple[Conjunct, ...], usable: tuple[Conjunct, ...]) -> bool:
-        """Return whether Z3 proves the condition with enough seeds. A seed that hits the resource limit is replaced."""
+        """Return whether Z3 proves the condition with enough seeds. A seed that hits the resource limit is replaced.
+
+        `usable` has all conjuncts that the condition may assume, and `suggested` those that the search has needed.
+        """
         proved = undecided = 0
         while proved < self._seeds:
             if undecided >= MAX_UNDECIDED * (1 + proved):

@@ -1,7 +1,8 @@
 """The last step of a proof: from the properties that proof_checker.py has accepted to the verdict.
 
-The induction covers states and copies of messages. A user's property of packets may also apply to signals (control
-messages), which needs the extra check here.
+An algorithm transmits two kinds of packets: *copies* of application messages, and *signals*, which are control messages
+such as acknowledgements. A user may state a property of every packet, but the induction proves it only of copies.
+`check_signals` closes that gap, and `decide_verdict` then combines the results for all properties.
 """
 
 from __future__ import annotations
@@ -27,14 +28,21 @@ class SignalCoverage(Enum):
 def check_signals(
     item: UserProperty, model: Model, protocol: SymbolicProtocol, raised_on_every_signal: bool
 ) -> SignalCoverage:
-    """Return whether a property of packets also holds of signals. The last argument is what concrete runs have seen."""
+    """Return whether a property of packets also holds of signals; `protocol` is the model as formulas.
+
+    It cannot be applied to signals if it reads `packet.message` without testing the packet's type, or if in the test
+    runs it has `raised_on_every_signal`.
+    """
     if item.is_about_messages or raised_on_every_signal:
         return SignalCoverage.ONLY_COPIES
     return SignalCoverage.PROVED if holds_of_all_signals(item, model, protocol) else SignalCoverage.OPEN
 
 
 def decide_verdict(asked: Sequence[str], proved: Sequence[str], violated: Sequence[str], is_supported: bool) -> Verdict:
-    """Return the verdict on a whole problem, given names of properties. It is proved only if each asked one is."""
+    """Return the verdict on a whole problem, given names of properties. It is proved only if each asked one is.
+
+    `is_supported` says that the model's code could be translated into formulas.
+    """
     if violated:
         return Verdict.VIOLATED
     if not is_supported:

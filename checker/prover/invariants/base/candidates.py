@@ -4,6 +4,13 @@ A slot is one variable of a process or of a copy (a message to one destination),
 possible meaning, such as "the count of known messages of k". Both are evaluated at sample points: a state from a random
 run, with values for the indices such as k. If they always agree, the only candidate is "V[k] is the count of known
 messages of k". If no template fits exactly, a few bounds ("V[k] is at most ...") take its place.
+
+The search (houdini.py) calls `select_strongest`. If Z3 finds that a step does not preserve a candidate, the search
+*drops* it and calls again, to get the next best.
+
+A `Slot` has the variable as an SMT function (`symbol`), whose parameters (`axes`) are its indices. `value` is that
+function applied to them, and `present` says at which indices the variable exists. An `Interpretation` is one sampled
+state or copy, as tables on which terms are evaluated. A `Conjunct` is a formula of the invariant with its wording.
 """
 
 from __future__ import annotations
@@ -32,7 +39,7 @@ class Bound(NamedTuple):
     """A candidate, with the lowest and the highest value that it allows at each sample point."""
 
     conjunct: Conjunct
-    low: Any
+    low: Any  # both are NumPy arrays with one number for each sample point
     high: Any
 
 
@@ -58,18 +65,22 @@ class CandidateGenerator:
         self.slot = slot
         self.interpretations = interpretations
         self.on_progress = on_progress
-        self.points = _sample_points(slot, interpretations)
+        self.points = _sample_points(slot, interpretations)  # pairs (sample, values of the variables)
         self._values_at_points: dict[Term, Any] = {}
         self.values = self._evaluate_at_points(slot.value)  # a NumPy array with one number for each sample point
         self.cases = [(case, self._evaluate_at_points(case.term) > 0) for case in templates.case_splits(slot)]
+        """Conditions on the indices, such as k = d, each with the mask of the points that satisfy it."""
         self.bounds: list[Bound] = []
+        """The equations and inequalities that hold at the points, from the templates tried so far."""
         self._predicates: list[Restricted] = []
-        self._sample_verdicts: dict[Conjunct, bool] = {}
+        """For an integer, the other statements that hold, such as "it is the number of a message to d"."""
+        self._sample_verdicts: dict[Conjunct, bool] = {}  # the cache of `_holds_in_samples`
         to_try = _standard_templates(slot, load) if custom_templates is None else list(custom_templates)
         known = templates.known_message_templates(slot) if slot.symbol.sort == BOOL else ()
         self._only_known_messages = [conjunct for one in known for conjunct, _ in self._check_statement(one)[:1]]
+        """For a set, the candidates "it names only messages in the causal past", each for its widest case."""
         self._untried_templates = iter(to_try)
-        self._exact: Conjunct | None = None
+        self._exact: Conjunct | None = None  # the candidate that determines the whole slot, if one is known
         if slot.symbol.sort == INT and custom_templates is None:
             self._predicates = [
                 x for template in templates.predicate_templates(slot) for x in self._check_statement(template)
@@ -89,6 +100,7 @@ class CandidateGenerator:
         return self._exact
 
     def _evaluate_at_points(self, term: Term) -> Any:
+        """Return an array with the term's value at each sample point."""
         if term not in self._values_at_points:
             self.on_progress(f"trying templates for: {self.slot.text}")
             value = compile_term(term)
@@ -98,11 +110,15 @@ class CandidateGenerator:
         return self._values_at_points[term]
 
     def _restrict_to_cases(self, holds: Any, term: Term, text: str) -> Iterator[Restricted]:
-        """Yield `term` as a candidate for each case (such as k = d) in which it holds, with the mask of its points."""
+        """Yield `term` as a candidate for each case (such as k = d) in which it holds, with the mask of its points.
+
+        `holds` is the mask of the points at which `term` is true.
+        """
         slot = self.slot
         for case, region in self.cases:
             if region.any() and holds[region].all():
                 formula = smt.forall(slot.symbol.axes, smt.implies(smt.and_(slot.present, case.term), term))
+                # A mere bound for some of the indices often holds by chance, so the search tries it last.
                 is_doubtful = case.term is not smt.TRUE and term.op != "="
                 yield Restricted(Conjunct(slot.holder, formula, case.text + text, term, is_doubtful), region)
 
@@ -113,7 +129,7 @@ class CandidateGenerator:
 
     def _compare_with_template(self, template: Template) -> Iterator[Bound]:
         """Yield each relation of slot and template (=, <=, >=, off by one) that holds at the sample points."""
-        term, words, when = template
+        term, words, when = template  # with a condition `when`, the term is only a lower bound, where that holds
         stored = self.slot.value
         name = self.slot.text
         value, infinity = self._evaluate_at_points(term), np.inf
@@ -149,14 +165,18 @@ class CandidateGenerator:
         return self._sample_verdicts[conjunct]
 
     def select_strongest(self, dropped: Container[Term | None]) -> list[Conjunct]:
-        """Greedily select a few candidates that constrain the samples as tightly as all that are not `dropped`."""
+        """Greedily select a few candidates that constrain the samples as tightly as all that are not `dropped`.
+
+        `dropped` has the `template` of each dropped candidate: its statement without the restriction to a case.
+        """
         if exact := self._find_exact(dropped):
             return [exact]
         # [low, high] is the range that the chosen candidates leave to the slot at each sample point.
         margin = (0, 1) if self.slot.symbol.sort == BOOL else (self.values - MARGIN, self.values + MARGIN)
         low, high = (np.zeros_like(self.values) + side for side in margin)
         remaining = [bound for bound in self.bounds if bound.conjunct.template not in dropped]
-        if len(remaining) < len(self.bounds) and self.slot.symbol.sort == BOOL:  # try the two directions apart now
+        # Once a candidate about a Boolean has been dropped, offer implications in place of the equivalences.
+        if len(remaining) < len(self.bounds) and self.slot.symbol.sort == BOOL:
             remaining = [bound for bound in remaining if not (bound.low == bound.high).any()]
         chosen = [c for c in self._only_known_messages if c.template not in dropped and self._holds_in_samples(c)]
         while remaining:  # take the bound that narrows the intervals [low, high] most
@@ -192,6 +212,7 @@ def _sample_points(slot: Slot, samples: list[Interpretation]) -> list[tuple[Inte
     nonzero = [
         (sample, at) for sample in samples for at, value in sorted(sample.tables.get(slot.symbol, {}).items()) if value
     ]
+    # A field of an entry exists only at the keys of its collection. Any other slot exists everywhere.
     innermost_entry = smt.conjuncts(slot.present)[-1]
     existing = [
         (sample, a)

@@ -1,12 +1,9 @@
-"""The proof strategy for a direct model that keeps causal order, such as a vector-clock or a matrix algorithm.
+"""The proof strategy for the simplest kind of algorithm, such as one with vector clocks or matrices.
 
-It samples random runs, guesses what each variable means in terms of the causal past ("V[k] is the count of known
-messages of k"), and searches among those guesses with the conditions of trusted/theories/base.
-
-Terms:
-
-- A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
-- A *hint* is a candidate for the invariant that the user has written.
+Such an algorithm has no buffers, relays or control messages: it lets a packet wait in its channel until causal order
+allows the delivery. The strategy samples random runs, and guesses what each variable means in terms of the causal past,
+as in "V[k] is the count of the messages of k that this process knows of". Z3 then searches among those guesses for an
+inductive invariant. theorem.py calls the two methods in their order.
 """
 
 from __future__ import annotations
@@ -23,19 +20,28 @@ from .strategy import Strategy
 
 
 class CausalPastStrategy(Strategy[SymbolicAlgorithm]):
-    """The strategy for a direct model that guarantees causal order."""
+    """The strategy for such an algorithm, if it guarantees causal order.
+
+    It inherits the `loaded` Python model, its `encoding` as formulas, and `bounds`, which says what channels and sends
+    to assume.
+    """
 
     def sample_runs(self) -> Samples:
-        """Sample random runs."""
+        """Take random runs of the Python model, and return their states and packets."""
         return sample_direct(self.loaded, self.encoding, self.bounds, self.on_progress)
 
     def create_search(
         self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
     ) -> InvariantSearch:
-        """Create the search in the base theory of causal pasts."""
+        """Create the search for an invariant, among the guesses that fit the samples and the user's own (`hints`).
+
+        `effort` multiplies Z3's resource limits, and `deadline` is a time of `time.monotonic()`.
+        """
+        # Extra guesses for an algorithm that transmits only changed values. They need the types of the state and of
+        # the metadata on a packet (`control`).
         incremental = incremental_templates.find_candidates(
             self.encoding.state, self.encoding.control, samples.interpretations
         )
-        conditions = DirectConditions(self.encoding, self.bounds)
-        generators = self.create_generators(samples)
+        conditions = DirectConditions(self.encoding, self.bounds)  # what Z3 must prove
+        generators = self.create_generators(samples)  # the usual guesses, with one generator for each variable
         return InvariantSearch(conditions, generators, [*hints, *incremental], self.on_progress, effort, deadline)

@@ -1,16 +1,23 @@
-"""The proof strategy for a direct model whose clock advances at deliveries as well as at sends.
+"""Guesses an invariant for an algorithm whose clock advances at deliveries as well as at sends.
 
-Its theory (trusted/theories/base/event_clocks.py) pretends that each delivery is followed by the send of a message to
-nobody, so that the clock again counts messages. This module renumbers the sampled runs in the same way: if a process
-sends, delivers and sends again, its messages 1 and 2 become 1 and 3, with a message 2 to nobody. The usual templates
-then apply unchanged.
+The prover guesses what a variable means by comparing it, in states from random runs, with counts of *messages*, as in
+"V[k] is the count of the messages of k that this process knows of". No such guess fits a clock that counts deliveries
+too. So this strategy pretends that each delivery is followed by the send of a message to nobody. If a process sends,
+delivers and sends again, its messages 1 and 2 become 1 and 3, with an imaginary message 2 between them. The clock then
+counts messages again, and the usual guesses apply.
+
+This module renumbers the sampled states in that way; trusted/theories/base/event_clocks.py does the same in the
+formulas for Z3. strategies.py chooses `EventClockStrategy` if `counts_events` says that it fits the algorithm.
 
 Terms:
 
-- A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
-- A *copy* is a message on its way to one destination.
-- An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
-- A `Sent` is a message with the causal past of its send.
+- A `Past` is the causal past of a state or a send. Its `sent` has a `Sent` for each message, with the past of that
+  message's own send, and its `delivered` has pairs (message id, process). An id is (sender, number).
+- A *copy* is the packet that takes a message to one destination.
+- An `Interpretation` is a sampled state or copy as `tables`, one for each SMT function, from arguments to values.
+  Guesses are evaluated on it.
+- A `SymbolicAlgorithm`, or `encoding`, is the algorithm as formulas. Each method is an `Action`, with one *cell* for
+  each variable: its SMT function (`symbol`) and its `value` after the step. ME is the process that takes the step.
 """
 
 from __future__ import annotations
@@ -37,10 +44,11 @@ from .sampling import Samples, sample_direct
 from .strategy import Strategy
 
 NOTE = "each delivery counts as one more message of its process, to nobody: so a count of messages is one of events"
+"""The footnote to a printed invariant that has the word "message"."""
 
 
 def _renumber_message(message: Message, before: Past) -> Message:
-    """Number a message by its position among all sends and deliveries of its sender."""
+    """Number a message by its position among all sends and deliveries of its sender; `before` is its send's past."""
     return message._replace(number=message.number + len(before.delivered_at(message.sender)))
 
 
@@ -48,9 +56,10 @@ def _renumber_message(message: Message, before: Past) -> Message:
 def _renumber_past(past: Past) -> Past:
     """Number the sends of a past as events, and add the sends to nobody, whose own pasts stay empty."""
     renumbered = [Sent(_renumber_message(send.message, send.past), _renumber_past(send.past)) for send in past.sent]
-    events = Counter([*(one.message.sender for one in renumbered), *(p for _, p in past.delivered)])
-    sends = {x.id for x in renumbered}
-    deliveries = {(p, t) for p, count in events.items() for t in range(1, count + 1)} - sends
+    event_counts = Counter([*(send.message.sender for send in renumbered), *(p for _, p in past.delivered)])
+    # Each event (process, number) that is no real send is a delivery, and gets a message without destinations.
+    sends = {send.id for send in renumbered}
+    deliveries = {(p, t) for p, count in event_counts.items() for t in range(1, count + 1)} - sends
     return Past(frozenset([*renumbered, *(Sent(Message(p, t, frozenset()), Past()) for p, t in deliveries)]))
 
 
@@ -60,7 +69,11 @@ def interpret_with_events(
     state: tuple[int, Any, Past] | None = None,
     copy: tuple[Packet, Past] | None = None,
 ) -> Interpretation:
-    """Like `build_interpretation` for one state or one copy, but with messages numbered as events."""
+    """Return the tables of one state or one copy in a system of so many processes, with messages numbered as events.
+
+    Give either `state`, as (process, its variables, its past), or `copy`, as (packet, the past of its send).
+    """
+    # `holder` selects the SMT functions of a state or of a copy, and `owner` is the process whose past it is.
     if state is not None:
         holder = STATE
         owner, value, past = state
@@ -71,29 +84,38 @@ def interpret_with_events(
         holder, owner = CONTROL, packet.sender
         packet = packet._replace(message=_renumber_message(packet.message, past))
         result = build_interpretation(algorithm, processes, copy=(packet, _renumber_past(past)))
-    known, *_, followed = axioms.past_symbols(holder)  # the owner's last event is a send, which follows all others
+    # known(k) counts the messages of k in the past, and followed(k) those that precede another message in it. The
+    # second table is wrong so far, as the imaginary messages have empty pasts. Every event now counts as a send, so the
+    # owner's last message follows all others.
+    known, *_, followed = axioms.past_symbols(holder)
     counts = result.tables[known].items()
     result.tables[followed] = {(p,): count - 1 if p == owner else count for (p,), count in counts}
     return result
 
 
 class EventClockStrategy(Strategy[SymbolicAlgorithm]):
-    """The strategy for a direct model that counts events."""
+    """The proof strategy for such an algorithm, if it has no buffers and delivers each packet as it receives it.
+
+    It inherits the `loaded` Python model, its `encoding`, and `bounds`, which says what channels and sends to assume.
+    """
 
     def sample_runs(self) -> Samples:
-        """Sample random runs."""
+        """Take random runs of the Python model, and return their renumbered states and copies."""
         return sample_direct(self.loaded, self.encoding, self.bounds, self.on_progress, interpret_with_events)
 
     def create_search(
         self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
     ) -> InvariantSearch:
-        """Create the search in the base theory of causal pasts."""
+        """Create the search for an invariant, among the guesses that fit the samples and the user's own (`hints`).
+
+        `effort` multiplies Z3's resource limits, and `deadline` is a time of `time.monotonic()`.
+        """
         self.notes = {"message": NOTE}
         conditions = EventConditions(self.encoding, self.bounds)
         return InvariantSearch(conditions, self.create_generators(samples), hints, self.on_progress, effort, deadline)
 
     def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:
-        """Build the interpretation of a state or a copy, with messages numbered as events."""
+        """Build the interpretation for the keyword `state` or `copy`, to test a proved invariant on it."""
         return [interpret_with_events(self.encoding, self.bounds.processes, **subject)]
 
 
@@ -101,7 +123,7 @@ def counts_events(algorithm: SymbolicAlgorithm) -> bool:
     """Return whether the model does not read message numbers, and a counter of its state grows in every step."""
     if not ignores_message_numbers(algorithm):
         return False
-    with defer_signals():
+    with defer_signals():  # Ctrl-C must not strike in the middle of a call of Z3
         return not _growing_counters(algorithm.send).isdisjoint(_growing_counters(algorithm.receive))
 
 
@@ -110,6 +132,7 @@ def _growing_counters(action: Action) -> set[smt.Symbol]:
     found = set()
     for cell in action.cells:
         counter = cell.symbol
+        # `takes` has the sorts of the function's parameters, and `axes` the parameters: none, or one process.
         if counter.sort == smt.INT and counter.takes in ((), (smt.PROCESS,)):
             grows = smt.lt(counter(*counter.axes), cell.value)
             if is_valid(smt.substitute(grows, dict.fromkeys(counter.axes, ME))):

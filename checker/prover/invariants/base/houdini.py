@@ -8,6 +8,7 @@ This is the Houdini algorithm of Flanagan and Leino, restricted to the candidate
 
 The result is only a proposal, which trusted/proof_checker.py proves again. A *candidate* is a guessed conjunct of the
 invariant, from a generator (candidates.py) or from the user (a *hint*). A `Condition` is one formula for Z3 to prove.
+The *goals* are the conditions from which a property follows. A `Theory` generates all conditions of one model.
 """
 
 from __future__ import annotations
@@ -52,7 +53,7 @@ class InvariantSearch:
         deadline: float | None = None,
     ) -> None:
         self.conditions = conditions
-        self.generators = generators
+        self.generators = generators  # one for each variable of the model
         self.hints = hints
         self.on_progress = on_progress
         self.effort = effort
@@ -63,6 +64,7 @@ class InvariantSearch:
 
     def candidates(self) -> list[Conjunct]:
         """Return the strongest candidates that hold in the samples and have not been dropped."""
+        # A statement that has failed for some indices (its `template`) is not offered again for others.
         dropped: set[Term] = {conjunct.template or conjunct.formula for conjunct in self.dropped}
         generated = [conjunct for generator in self.generators for conjunct in generator.select_strongest(dropped)]
         return [*generated, *(hint for hint in self.hints if hint not in self.dropped)]
@@ -116,7 +118,10 @@ class InvariantSearch:
     def _prove_from(
         self, condition: Condition, candidates: list[Conjunct], limits: Sequence[int]
     ) -> tuple[Conjunct, ...] | None:
-        """Return the conjuncts that prove the condition, or None. Try without `doubtful` bounds first."""
+        """Return the conjuncts that prove the condition, or None. Z3 gets one try with each resource limit.
+
+        The first round leaves out the `doubtful` candidates, which are bounds that may fit the samples by chance.
+        """
         usable = condition.select_usable(candidates)
         likely = tuple(conjunct for conjunct in usable if not conjunct.doubtful)
         for conjuncts, attempts in ((likely, limits[:3]), (usable, limits)):

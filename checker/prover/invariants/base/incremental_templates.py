@@ -13,6 +13,10 @@ Terms:
 - CLOCK(k, t, q) is the vector clock of message t of k: how many messages of q precede it.
 - Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
   those that do.
+- A `SymbolicPast` is a causal past as SMT terms: `known(k)` counts the messages of k in it, and `latest(k, d)` is the
+  last of them that goes to d. STATE_PAST is the past of ME, and COPY_PAST that of a copy's send.
+- Of a slot, `value` is its function applied to its axes, `axes(sort)` maps those of one sort to their printed names,
+  and `present` says where it exists. A set is a Boolean slot: "it has the entry (k, t)".
 """
 
 from __future__ import annotations
@@ -40,7 +44,8 @@ MEASURES: dict[str, Callable[..., Term]] = {
 
 def find_candidates(state: Shape, control: Shape, samples: Mapping[str, Sequence[Interpretation]]) -> list[Conjunct]:
     """Return the candidates that hold in the samples. There are none unless copies carry every changed value and omit
-    some others."""
+    some others. `state` and `control` are the types of a state and of a copy's metadata; `samples` is by holder."""
+    # First the copies, which tell the measures that the model uses; then the state, for those measures only.
     found, measures = dict[Term, Conjunct](), dict[str, None]()
     for slot in find_slots(control, CONTROL, CONTROL):
         for measure, always, conjunct in _copy_templates(slot):
@@ -68,6 +73,7 @@ def _copy_templates(slot: Slot) -> Iterator[tuple[str, Term, Conjunct]]:
     the measure has grown since the previous copy on the channel.
     """
     axes, numbers = slot.axes(PROCESS), list(slot.axes(INT))
+    # The value is either the number in the entries of a set, or an integer that is indexed by processes only.
     if slot.present is not smt.TRUE or (slot.symbol.sort, len(numbers)) not in ((BOOL, 1), (INT, 0)):
         return
     pairs = permutations(axes, 2) if len(axes) > 1 else ((k, TO) for k in axes)
@@ -84,6 +90,7 @@ def _copy_templates(slot: Slot) -> Iterator[tuple[str, Term, Conjunct]]:
 def _state_templates(slot: Slot, measure: str) -> Iterator[Conjunct]:
     """Yield candidates which say that a slot records what each process was last sent, or what has changed since."""
     axes = slot.axes(PROCESS)
+    # The number that may be the measure: the slot itself, or a part of its entries. Without one, the slot is a flag.
     numbers = [slot.value] if slot.symbol.sort == INT else list(slot.axes(INT))
     if len(axes) in (2, 3) and slot.symbol.sort != PROCESS:
         for receiver, k, *rest in permutations(axes):

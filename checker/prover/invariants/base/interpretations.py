@@ -13,7 +13,11 @@ Terms:
 
 - A *copy* is message NUMBER of process SENDER on its way to one destination, TO.
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
-- A `Sent` is a message with the causal past of its send.
+- A `Past` is a causal past. Its `sent` has each message in it, with the past of that message's own send.
+- `algorithm` is the model as formulas. Its `state` and `control` are the types of a state and of a packet's metadata,
+  by which `tabulate` turns a Python value into tables.
+- For message t of process k: DEST(k, t, d) says that it goes to d, and CLOCK(k, t, q) counts the messages of q that
+  precede it. Of the first t messages of k, LATEST(k, t, d) is the last that goes to d, and COUNT_TO counts those.
 """
 
 from __future__ import annotations
@@ -44,12 +48,13 @@ def build_interpretation(
 ) -> Interpretation:
     """Build the interpretation of a process with its state and past, of a copy with the past of its send, or both.
 
+    `state` is (process, its variables, its past), and `copy` is (packet, past). The process becomes the variable ME.
     `sent` is a message that the process is about to send. Quantifiers also range over the numbers in `results`.
     """
     everyone = range(1, processes + 1)
     tables: Tables = {DEST: {}, CLOCK: {}, LATEST: {}, COUNT_TO: {}}
     variables: dict[Term, int] = {}
-    pasts: dict[Message, Past] = {}
+    pasts: dict[Message, Past] = {}  # every message that is mentioned, with the past of its send
     if state is not None:
         process, value, past = state
         variables[ME] = process
@@ -72,14 +77,18 @@ def build_interpretation(
             tables[CLOCK][k, t, d] = before.get((d,), 0)
             tables[LATEST][k, t, d] = t if d in dests else tables[LATEST].get((k, t - 1, d), 0)
             tables[COUNT_TO][k, t, d] = tables[COUNT_TO].get((k, t - 1, d), 0) + (1 if d in dests else 0)
-    if has_groups(algorithm.state, algorithm.control):
+    if has_groups(algorithm.state, algorithm.control):  # the model uses sets of processes as keys
         tables |= axioms.tabulate_counters(pasts)
     numbers = sorted({0} | collect_integers(tables) | collect_integers(results or {}))
     return Interpretation(processes, numbers, tables, variables)
 
 
 def _tabulate_past(holder: str, past: Past, owner: int) -> Tables:
-    """Compute the counters of `SymbolicPast` from their definitions, for a past of the process `owner`."""
+    """Compute the counters of `SymbolicPast` from their definitions, for a past of the process `owner`.
+
+    Each counts messages of k: `known(k)` those in the past, `seen(k, d)` those that d is known to know,
+    `covered(k, d)` those that precede some message to d, and `followed(k)` those that precede any message.
+    """
     known = count_by_sender(past)
     seen: dict[tuple[int, ...], int] = {(k, d): t for (k,), t in known.items() for d in (k, owner)}
     covered: dict[tuple[int, ...], int] = {}
@@ -95,7 +104,7 @@ def _tabulate_past(holder: str, past: Past, owner: int) -> Tables:
 
 @lru_cache(maxsize=4096)
 def count_by_sender(past: Past) -> dict[tuple[int, ...], int]:
-    """Count the messages of each process in a past."""
+    """Count the messages of each process k in a past, as a table with the keys (k,). The last number is the count."""
     return {(k,): t for k, t in sorted(send.id for send in past.sent)}
 
 

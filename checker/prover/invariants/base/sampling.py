@@ -11,6 +11,10 @@ Terms:
 - An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
 - An `Action` is a method of the model as formulas: a guard, and the new value of each variable (`cells`).
 - A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
+- A `Run` executes the model step by step, and its `calls` call the model's methods, which return the possible `Step`s.
+  A method that returns none *refuses*: the packet waits, or the send is blocked. `Bounds` has the sizes of a run and
+  the kind of its channels.
+- STATE and CONTROL name the two kinds of samples: a process's variables, and the metadata on a copy.
 """
 
 from __future__ import annotations
@@ -46,15 +50,16 @@ RUNS = (*COMPARED_RUNS, *((3, 14), (4, 16), (4, 16)) * 6)
 
 @dataclass
 class Samples:
-    """The sampled `interpretations` of states and copies, the numbers of `calls` and `values` compared with Python, and
-    the first run that violates each property, with its bounds."""
+    """What the random runs have produced."""
 
     interpretations: dict[str, list[Interpretation]] = field(default_factory=lambda: {STATE: [], CONTROL: []})
+    """The sampled states, and the sampled copies."""
     global_states: list[InterpretationBatch] = field(default_factory=list)
     """The global states of a model that is not direct."""
-    calls: int = 0
-    values: int = 0
+    calls: int = 0  # the calls of the model in which the formulas were compared with Python
+    values: int = 0  # the values compared in them
     violations: dict[str, tuple[Bounds, tuple[Event, ...]]] = field(default_factory=dict)
+    """By the name of a violated property, the bounds and the events of the first run that violates it."""
 
 
 def sized_bounds(bounds: Bounds, sizes: Sequence[tuple[int, int]]) -> list[Bounds]:
@@ -137,8 +142,9 @@ class RandomWalk:
         seed: int,
         interpret: Callable[..., Interpretation] = build_interpretation,
     ) -> None:
-        self._interpret = interpret
-        rng, self.compares = Random(seed), seed < len(COMPARED_RUNS)
+        self._interpret = interpret  # builds the sample of a state or a copy
+        rng = Random(seed)
+        self.compares = seed < len(COMPARED_RUNS)  # whether this run tests the formulas
         self.receive_bias = rng.choice((0.5, 2, 4))
         self.unicast_bias = rng.choice((0.0, 2.0))
         self.run = run
@@ -175,11 +181,12 @@ class RandomWalk:
                     continue
                 if not steps or (isinstance(event, ReceiveEvent) and event.message == transit.sent.id):
                     self._compare(algorithm.receive, p, steps, copy=(transit.packet, transit.sent.past))
+                # A copy that waits although p has delivered all its predecessors is delayed needlessly.
                 if not steps and transit.sent.past.to(p) <= past.delivered_at(p):
                     self.samples.violations.setdefault("NoNeedlessDelay", (run.bounds, tuple(self.schedule)))
         self.schedule.append(event)
         result = run.take(event)
-        if result.wrong:
+        if result.wrong:  # the step has delivered a message too early
             self.samples.violations.setdefault("CausalOrder", (run.bounds, tuple(self.schedule)))
             return False
         sample = self._interpret(algorithm, self.process_count, self._state_and_past(p))
@@ -207,11 +214,15 @@ class RandomWalk:
         return None
 
     def _compare(self, action: Action, p: int, steps: tuple[Step, ...], **inputs: Any) -> None:
-        """Check that the formulas of the action give the same steps as the Python model."""
+        """Check that the formulas of the action give the `steps` that the Python model has returned at p.
+
+        `inputs` has the argument of the call: the message that is `sent`, or the `copy` that is offered.
+        """
         if not self.compares:
             return
         algorithm, results = self.algorithm, Tables()
         mismatch = mismatch_error(action.name, self.run.states[p]).at(action.location)
+        # Tabulate Python's results, so that quantifiers range over their numbers too. One of another type mismatches.
         try:
             for step in steps:
                 tabulate(algorithm.state, step.state, STATE, results)
@@ -219,8 +230,10 @@ class RandomWalk:
                     tabulate(algorithm.control, packet.control, f"{CONTROL} {packet.to}", results)
         except (TypeError, ValueError, IndexError, AttributeError):
             raise mismatch from None
+        # Evaluate the formulas in the state before the call, and read their results back as Python values.
         view = self._state_and_past(p)
         interpretation = build_interpretation(algorithm, self.process_count, view, results=results, **inputs)
+        # In some models a step names an earlier event on which it depends, and the formulas take that as an input.
         interpretation.variables[DEPENDS_ON] = (steps[0].depends_on or 0) if steps else 0
         reader = ValueReader({cell.symbol: cell.value for cell in action.cells}, interpretation)
         agrees = interpretation.evaluate(action.guard) == len(steps)
@@ -229,7 +242,7 @@ class RandomWalk:
             for packet in step.packets:
                 interpretation.variables[TO] = packet.to
                 agrees = agrees and reader.read(algorithm.control, CONTROL) == to_immutable(packet.control)
-        if not agrees:
+        if not agrees:  # the translation is exact only under its `obligations`, so blame one that is false, if any
             for formula, text, location in action.obligations:
                 if not interpretation.holds_universally(formula):
                     raise violated_obligation(text).at(location)

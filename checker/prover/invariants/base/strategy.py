@@ -11,6 +11,10 @@ Terms:
 - A *template* is a possible meaning of a slot, such as "the count of known messages of k".
 - A *hint* is a candidate for the invariant that the user has written.
 - An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
+- A *theory* is a set of axioms for one kind of algorithm, with the conditions that Z3 must prove.
+- A *conjunct* is one statement of the invariant. It is *local* if it speaks of one state or one copy, and otherwise of
+  the whole system (SYSTEM).
+- A *path* is the dotted name of a part of a state (STATE) or of a copy's metadata (CONTROL), such as `state.buffer`.
 """
 
 from __future__ import annotations
@@ -34,6 +38,7 @@ from .interpretations import build_interpretation
 from .sampling import Samples
 
 Encoding = TypeVar("Encoding", SymbolicAlgorithm, SymbolicProtocol)
+"""A model as formulas: the first for one that delivers each packet as it receives it, the second for any other."""
 
 
 class Strategy(ABC, Generic[Encoding]):
@@ -47,7 +52,8 @@ class Strategy(ABC, Generic[Encoding]):
 
     def __init__(self, problem: Problem, encoding: Encoding, on_progress: Callable[[str], None]) -> None:
         self.problem, self.on_progress = problem, on_progress
-        self.loaded, self.bounds = problem.calls.loaded, problem.bounds
+        self.loaded = problem.calls.loaded  # the Python model with its settings
+        self.bounds = problem.bounds  # the kinds of channels and sends, and the size of the runs for the final test
         self.encoding: Encoding = encoding
         self.notes: dict[str, str] = {}
 
@@ -59,7 +65,10 @@ class Strategy(ABC, Generic[Encoding]):
     def create_search(
         self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
     ) -> InvariantSearch:
-        """Create the invariant search over the hints and the templates that hold in the samples."""
+        """Create the invariant search over the hints and the templates that hold in the samples.
+
+        `effort` multiplies Z3's resource limits, and `deadline` is a time of `time.monotonic()`.
+        """
 
     def create_generators(self, samples: Samples, skipped: Sequence[str] = ()) -> list[CandidateGenerator]:
         """Create a candidate generator for each slot of the state and of a copy, except under the `skipped` paths."""
@@ -87,5 +96,8 @@ class Strategy(ABC, Generic[Encoding]):
         return conjunct.holder != SYSTEM
 
     def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:
-        """Build the interpretations in which local conjuncts must hold, for the keyword `state` or `copy`."""
+        """Build the interpretations in which local conjuncts must hold, for one of two keywords.
+
+        These are `state=(process, its variables, its causal past)` and `copy=(packet, the past of its send)`.
+        """
         return [build_interpretation(self.encoding, self.bounds.processes, **subject)]

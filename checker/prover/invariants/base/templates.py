@@ -14,6 +14,14 @@ Terms:
 - A slot's *holder* is a process's state (STATE), or a *copy* (CONTROL): message NUMBER of SENDER on its way to TO.
 - The *group* of a message is the set of its sender and its destinations.
 - The *load* says whom a message may address: unicast, multicast or broadcast.
+- A slot is an SMT function of its indices. `value` is its application, `axes(sort)` maps the indices of one sort to
+  their printed names, and `processes` adds the processes that the holder can name, such as "the sender".
+- Of the messages of k, `past.known(k)` counts those in the past, `seen(k, d)` those that d is known to know,
+  `covered(k, d)` those that precede a message to d, and `followed(k)` those that precede any message. `latest(k, d)` is
+  the last one to d.
+- DEST(k, t, d) says that k.t goes to d, and CLOCK(q, u, k) counts the messages of k that precede q.u. Of the first t
+  messages of k, COUNT_TO(k, t, d) counts those to d; COUNT_IN(k, t, g) counts those in the group g, and LATEST_IN is
+  the last of these.
 """
 
 from __future__ import annotations
@@ -146,7 +154,8 @@ def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
     yield from _count_index_templates(slot, load)
     messages = _indexed_messages(slot)
     yield from _message_templates(slot, messages)
-    if slot.symbol.name.endswith(".test") or slot.is_dict:  # None, or a missing key, often stands for a count of 0
+    # The slot may say "this value is not None", or "the dict has this key". Absence often stands for a count of 0.
+    if slot.symbol.name.endswith(".test") or slot.is_dict:
         for count in _exact_counts(slot, load):
             yield Template(le(smt.ONE, count.term), f"{count.text} is not 0")
     if not messages:

@@ -7,6 +7,10 @@ The work is done on *rows*, as in a database query: a row is one interpretation 
 term evaluates to an array with one value per row. To find all k and t with LOG(k, t), `find_assignments` starts with
 one row per interpretation, and repeats each for every k, and then for every t. After each variable it drops the rows
 that already fail a part of the test, so that their number stays small.
+
+A `Term` has an operator `op`, `args`, its `free` variables, and `data`: the value of a constant, the `Symbol` of an
+applied function, or the `Binder` of an `exists`. A binder's `body` mentions its `bound` variables, and `params` that
+stand for the term's arguments. A process is its number, from 1, so the conversions RANK and PROCESS_OF do nothing.
 """
 
 from __future__ import annotations
@@ -50,7 +54,8 @@ class InterpretationBatch:
 
     def __init__(self, processes: int, numbers: Sequence[int], tables: Sequence[Tables]) -> None:
         self.domains = {PROCESS: np.arange(1, processes + 1), INT: np.array(numbers), BOOL: np.array([False, True])}
-        self.tables, self._lookup_tables = tables, dict[Any, tuple[Any, Any]]()
+        self.tables = tables  # for each interpretation and function, a dict from arguments to values
+        self._lookup_tables = dict[Any, tuple[Any, Any]]()  # the cache of `_look_up`: sorted hashes, and their values
 
     def find_assignments(
         self, bound: Sequence[Term], test: Term, assignments: Assignments | None = None
@@ -118,7 +123,7 @@ class InterpretationBatch:
         queries = _hash_rows([interpretation, *args])
         # Leaving out the last key keeps each position within the table.
         at = np.searchsorted(keys[:-1], queries)
-        if symbol.sort == PROCESS and args:  # a missing process defaults to the argument, as in `shapes.to_cells`
+        if symbol.sort == PROCESS and args:  # a process that no table gives defaults to the first argument, its owner
             return np.where((keys[at] == queries) & (values[at] > 0), values[at], args[0])
         return np.where(keys[at] == queries, values[at], values.dtype.type(0))  # a missing value is 0 or False
 

@@ -13,6 +13,21 @@ Terms:
 - A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
   (`cells`), transmissions and deliveries.
 - A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
+- The base class executes a `run` of the Python model, and `protocol` is its translation. In a `StepTaken`, `taken` is
+  the packet that the step has received. A `StepEffect` is a new state with packets and deliveries.
+- Samples are of four kinds: a process (STATE), a copy (CONTROL), a signal (SIGNAL), and the whole system (SYSTEM).
+
+The ghost functions:
+
+    PACKETS(q, d)             the number of packets that q has transmitted to d
+    KNOWN(q, k)               the number of messages of k in the causal past of q
+    MESSAGES(), ADDRESSED(d)  the number of all messages sent, and of those to d
+    AMONG_ALL                 the position of each message in the order of all sends, and the inverse of that
+    AMONG_ADDRESSED           the same among the messages to one process
+    PACKET_PAST(q, d, u, k)   the number of messages of k in the past of the u-th packet from q to d
+    LATEST(k, t, d)           the last message to d among the first t of k
+    TAKEN(q, u)               this process has received the u-th packet from q
+    IDLE(), KIND()            this process is not inside a loop; the type of this signal
 """
 
 from __future__ import annotations
@@ -58,6 +73,7 @@ RUNS = (*COMPARED_RUNS, *((3, 12), (4, 12)) * 5)
 EXTRA_RUNS, MIN_SIGNAL_STEPS = ((4, 20), (5, 20), (6, 20)) * 3, 40
 """Further runs are taken, and their steps with signals compared, until there are MIN_SIGNAL_STEPS such steps."""
 MAX_SAMPLES = 400
+"""The most samples of each kind that are kept."""
 PACKETS, KNOWN, MESSAGES, ADDRESSED = counter_symbols("now")
 
 
@@ -70,7 +86,7 @@ class GhostObserver(IteratingObserver):
     def __init__(self, loaded: LoadedModel, conditions: GhostConditions, bounds: Bounds) -> None:
         super().__init__(loaded, conditions.protocol, bounds)
         self.conditions = conditions
-        self.counters = Tables()
+        self.counters = Tables()  # for each ghost function, a dict from arguments to the current values
         self.at_departure = dict[int, Tables]()
 
     def _get(self, symbol: Symbol, *at: int) -> int:
@@ -130,6 +146,7 @@ class GhostObserver(IteratingObserver):
             self._set(numbering.number, {(position, *to): t})
 
     def _call_model(self, p: int, state: Any, taken: StepTaken) -> tuple[Step, ...]:
+        """Repeat the call of the model that gave this step, in the `state` that p had before it."""
         calls = self.run.calls
         packet = taken.taken.packet if taken.taken else None
         if packet is None:
@@ -137,6 +154,7 @@ class GhostObserver(IteratingObserver):
         return calls.receive(state, packet) if isinstance(packet, Packet) else calls.signal(state, packet)
 
     def _channel_position(self, transit: Transit) -> int:
+        """Return the position of a packet among all that its sender has transmitted to its receiver, from 1."""
         packets_before, *_ = counter_symbols("then")
         channel = transit.packet.sender, transit.packet.to
         return self.at_departure[transit.number][packets_before].get(channel, 0) + 1
@@ -176,6 +194,7 @@ class GhostObserver(IteratingObserver):
         yield from ((STATE, self.interpret(p)) for p in processes)
         yield from ((CONTROL if transit.sent else SIGNAL, self.interpret(None, transit)) for transit in transits)
         if token := self.conditions.token:
+            # Count the tokens: the signals that carry one, and the processes that hold one.
             run = self.run
             tokens = sum(self.find_handler(None, transit).kind in token.kinds for transit in run.in_transit.values())
             for p, state in run.states.items():
@@ -185,7 +204,11 @@ class GhostObserver(IteratingObserver):
             yield SYSTEM, Interpretation(len(run.processes), [], {AT_MOST_ONE_TOKEN: {(): tokens <= 1}}, {})
 
     def agrees(self, handler: Handler, p: int, arg: Any, target: set[StepEffect], samples: Samples) -> bool:
-        """Return whether the formulas allow each of Python's steps, with recursive calls before or after it."""
+        """Return whether the formulas allow each of Python's steps, with recursive calls before or after it.
+
+        `arg` is the packet or message of the call at p, and `target` has the steps that Python returned. If the method
+        calls itself, the formulas have a separate handler for one such call, which may run any number of times.
+        """
         iterations = [
             handler for handler in self.protocol.handlers if handler.name in (RECURSION_BEFORE, RECURSION_AFTER)
         ]

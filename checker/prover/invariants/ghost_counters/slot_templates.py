@@ -18,6 +18,13 @@ Terms:
 - AMONG_ALL and AMONG_ADDRESSED give a message its position among all messages sent, and among those to one process.
 - Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
   those that do.
+- Of NOW and THEN, `packets(q, d)` counts the packets from q to d, `messages()` all messages, `addressed(d)` those to d,
+  `sent(k)` those of k, and `known(q, k)` those of k in the causal past of q.
+- TAKEN(q, u) says that ME has received the u-th packet from q. PACKET_PAST(q, d, u, k) counts the messages of k in the
+  past of the u-th packet from q to d. DEST(k, t, d) says that k.t goes to d, and RANK(k) is the number of process k.
+- Of a slot, `value` is its function applied to its axes, `text` its printed name, and `axes(sort)` maps the indices of
+  one sort to their printed names. `processes` adds those that the holder can name, such as "the sender".
+- A *token* is a permission to send, which only one process has at a time.
 """
 
 from __future__ import annotations
@@ -112,12 +119,14 @@ class SlotTemplates:
     """The templates for one slot. Only with a token can a process know which messages the whole system has sent."""
 
     def __init__(self, holder: str, slot: Slot, has_token: bool, buffers: Sequence[Slot]) -> None:
-        self.holder = holder
+        self.holder = holder  # STATE, CONTROL or SIGNAL
         self.slot = slot
         self.has_token = has_token
-        self.buffers = buffers
+        self.buffers = buffers  # the sets of the state whose entries may name a message
+        # A state is described by the current counters, and a packet by those when it left its sender (`owner`).
         self.counters, self.owner = (NOW, ME) if holder == STATE else (THEN, SENDER)
         self.past_adjective = "known" if holder == STATE else "earlier"
+        # The counters that the slot may equal, by the words for their time. A copy may also count its own message.
         self.snapshots = {"so far" if holder == STATE else "before it": self.counters}
         if holder == CONTROL:
             self.snapshots["up to it"] = THEN.after_send(SENDER)
@@ -213,7 +222,7 @@ class SlotTemplates:
             yield Template(forall([t], implies(later, has)), f"{text}, or is in {buffer.collection}")
 
     def _delivery_templates(self, x: Term, name: str, axes: dict[Term, str]) -> Iterator[Template]:
-        """Yield guesses that x measures progress, such as "ME has taken exactly the first x packets from a"."""
+        """Yield guesses that the slot's value x measures progress, as in "ME has taken the first x packets from a"."""
         if len(axes) == 1:
             for a, a_name in axes.items():
                 text = f"the first {name} {PACKET}s from {a_name}"
@@ -228,10 +237,8 @@ class SlotTemplates:
         )
         yield Template(covered, f"it has delivered the messages to it among the first {name} of all")
         yield from self._own_message_templates(smt.substitute(x, dict.fromkeys(axes, ME)))
-        senders = [
-            (k, ""),
-            *((a, f" from {a_name}") for a, a_name in axes.items()),
-        ]  # any sender, or an index of the slot
+        # The slot may be a threshold for the messages of any sender, or of the one that is its index.
+        senders = [(k, ""), *((a, f" from {a_name}") for a, a_name in axes.items())]
         for a, of in senders:
             for position, words in (
                 (t, "number"), (AMONG_ALL.position(a, t), "place among all messages"),

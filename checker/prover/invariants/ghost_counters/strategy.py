@@ -11,12 +11,18 @@ Terms:
 - A *signal* is a control message, such as an acknowledgement.
 - A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
 - A *hint* is a candidate for the invariant that the user has written.
+- A signal *waits* if its receiver may refuse it for a while. A *token* is a permission to send, which only one process
+  has at a time.
+- The *protocol* is the model as formulas, with a *handler* for each method, and `GhostConditions` generates what Z3
+  must prove of it. A *conjunct* is one statement of the invariant, and its `holder` says what it is about.
+- An `Observer` executes a `run` of the Python model; a `GhostObserver` also keeps the ghost counters.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
@@ -47,6 +53,7 @@ from .slot_templates import PACKET
 from .templates import GhostCandidateGenerator
 
 NOTES = {PACKET: f'a "{PACKET}" is a copy or a signal; its past is that of its sender, with its own message'}
+"""The footnote to a printed invariant that has the word "packet"."""
 
 
 class _GhostSearch(InvariantSearch):
@@ -66,7 +73,7 @@ class GhostCounterStrategy(Strategy[SymbolicProtocol]):
         self.conditions, self.notes = conditions, NOTES
 
     def is_local(self, conjunct: Conjunct) -> bool:
-        """Return False: the causal pasts that `check` computes do not count signals."""
+        """Return False: the model checker has no ghost counters, so `check_global_states` tests every conjunct."""
         return False
 
     def sample_runs(self) -> Samples:
@@ -85,12 +92,13 @@ class GhostCounterStrategy(Strategy[SymbolicProtocol]):
     def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
         """Yield whether the conjuncts hold after a shortest run to each global state within `sends` sends."""
         start = GhostObserver(self.loaded, self.conditions, replace(self.bounds, sends=sends, sends_per_process=None))
-        for one in (observer for level in explore_levels(start, self.on_progress) for observer in level):
+        for observer in chain.from_iterable(explore_levels(start, self.on_progress)):
             self.on_progress("checking the invariant")
-            samples = one.interpret_all(one.run.processes, one.transmitted)  # older packets were checked as they left
+            # Only the packets of the latest step are new; older ones were checked as they left.
+            samples = observer.interpret_all(observer.run.processes, observer.transmitted)
             yield all(
-                x.evaluate(conjunct.formula)
-                for holder, x in samples
+                sample.evaluate(conjunct.formula)
+                for holder, sample in samples
                 for conjunct in conjuncts
                 if conjunct.holder == holder
             )
@@ -103,6 +111,7 @@ def create_ghost_strategy(
     loaded = problem.calls.loaded
     model = problem.calls.model
     bounds = problem.bounds
+    # The model must have a method for signals. A `direct` one has none, and no buffers or relays either.
     if model.direct or not covers_model(problem) or not overrides(model, SIGNAL):
         return None
     if not _seems_prompt(loaded, bounds):
@@ -115,6 +124,7 @@ def create_ghost_strategy(
         if not covers_protocol(protocol):
             return None
         conditions = GhostConditions(protocol, bounds)
+        # The values that signals carry. One whose function `takes` arguments is a vector or a set.
         payload = [slot.symbol for shape in protocol.signals for slot in find_slots(shape, SIGNAL, SIGNAL)]
         waits = any(handler.name == SIGNAL and not is_valid(handler.enabled) for handler in protocol.handlers)
     # The network theory is left to handle the rest. This one adds something for loops and recursion, for signals with
@@ -129,12 +139,11 @@ def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:
     for seed, larger in enumerate(sized_bounds(bounds, COMPARED_RUNS[:4])):
         observer = Observer(loaded, SymbolicProtocol(), larger)
         for event in random_events(observer, seed):
-            taken = observer.run.take(event)
-            dests = sorted(event.dests) if isinstance(event, SendEvent) else []
-            delivered = (taken.message,) if taken.taken and taken.message else ()
-            if ([transit.packet.to for transit in taken.transmitted if transit.sent], taken.delivered) != (
-                dests,
-                delivered,
-            ):
+            step = observer.run.take(event)
+            receivers = [transit.packet.to for transit in step.transmitted if transit.sent]  # of copies, not of signals
+            expected_receivers = sorted(event.dests) if isinstance(event, SendEvent) else []
+            receives_copy = step.taken and step.message
+            expected_deliveries = (step.message,) if receives_copy else ()
+            if receivers != expected_receivers or step.delivered != expected_deliveries:
                 return False
     return True

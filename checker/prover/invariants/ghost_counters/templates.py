@@ -14,6 +14,12 @@ Terms:
 - A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
 - AMONG_ALL and AMONG_ADDRESSED give a message its position among all messages sent, and among those to one process.
+- A `Template` is a formula (`term`) with its wording, and a `Conjunct` is a candidate: (holder, formula, wording). The
+  holder may also be each signal (SIGNAL), whose type is KIND().
+- Of a slot, `symbol.takes` has the sorts of its indices, and `present` says where it exists. An `Interpretation` is a
+  sampled state or packet, on which formulas are evaluated.
+- A *token* is a permission to send, which only one process has at a time. IDLE() says that ME is not inside a loop, and
+  `NOW.addressed(d)` counts all messages sent to d so far.
 """
 
 from __future__ import annotations
@@ -87,7 +93,11 @@ class GhostCandidateGenerator:
         return self._holds_cache[holder, formula]
 
     def _restate_about_states(self, formula: Term) -> Iterator[Term]:
-        """If no run has a signal, restate a candidate for the signals that a state would transmit if unguarded."""
+        """Turn a candidate about signals into formulas about states, for when no sampled run has a signal.
+
+        They say that the candidate would hold of the signals that a loop or an internal step transmits from a state,
+        whether or not its guard allows that. Signals to ME itself are excepted.
+        """
         for condition in self.conditions.preservation_conditions(Conjunct(SIGNAL, formula, "")):
             if condition.step in (*ITERATION_STEPS, "internal"):
                 chosen = [x for x in condition.goal.free if x is not ME]
@@ -133,7 +143,7 @@ class GhostCandidateGenerator:
         if not exact:  # parts of the slot, such as the diagonal of a matrix, may each have their own equation
             for case in index_cases:
                 yield from first_holding([case], equations)
-        # The weaker facts are left out if one equation always holds, and it needs neither COUNT_TO nor LATEST.
+        # The weaker facts are left out if one equation always holds, unless that counts the messages of one channel.
         if any(COUNTERS.isdisjoint(c.formula.symbols) for c in first_holding([always], equations)):
             return
         negated_cases = [case for case in index_cases if case.term.op == "not"]  # such as "unless k is d"
@@ -155,7 +165,7 @@ def _general_candidates(conditions: GhostConditions) -> Iterator[Conjunct]:
         yield _DELIVERED_IN_SEND_ORDER
         yield from _last_delivery_candidates(protocol)
     for loop in protocol.loops:
-        if not loop.choices:
+        if not loop.choices:  # its test does not read the head of a queue
             can_iterate = or_(*(exists(move.bound, move.guard) for move in loop.moves if move.next_loop))
             text = f"between calls, the loop in line {loop.line} has nothing to do"
             yield Conjunct(STATE, implies(IDLE(), not_(can_iterate)), text)

@@ -16,7 +16,13 @@ Terms:
 - A *copy* is a message on its way to one destination.
 - A *signal* is a control message, such as an acknowledgement.
 - A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
-- A *shape* is the inferred type of a stored value.
+- A *shape* is the inferred type of a stored value; that of a collection is `Entries`.
+- The *protocol* is the model as formulas, with the shapes of a `state`, of a copy's metadata (`control`), and of each
+  kind of signal. `skipped` has the variables that always equal another term, and so need no atoms.
+- `global_symbol(f)` is the variable f of all processes, with the owner as its first argument; or of all copies, with
+  (k, t, d) as its first three.
+- TRANSMITTED(k, t, d) and ARRIVED(k, t, d) say that k.t has left for d, and that d has received it. KNOWN(k, k) is the
+  number of messages that k has sent, and COUNT_TO(k, t, d) counts those to d among the first t.
 """
 
 from __future__ import annotations
@@ -39,6 +45,7 @@ from ...trusted.theories.slots import Slot, choose_letters, find_slots
 
 e = smt.variable("e", PROCESS)
 RARE_COST = 2
+"""The cost from which on an atom counts as rarely needed; see `Atom`."""
 
 
 class Atom(NamedTuple):
@@ -196,6 +203,7 @@ def _variable_atoms(slot: Slot, owner: Term, other: Term) -> Iterator[Atom]:
         yield Atom(le(stored, count), text + " at most the count of messages of {k} to {d}", 2.2)
 
 
+# How far the copy of k.t to d has come. It is sent by the application, leaves, arrives, and is delivered at last.
 DELIVERED = Atom(delivered(k, t, d), "{k}.{t} is delivered at {d}", 0.8)
 HAS_ARRIVED = Atom(ARRIVED(k, t, d), "{k}.{t} has arrived at {d}")
 HAS_LEFT = Atom(TRANSMITTED(k, t, d), "{k}.{t} has left for {d}")
@@ -223,7 +231,7 @@ def key_equality_family(protocol: SymbolicProtocol, relation: Relation) -> Famil
     key = [smt.variable(name, sort) for name, sort in zip(choose_letters(takes), takes, strict=True)]
     atoms = [equality_atom(a, b) for a, b in combinations(key, 2) if a.sort == b.sort]
     if relation.message is not None:
-        copy = *key[relation.message : relation.message + 2], key[0]
+        copy = *key[relation.message : relation.message + 2], key[0]  # (sender, number, the owner as its receiver)
         for slot, x in product(find_slots(protocol.control, CONTROL, CONTROL), key):
             if not slot.symbol.takes and slot.symbol.sort == x.sort:
                 text = f"{format_term(x)} is {slot.text} of that copy"

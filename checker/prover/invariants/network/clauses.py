@@ -6,6 +6,10 @@ message t of process k. This module evaluates them for all k, t and d in all sam
 negation, the clause "if A, then B", is a candidate for the invariant. Only minimal cubes are kept.
 
 houdini.py then asks for the candidates that rule out a counterexample to induction (`find_excluding`).
+
+A family has variables (`bound`), a `context` that is the premise of all its clauses, `atoms`, and the most atoms in a
+clause (`size`). An atom has a formula (`term`), a wording (`text`) and a `cost`. An `InterpretationBatch` holds many
+sampled states, and evaluates a term in all of them with NumPy.
 """
 
 from __future__ import annotations
@@ -37,7 +41,10 @@ class Clause(NamedTuple):
 
 
 class ClauseCandidates:
-    """The shortest clauses of one family that no sample contradicts, cheapest first."""
+    """The shortest clauses of one family that no sample contradicts. `cubes` has their negations, cheapest first.
+
+    `specialise` simplifies a term for the kind of sends at hand, as when every message is a broadcast.
+    """
 
     def __init__(
         self, family: Family, samples: Sequence[InterpretationBatch], specialise: Callable[[smt.Term], smt.Term]
@@ -46,9 +53,10 @@ class ClauseCandidates:
         # TRUE comes first, so that the first column of the truth table marks all its rows.
         self._terms = [smt.TRUE, *(specialise(atom.term) for atom in family.atoms)]
         self._arguments_of_atom = [_arguments(atom.term) | _arguments(family.context.term) for atom in family.atoms]
+        """For each atom, the terms that are arguments of a function in it or in the context."""
         unseen = _find_unseen_cubes(*self._truth_masks(samples), family.size)
         self.cubes = sorted(filter(self._can_be_instantiated, unseen), key=self._cost)
-        self._conjuncts: dict[Cube, Conjunct] = {}
+        self._conjuncts: dict[Cube, Conjunct] = {}  # the cache of `_to_conjunct`
 
     def _truth_masks(self, samples: Sequence[InterpretationBatch]) -> tuple[int, list[int]]:
         """Return bit sets over the distinct truth assignments to the atoms in the samples: one of them all, and for
@@ -104,8 +112,8 @@ def _find_unseen_cubes(all_rows: int, masks: list[int], size: int) -> Iterator[C
     The search goes by length, and extends only the cubes that occur in some sample, since an extension of an unseen
     cube is not minimal. `all_rows` and `masks` are the bit sets of `ClauseCandidates._truth_masks`.
     """
-    seen_cubes: dict[Cube, int] = {(): all_rows} if all_rows else {}
-    yield from () if all_rows else [()]
+    seen_cubes: dict[Cube, int] = {(): all_rows} if all_rows else {}  # each with the set of the rows that satisfy it
+    yield from () if all_rows else [()]  # the empty cube says that the context itself never occurs
     for length in range(1, size + 1):
         longer_seen_cubes = {}
         if len(seen_cubes) < MAX_CUBES:

@@ -14,6 +14,11 @@ Terms:
   (`cells`), transmissions and deliveries.
 - *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
 - A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
+- An `Observer` executes a `run` of the Python model. It has the translated model (`protocol`), and can turn one call
+  into tables on which the formulas are evaluated (`interpret_call`).
+- In a `StepTaken`, `taken` is the packet that the step has received, and `message` the one that it has sent or
+  received.
+- `samples` counts the calls and the values that were compared.
 """
 
 from __future__ import annotations
@@ -38,6 +43,7 @@ from .step_evaluation import StepEffect, allows_packet_order, bind_queue_heads
 def compare_calls(before: Observer, taken: StepTaken, p: int, samples: Samples) -> None:
     """Compare formulas and Python on the call that gave this step, and on the calls at p that return no step."""
     run, state = before.run, before.run.states[p]
+    # `send` is called with the step's own message, or else with an arbitrary one, to see whether it is refused.
     dests = taken.event.dests if isinstance(taken.event, SendEvent) else run.bounds.destination_sets(p)[-1]
     message = Message(p, run.locals[p].sent + 1, dests)
     # Each call is (method, argument, Python's steps). For a packet the method is None, and is looked up below.

@@ -14,6 +14,11 @@ Terms:
 - A *path* is the dotted name of a part of a stored value, such as `state.clock`.
 - The *encoding* is the model translated into formulas; for a model with buffers, relays or control messages, a
   *protocol*.
+- The wrapper's state has two parts: the model's own state (OWN), and `rebuilt_by`. `model.index` is the position, in
+  the first, of the field in which a receiver rebuilds the values.
+- A *shape* is the inferred type of a stored value. `arbitrary_value(shape, path)` is the symbolic value at a path.
+- A move of a handler is one outcome of a method. Each of its `transmissions` has a *cell* for each slot of the packet:
+  its SMT function with its value. DEST(k, t, d) says that message t of process k goes to d.
 """
 
 from __future__ import annotations
@@ -58,6 +63,7 @@ def extend_problem(
     loaded = problem.calls.loaded
     bounds = problem.bounds
     channel = problem.calls.channel_rule
+    # Decoding needs each packet once and in order. With `second_copies`, a message may come in several packets.
     if not channel.startswith("fifo") or (isinstance(encoding, SymbolicProtocol) and encoding.traffic.second_copies):
         return None
     with suppress(Unsupported):
@@ -66,7 +72,7 @@ def extend_problem(
                 encoding if isinstance(encoding, SymbolicProtocol) else translate_protocol(loaded.model, bounds.dests)
             )
             extended = None if original.loops else add_decoded_values(loaded.model, original, bounds.dests, channel)
-        if extended and not has_groups(original.state, original.control):
+        if extended and not has_groups(original.state, original.control):  # no set of processes is used as a key
             model, protocol = extended
             loaded = replace(loaded, model=model, labels=None, built_in=False)
             samples = sample_protocol(loaded, protocol, bounds, on_progress)
@@ -109,6 +115,7 @@ def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
         for slot in find_slots(protocol.state, STATE, STATE)
         if slot.symbol.sort == INT and slot.present is smt.TRUE
     ]
+    # These integers are the model's own, and all others are parts of `rebuilt_by`.
     own = [x for x in numbers if x.symbol.name.startswith(OWN)]
     for slot, rebuilt in product(own, (x for x in numbers if x not in own)):
         if rebuilt.symbol.takes[1:] != slot.symbol.takes:  # it has the slot's indices, after that of the receiver

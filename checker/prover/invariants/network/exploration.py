@@ -2,8 +2,11 @@
 
 After a proof, the invariant is evaluated in each of them, as a test that does not rely on Z3. The model checker cannot
 do that, because it does not keep the history that such an invariant reads, such as which packets have arrived. An
-`Observer` (observer.py) does. Its tables are put into batches, so that NumPy evaluates a formula in many states at
-once.
+`Observer` (observer.py) does: it is a `run` of the model that can `fork`, `take` an event, and `tabulate_state`.
+
+The result of that is `Tables`: for each SMT function (a `Symbol`, whose `takes` are the sorts of its arguments), a dict
+from arguments to values. An `InterpretationBatch` holds the tables of many states, so that NumPy evaluates a formula in
+all of them at once.
 """
 
 from __future__ import annotations
@@ -22,9 +25,14 @@ AnyObserver = TypeVar("AnyObserver", bound=Observer)
 
 def batch_states(processes: int, states: Sequence[Tables]) -> InterpretationBatch:
     """Batch global states for evaluation. Quantifiers range over all numbers in keys, and one more at each end."""
-    tables = {id(table): (symbol, table) for state in states for symbol, table in state.items()}.values()
-    keys = {0} | {at[i] for s, table in tables for i, sort in enumerate(s.takes) if sort == INT for at in table}
-    return InterpretationBatch(processes, [min(keys) - 1, *sorted(keys), max(keys) + 1], states)
+    # States share most of their tables, so each table is read only once.
+    distinct_tables = {id(table): (symbol, table) for state in states for symbol, table in state.items()}
+    numbers = {0}
+    for symbol, table in distinct_tables.values():
+        for position, sort in enumerate(symbol.takes):
+            if sort == INT:
+                numbers.update(arguments[position] for arguments in table)
+    return InterpretationBatch(processes, [min(numbers) - 1, *sorted(numbers), max(numbers) + 1], states)
 
 
 def explore_batches(start: Observer, on_progress: Callable[[str], None]) -> Iterator[InterpretationBatch]:
@@ -42,6 +50,7 @@ def explore_levels(start: AnyObserver, on_progress: Callable[[str], None]) -> It
         for observer in before:
             on_progress(f"checking the invariant: {len(seen):,} global states")
             for event in observer.run.enabled():
+                # An observer takes a rendezvous (a send and its receipts as one step) in parts. No send may intervene.
                 if not (isinstance(event, SendEvent) and observer.is_in_rendezvous()):
                     (other := observer.fork()).take(event)
                     if (state := other.run.global_state()) not in seen:

@@ -12,6 +12,11 @@ Terms:
 
 - A *signal* is a control message, such as an acknowledgement.
 - A model has *second copies* if one message may reach a process in several packets.
+- A *conjunct* is one statement of the invariant, and its `holder` is what it speaks of. It is *dropped* once some step
+  fails to preserve it. A `Condition` either `preserves` one conjunct, or is a *goal* from which a property follows. Its
+  `holders` says which conjuncts it may assume.
+- A *family* is a set of clauses of the same form. The `*templates` modules list the families for three kinds of models.
+- ME is the process that takes a step, and SENDER the one whose message it receives.
 """
 
 from __future__ import annotations
@@ -51,10 +56,17 @@ FAILURE_BUDGET, DROPPED_CLAUSE_COST, UNDECIDED_COST, DROPPED_TEMPLATE_COST = 30,
 TEMPLATE_COST, DOUBTFUL_TEMPLATE_COST = 3, 12
 """The cost of a candidate about one state or copy, on the scale of clauses. A doubtful one is the first to go."""
 TRIVIAL_CONJUNCT = Conjunct(SYSTEM, smt.TRUE, "")
+"""Says nothing, but makes a query include the facts that hold of every network, which only clauses can use."""
 
 
 class NetworkSearch(InvariantSearch):
-    """Proves goals about one protocol. Candidates about one state or copy are generated only when needed."""
+    """Proves goals about one protocol. Candidates about one state or copy are generated only when needed.
+
+    `samples` has global states of random runs, `create_generators` makes the generators of local candidates, and
+    `hints` are the user's own candidates. The base class has the main loop, which calls `_prove` for each condition.
+    It also has `_proofs`, the conjuncts that each proved condition uses, and `_prove_from`, which gives Z3 all
+    candidates at once.
+    """
 
     def __init__(
         self,
@@ -71,20 +83,20 @@ class NetworkSearch(InvariantSearch):
         def occurs(formula: smt.Term) -> bool:
             return any(len(sample.find_assignments((k, d, t), formula).interpretation) for sample in samples)
 
-        self.clauses: list[ClauseCandidates] = []
+        self.clauses: list[ClauseCandidates] = []  # for each family, the clauses that hold in the samples
         if conditions.traffic.second_copies:
             families = generate_link_families
-        else:
+        else:  # the entries of a queue may store more than a message, such as what it waits for
             families = generate_queue_families if has_entry_fields(conditions) else generate_families
         for family in families(conditions, occurs):
             on_progress("generating candidates about the whole system")
             self.clauses.append(ClauseCandidates(family, samples, conditions.specialise))
-        self._create_generators: Callable[[], list[CandidateGenerator]] | None = create_generators
+        self._create_generators: Callable[[], list[CandidateGenerator]] | None = create_generators  # None once called
         # Processes are symmetric, so two can be fixed. A relayed copy may come back to its sender, however.
         fixed = {ME: 1} if conditions.protocol.relays else {ME: 1, SENDER: 2}
         self._scopes = [SmallScope(*size, fixed, deadline) for size in SCOPES]
         self._pair_scope = SmallScope(*PAIR_SCOPE, fixed, deadline) if conditions.traffic.second_copies else None
-        self._costs: dict[Conjunct, float] = {}
+        self._costs: dict[Conjunct, float] = {}  # those of the clauses that were selected so far
 
     def should_give_up(self) -> bool:
         """Return whether too much has failed to continue. A dropped clause counts little, as there are many."""
@@ -115,12 +127,14 @@ class NetworkSearch(InvariantSearch):
         Clauses (marked SYSTEM) are about the global state; `local` candidates are about one process or one packet.
         """
         preserved = condition.preserves
+        # 1. Clauses alone: the preserved one by itself, then those in use, then new ones from counterexamples.
         if preserved is None or preserved.holder == SYSTEM:
             clauses = tuple(x for x in self._conjuncts_in_use(condition) if x.holder == SYSTEM)
             for conjuncts in (tuple(conjunct for conjunct in clauses if conjunct == preserved), clauses):
                 follows, used = self.solver.solve(condition, conjuncts, 0, QUICK_RESOURCE_LIMIT)
                 yield tuple(conjuncts[i] for i in used) if follows else None
             yield self._prove_with_clauses(condition, ())
+        # 2. Local candidates alone. For a goal this is only a quick try.
         if self._create_generators:
             self.generators, self._create_generators = self._create_generators(), None
         local = [x for x in dict.fromkeys([*self.candidates(), *candidates]) if x.holder in condition.holders]
@@ -128,6 +142,7 @@ class NetworkSearch(InvariantSearch):
             yield self._prove_from(condition, local, RESOURCE_LIMITS[:1])
         elif preserved.holder != SYSTEM:
             yield self._prove_from(condition, local, RESOURCE_LIMITS)
+        # 3. Both kinds together, and for a goal the local ones again with the full resource limits.
         if local or (preserved and preserved.holder != SYSTEM):
             yield self._prove_with_clauses(condition, local)
         if preserved is None:
@@ -197,6 +212,7 @@ class NetworkSearch(InvariantSearch):
 
         in_use = [x for x in self._conjuncts_in_use(condition) if x in local or x.holder == SYSTEM]
         conjuncts = list(dict.fromkeys([*in_use, *local]))
+        # While the scope has a counterexample, add the cheapest clauses that are false in it.
         for _ in range(MAX_COUNTEREXAMPLES * self.effort):
             if (used := find_core(conjuncts)) is not None:
                 break

@@ -15,6 +15,13 @@ Terms:
   (`hidden`) in the entry's *key*.
 - A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
 - CLOCK(k, t, q) is the vector clock of message t of k: how many messages of q precede it.
+- `Family(variables, context, atoms, size)` stands for all clauses "if `context`, then ..." with up to `size` (by
+  default 3) of the atoms. The imported atoms say that k.t exists (WAS_SENT), is addressed to d (SENT), HAS_LEFT for d,
+  and HAS_ARRIVED there; ALWAYS is the empty context.
+- The *protocol* is the model as formulas, and `conditions.redundant_fields` are variables that need no clauses.
+- A *batch* is the earlier messages that a packet carries along. A guess about it is about each process (STATE), or
+  about the metadata (CONTROL) of each packet, which has message NUMBER of SENDER and goes to TO. COPY_PAST is the
+  causal past of that message.
 """
 
 from __future__ import annotations
@@ -69,6 +76,7 @@ def generate_link_families(conditions: NetworkConditions, occurs: Callable[[Term
                 at_process.append(atom)
                 if wildcards:
                     yield _unique_entry_family(relation, key, wildcards)
+    # The common comparisons of a counter with t, such as "V[k] of d is at least t".
     counters = [atom for atom in comparison_atoms(protocol, skipped) if t in atom.term.free]
     counters = [atom for atom in counters if atom.cost < RARE_COST and not _reads_control(atom)]
     yield Family((k, d, t), ALWAYS, deduplicate(SENT, WAS_SENT, HAS_LEFT, equality_atom(k, d), *at_process, *counters))
@@ -106,7 +114,7 @@ def _reads_control(atom: Atom) -> bool:
 def _message_keys(relation: Relation) -> Iterator[tuple[list[Term], list[Term]]]:
     """Yield the keys, with their wildcards, by which a part of the state of d may name the message k.t."""
     _, *sorts = relation.symbol.takes
-    if relation.location_arity == 1:
+    if relation.location_arity == 1:  # it belongs to one process; a control message has a sender and a receiver
         for at in range(len(sorts)):
             if sorts[at : at + 2] == [smt.PROCESS, smt.INT]:
                 key = [smt.variable(f"any{i}", sort) for i, sort in enumerate(sorts)]
@@ -142,7 +150,10 @@ def find_batch_conjuncts(protocol: SymbolicProtocol, samples: Mapping[str, Seque
 
 
 def _batch_conjuncts(slot: Slot, at: int, ahead: Symbol | None) -> Iterator[Conjunct]:
-    """Yield the candidates about one collection, whose keys have a sender at position `at`, and then a number."""
+    """Yield the candidates about one collection, whose keys have a sender at position `at`, and then a number.
+
+    If the collection has an order, `ahead(*first key, *second key)` says that the first entry stands before the second.
+    """
     has, name = slot.symbol, slot.collection
     if ahead:
         first = ahead.axes[: len(has.takes)]

@@ -14,6 +14,10 @@ Terms:
   (`cells`), transmissions and deliveries.
 - A move with a `next_loop` is followed by an iteration of that loop.
 - A *copy* is a message on its way to one destination.
+- A `StepEffect` is (new state, packets as pairs (packet, count), delivered messages).
+- The base class `Observer` executes a `run` of the Python model, and keeps a `history`: tables of what has been sent
+  and has arrived so far. `protocol` is the translated model. `interpret_call` gives the tables of one call, on which
+  `evaluate_steps` computes the steps of the formulas.
 """
 
 from __future__ import annotations
@@ -67,6 +71,7 @@ class IteratingObserver(Observer):
                     seen.add((state, rest))
                     successor = self.fork()
                     successor.run.locals[p] = successor.run.locals[p]._replace(state=state)
+                    # In a send, later iterations need the destinations (DEST) of the new message.
                     successor.history = self.history | {DEST: sample.tables[DEST]}
                     for later_steps in successor._split_into_iterations(move.next_loop, p, None, rest, samples, seen):
                         yield [part, *later_steps]
@@ -90,8 +95,9 @@ class IteratingObserver(Observer):
         handler = self.find_handler(event, (taken := atomic.run.take(event)).taken)
         if not any(move.next_loop for move in handler.moves):
             return super().take(event)
+        # Find the parts, and check that together they transmit the copies to each receiver in Python's order.
         packets = [to_immutable(transit.packet) for transit in taken.transmitted]
-        arg = taken.taken or taken.message
+        arg = taken.taken or taken.message  # the received packet, or else the sent message
         target = to_step_effect(to_immutable(atomic.run.states[p], self.protocol.state), packets, taken.delivered)
         parts = next(self._split_into_iterations(handler, p, arg, target, Samples(), set()), [])
         steps = [
@@ -107,6 +113,7 @@ class IteratingObserver(Observer):
             stepwise.run.calls = cast(ModelCalls, _StubCalls(self.run.calls, (step,) * (event.alternative + 1)))
             stepwise.continues_call = i > 0
             Observer.take(stepwise, InternalEvent(p, 0) if i else event)
+        # Keep the history of the parts, but continue the real run with the whole step.
         self.history = stepwise.history
         return self.run.take(event)
 

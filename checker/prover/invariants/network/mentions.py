@@ -12,6 +12,11 @@ Terms:
 - A `Relation` is a set, queue or kind of control message of the model, as in "B of d has (k, _)". The _ is a wildcard
   (`hidden`) in the entry's *key*.
 - A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- An `Atom` is a formula (`term`) with its wording, in which variables stand in braces. HAS_LEFT says that k.t has left
+  for the process d, and WAS_SENT that k.t exists.
+- `conditions.protocol` is the model as formulas, and `conditions.redundant_fields` has the variables that always equal
+  another term. `global_symbol` extends the function of a variable to all processes, or to all copies; its name then
+  begins with "all".
 """
 
 from __future__ import annotations
@@ -40,8 +45,8 @@ from .atoms import (
 class Mention(NamedTuple):
     """A place that refers to the message k.t: its copy, a signal, or an entry as in "U of k has (k.t, _)".
 
-    A message moves through such places: a queue at its sender, the network, a buffer at its receiver. The families
-    below say where it can be, and what the fields stored with it there tell about other messages.
+    A message moves through such places: a queue at its sender, the network, a buffer at its receiver. The guesses
+    say where it can be, and what the fields stored with it there tell about other messages.
     """
 
     atom: Atom  # says that the place exists: `symbol(*key)`, for some values of `hidden`
@@ -49,7 +54,7 @@ class Mention(NamedTuple):
     key: Sequence[Term]  # identifies the place; begins with the process that owns or sent it
     hidden: Sequence[Term]  # the wildcards in the key, printed as _
     fields: Sequence[Slot]  # the other values stored there, such as the flag `needs`
-    ahead: Symbol | None = None  # as in `Relation`
+    ahead: Symbol | None = None  # for a queue, the predicate "the first entry is ahead of the second"
     names: Sequence[str] = ()  # for an entry, the names of the parts of its key, without the owner
 
     @property
@@ -64,7 +69,7 @@ class Mention(NamedTuple):
         return self._replace(atom=self.atom.rename(names), key=key, hidden=hidden)
 
     def satisfying(self, test: Term, text: str, more: Sequence[Term] = ()) -> Atom:
-        """Return the atom "some such mention satisfies `test`"."""
+        """Return the atom "some such mention satisfies `test`, for some values of the variables `more`"."""
         return Atom(exists([*self.hidden, *more], and_(self.symbol(*self.key), test)), f"{self.atom.text} {text}", 1.1)
 
     def fields_of_sort(self, sort: str, *at: Term) -> Iterator[tuple[Term, str]]:
@@ -89,7 +94,7 @@ def _key_names(shape: Entries | None) -> list[str]:
 
 
 def has_entry_fields(conditions: NetworkConditions) -> bool:
-    """Return whether queue entries store more than a key and parts of a message or a packet."""
+    """Return whether the model loops over queues whose entries store more than a key and parts of a packet."""
     relations = find_relations(conditions.protocol, conditions.redundant_fields)
     return conditions.protocol.is_stepwise and any(x.ahead and _entry_fields(conditions, x.symbol) for x in relations)
 
@@ -102,7 +107,10 @@ def _entry_fields(conditions: NetworkConditions, entries: Symbol) -> list[Slot]:
 
 
 def find_mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Mention]:
-    """Yield the copy of k.t, and each pattern of an entry or signal that names only sent messages in the samples."""
+    """Yield the copy of k.t, and each pattern of an entry or signal that names only sent messages in the samples.
+
+    `occurs` tests whether a formula is true for some k, t and d in some sampled state.
+    """
     slots = find_slots(conditions.protocol.control, CONTROL, CONTROL)
     metadata = [slot for slot in slots if slot.symbol not in conditions.redundant_fields]
     shapes = {f"all {path}": shape for path, shape in find_collections(conditions.protocol.state)}

@@ -1,8 +1,8 @@
 """Follows a run of the Python model, and turns its global states into tables on which formulas can be evaluated.
 
-The network theory (trusted/theories/network/axioms.py) describes a global state by functions such as TRANSMITTED(k, t,
-d) and ARRIVED(k, t, d). An `Observer` keeps their concrete values: when process 2 receives the first message of process
-1, it sets `history[ARRIVED][1, 1, 2] = True`.
+The network theory (trusted/theories/network/axioms.py) describes a global state by functions such as
+TRANSMITTED(k, t, d) and ARRIVED(k, t, d). An `Observer` keeps their concrete values: when process 2 receives the first
+message of process 1, it sets `history[ARRIVED][1, 1, 2] = True`.
 
 It also notices if a step breaks an assumption of that theory, such as "a copy is transmitted only once". Z3 would
 merely fail to prove that; the observer raises Unsupported with advice on how to rewrite the model.
@@ -16,6 +16,13 @@ Terms:
   (`cells`), transmissions and deliveries.
 - A model has *second copies* if one message may reach a process in several packets.
 - A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
+- In a `StepTaken`, `taken` is the packet that the step has received, and `message` the one that it has sent or
+  received.
+- A model has *batches* if a packet brings earlier messages along, and it *relays* if it forwards those of others.
+- Further functions: DEST(k, t, d) says that k.t is addressed to d, CLOCK(k, t, q) counts the messages of q that precede
+  it, and COUNT_TO(k, t, d) is its position among those to d. OLDER orders the copies to one process. With second
+  copies, LEFT(k, t, d, r) says that r has transmitted k.t to d, LEFT_EARLIER that it did so before its latest call, and
+  AHEAD orders the packets from r to d.
 """
 
 from __future__ import annotations
@@ -82,7 +89,7 @@ class Observer:
         """A rendezvous is taken in parts: first the send, then all receipts."""
         bounds = replace(bounds, channel="unordered") if self.is_rendezvous else bounds
         self.run = run_type(ModelCalls(loaded, bounds), bounds)
-        self.protocol = protocol
+        self.protocol = protocol  # the model as formulas
         self.history = Tables()
 
     def fork(self) -> Self:
@@ -99,7 +106,7 @@ class Observer:
         """Take a step. Raises Unsupported if the network theory does not describe it."""
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
         p, additions = event.process, defaultdict[smt.Symbol, Any](dict)
-        known_before = count_by_sender(self.run.pasts[p])
+        known_before = count_by_sender(self.run.pasts[p])  # the vector clock of p
         taken = self.run.take(event)
         handler = self.find_handler(event, taken.taken)
         if handler.name == "send":
@@ -173,9 +180,8 @@ class Observer:
             return self.protocol.handler(name)
         control, processes = transit.packet.control, self.run.bounds.processes
         kinds = [kind for kind, shape in enumerate(self.protocol.signals) if has_shape(shape, control, processes)]
-        require_assumption(
-            len(kinds) == 1, "different kinds of signals differ in a text", self.protocol.handlers[-2].location
-        )
+        signal_method = self.protocol.handlers[-2]  # only `internal` follows the handlers of signals
+        require_assumption(len(kinds) == 1, "different kinds of signals differ in a text", signal_method.location)
         return self.protocol.handler(SIGNAL, kinds[0])
 
     def tabulate_state(self) -> Tables:
@@ -185,6 +191,7 @@ class Observer:
         tables[axioms.KNOWN] = {(p, k): t for p, past in run.pasts.items() for (k,), t in count_by_sender(past).items()}
         for p, state in run.states.items():
             tabulate(self.protocol.state, state, f"all {STATE}", tables, ((p, PROCESS),))
+        # Signals are recorded by sender, receiver and the numbers that they carry: "one" and "several are in transit".
         for transit in run.in_transit.values():
             if (kind := self.find_handler(None, transit).kind) is not None:
                 numbers = entry_key(Entries(set, self.protocol.signals[kind]), transit.packet.control)

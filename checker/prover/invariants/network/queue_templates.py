@@ -14,6 +14,20 @@ Terms:
 - A *copy* is a message on its way to one destination.
 - A *signal* is a control message, such as an acknowledgement.
 - CLOCK(k, t, q) is the vector clock of message t of k: how many messages of q precede it.
+- `Atom(term, text, cost)` is a formula with its wording. `Family(variables, context, atoms, size)` stands for all
+  clauses "if `context`, then ..." with up to `size` (by default 3) of the atoms, negated or not.
+- The imported atoms say that k.t exists (WAS_SENT), is addressed to d (SENT), HAS_LEFT for d, HAS_ARRIVED there, and is
+  DELIVERED. ALWAYS is the empty context.
+- DEST(k, t, d) says that k.t is addressed to d, and KNOWN(q, k) counts the messages of k that q knows of.
+
+A mention has:
+
+- `atom`, which says that the place exists, and `owner`, the process that stores or has sent it;
+- `key`, the owner and the scalars that identify the entry. Its `hidden` variables are wildcards, and `names` has the
+  field names of the scalars;
+- `ahead`, the order of the entries if the place is in a queue;
+- `fields_of_sort(sort, *indices)`, the other values stored there, each with its name;
+- `satisfying(test, text, more)`, the atom "the place exists and passes the test, for some values of `more`".
 """
 
 from __future__ import annotations
@@ -51,7 +65,7 @@ LATER_MESSAGE, OTHER_SENDER = {t: u, d: e}, {k: q, t: u, d: e}
 
 
 def _counters(conditions: NetworkConditions, owner: Term, *at: Term) -> Iterator[tuple[Term, str]]:
-    """Yield the integer fields of a process, or the items of its vectors, with their descriptions."""
+    """Yield the integer fields of a process, or the items of its vectors at the index `at`, with their descriptions."""
     for slot in find_slots(conditions.protocol.state, STATE, STATE):
         fits = (slot.symbol.sort, slot.symbol.takes, slot.present) == (INT, (PROCESS,) * len(at), smt.TRUE)
         if fits and slot.symbol not in conditions.redundant_fields:
@@ -105,14 +119,14 @@ def _wildcard_numbers(mention: Mention) -> list[tuple[Term, str]]:
 
 def _number_below_t_atoms(mention: Mention, p: Term) -> Iterator[Atom]:
     """Yield the atoms "a number of the mention, or its number for process p, is below t"."""
-    x, P = smt.fresh(INT), format_term(p)
+    x, p_name = smt.fresh(INT), format_term(p)
     yield from (
         mention.satisfying(lt(number, t), f"with {name} below {{t}}") for number, name in mention.fields_of_sort(INT)
     )
     for number, name in mention.fields_of_sort(INT, p):
-        yield mention.satisfying(lt(number, t), f"with {name}[{P}] below {{t}}")
+        yield mention.satisfying(lt(number, t), f"with {name}[{p_name}] below {{t}}")
     for has_pair, name in mention.fields_of_sort(BOOL, p, x):
-        yield mention.satisfying(and_(has_pair, lt(x, t)), f"with ({P}, a number below {{t}}) in {name}", [x])
+        yield mention.satisfying(and_(has_pair, lt(x, t)), f"with ({p_name}, a number below {{t}}) in {name}", [x])
 
 
 def _successor_entry(mention: Mention) -> tuple[Mention, Term]:
@@ -158,7 +172,7 @@ def _waiting_families(conditions: NetworkConditions, mention: Mention, queues: S
     """Yield templates for Delivery: why an entry at the sender waits, and that it waits only for its own past."""
     # An anomaly should never occur, so it is a clause by itself. Of the reasons to wait, one or two should apply.
     p, reasons, anomalies = smt.fresh(PROCESS), [], []
-    for item, name in mention.fields_of_sort(INT, p):
+    for item, name in mention.fields_of_sort(INT, p):  # a vector, which may name a message of each p to wait for
         is_invalid = not_(_is_message_or_zero(item, p, k, CLOCK(k, t, p)))
         text = f"where an item of {name} is neither 0 nor an earlier message to {{k}}"
         anomalies.append(mention.satisfying(is_invalid, text, [p]))
@@ -182,7 +196,10 @@ def _for_earlier_message(atom: Atom) -> Atom:
 
 
 def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
-    """Yield the templates for a protocol that `has_entry_fields`. `occurs` tests a formula on the samples."""
+    """Yield the templates for the model whose verification conditions these are.
+
+    `occurs` tests whether a formula is true for some k, t and d in some sampled state.
+    """
     protocol = conditions.protocol
     mentions = list(find_mentions(conditions, occurs))
     for relation in find_relations(protocol, conditions.redundant_fields):
@@ -194,6 +211,7 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
     for queue in queues:
         yield from _waiting_families(conditions, queue, queues)
     yield _same_sender_family(conditions, mentions, stages)
+    # The places in the state of the receiver, as opposed to packets in transit.
     received = [
         mention for mention in mentions if mention.owner is d and mention.symbol.name.startswith(f"all {STATE}")
     ]
@@ -243,6 +261,7 @@ def _same_sender_family(conditions: NetworkConditions, mentions: Sequence[Mentio
     return Family((k, t, d, u, e), before, [*earlier, equality_atom(d, e), *later])
 
 
+# The context of the two last kinds of templates: k.t is not yet delivered at d, and q is not its sender.
 PENDING = Atom(
     and_(SENT.term, not_(DELIVERED.term), not_(eq(q, k))),
     SENT.text + " and is not delivered and {q} is another process",
@@ -271,6 +290,7 @@ def _blocker_families(queues: Sequence[Mention], received: Sequence[Mention]) ->
     for mention in queued_at_q:
         blockers += [*_number_below_t_atoms(mention, k), *_no_older_successor_atoms(mention, received)]
     in_past = Atom(le(t, CLOCK(q, u, k)), "{k}.{t} is in the past of {q}.{u}", 2)
+    # "If q received k.t before it queued q.u, as the numbers of the two entries show, then k.t precedes q.u."
     for mention, entry in product(queued_at_q, (x.rename({d: q}) for x in received)):
         for (number, name), (place, its_name) in product(mention.fields_of_sort(INT), _wildcard_numbers(entry)):
             prior = entry.satisfying(lt(place, number), f"with {its_name} below that entry's {name}")

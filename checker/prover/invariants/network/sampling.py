@@ -13,6 +13,12 @@ Terms:
 - A *signal* is a control message, such as an acknowledgement.
 - The *protocol* is the model translated into formulas.
 - A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
+- In a `StepTaken`, `taken` is the packet that the step has received, `message` the one that it has sent or received,
+  and `wrong` names the properties that it violates.
+- A model has *second copies* if one message may reach a process in several packets, and *batches* if a packet brings
+  earlier messages along.
+- A *rendezvous* is a send and its receipts as one step. STATE and CONTROL name the samples of one process and of one
+  copy.
 """
 
 from __future__ import annotations
@@ -99,9 +105,11 @@ def observe_traffic(loaded: LoadedModel, bounds: Bounds) -> Traffic:
                 if (taken := observer.run.take(event)).wrong:
                     break
                 arrived.add((taken.message, event.process))
+                # A receipt that delivers a message which has not arrived in a packet of its own delivers a batch.
                 if taken.taken and taken.message and not arrived.issuperset(taken.deliveries):
                     return Traffic(second_copies=True, batches=True)
                 for packet in (transit.packet for transit in taken.transmitted if isinstance(transit.packet, Packet)):
+                    # Passing on another's message later than in its receipt counts as a second copy too.
                     is_stored = packet.message.sender != packet.sender and packet.message != taken.message
                     second_copies |= is_stored or (packet.message, packet.to) in transmitted
                     transmitted.add((packet.message, packet.to))
@@ -154,11 +162,14 @@ def sample_protocol(
     runs: Sequence[tuple[int, int]] = RUNS,
     observe: type[Observer] = Observer,
 ) -> Samples:
-    """Sample a fixed set of seeded random runs, with the load and the channels of `bounds`.
+    """Sample a fixed set of seeded random runs, with the kinds of sends and channels of `bounds`.
+
+    `runs` has the (processes, sends) of each, and `observe` is the class that executes them.
 
     Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
     """
-    samples, states = Samples(), defaultdict[int, list[Tables]](list)
+    samples = Samples()
+    states = defaultdict[int, list[Tables]](list)  # the global states, by their number of processes
     for seed, run_bounds in enumerate(sized_bounds(bounds, runs)):
         observer = observe(loaded, protocol, run_bounds)
         run = observer.run

@@ -7,6 +7,12 @@ A quantifier becomes a conjunction or disjunction over the scope. Each term beco
 possible value (`Cases`): for the integers 0 and 1, `x + 1` is {1: "x is 0", 2: "x is 1"}. The circuit goes to Z3 as
 SMT-LIB text, in which g7 is variable or gate number 7, and r7 is the constraint that a free variable or a table entry
 has exactly one value.
+
+A `Term` has an operator `op`, `args`, its `free` variables, and `data`: the value of a constant, the `Symbol` of an
+applied function, or a `Binder`. A binder is the scope of `exists`, `sum` or `greatest` (the largest number that passes
+a test). Its `body` mentions its `bound` variables, and `params` that stand for the term's arguments. RANK(p) is the
+number of a process, and PROCESS_OF its inverse. Terms about *groups*, which are sets of processes as values, are not
+supported.
 """
 
 from __future__ import annotations
@@ -50,11 +56,11 @@ class SmallScope:
         self._one_hot: dict[Any, list[int]] = defaultdict(list)  # by symbol, the constraints "exactly one value"
         self._asserted: set[int] = set()  # those constraints that the solver has
         self._lines, self._last_id = ["(define-fun g1 () Bool true)"], 1  # unparsed text; the last number used
-        self._gates: dict[frozenset[int], int] = {}
-        self._free_values: dict[Any, Cases] = {}
+        self._gates: dict[frozenset[int], int] = {}  # the number of each AND gate, by its inputs
+        self._free_values: dict[Any, Cases] = {}  # by (variable or function, arguments)
         self._table_entries: dict[int, tuple[Symbol, tuple[int, ...], int]] = {}  # the literals "f(arguments) = value"
-        self._encoded: dict[Any, Cases] = {}
-        self._selectors: dict[Term, z3.BoolRef] = {}
+        self._encoded: dict[Any, Cases] = {}  # by a term and the values of its variables
+        self._selectors: dict[Term, z3.BoolRef] = {}  # for each asserted formula, the literal that switches it on
 
     def clear_assertions(self) -> None:
         """Make the solver forget the formulas of earlier queries, which would slow it down."""
@@ -66,6 +72,7 @@ class SmallScope:
     def find_unsat_core(self, formulas: Sequence[Term]) -> set[Term] | None:
         """Return an unsatisfiable subset of the formulas, or None if satisfiable. Raises Undecided and TimeoutError."""
         by_selector = {self._selector(formula).get_id(): formula for formula in formulas}
+        # Assert "exactly one value" only for the functions and variables that these formulas mention.
         names = {name for formula in formulas for name in (*formula.symbols, *formula.free)}
         missing = sorted({gate for name in names for gate in self._one_hot[name]} - self._asserted)
         self._asserted.update(missing)
@@ -83,6 +90,7 @@ class SmallScope:
     def extract_model(self) -> InterpretationBatch:
         """Return the interpretation that satisfies the formulas of the last query."""
         tables: Tables = defaultdict(dict)
+        # Reading the true variables from the model's text avoids one call of Z3 for each table entry.
         for number in map(int, re.findall(r"g(\d+) \(\) Bool\s+true", self._solver.model().sexpr())):
             if number in self._table_entries:
                 symbol, at, value = self._table_entries[number]

@@ -15,6 +15,11 @@ Terms:
 - A *copy* is a message on its way to one destination.
 - A *signal* is a control message, such as an acknowledgement.
 - A *cell* is an SMT function with its value after a step.
+- The *protocol* is the translated model, with the types of a state, of a copy's metadata (`control`) and of each kind
+  of signal. ME is the process that is called, and DEST(k, t, d) says that message t of process k goes to d.
+- A move's transmissions and deliveries are comprehensions: one item for each value of `bound` that passes `test`. A
+  transmission whose `kind` is None is a copy of message `number` of `origin`; any other is a signal.
+- OLDER(k, t, q, u, d) says that message t of k leaves for d before message u of q.
 """
 
 from __future__ import annotations
@@ -60,7 +65,7 @@ def bind_solutions(sample: Interpretation, bound: Sequence[Term], test: Term) ->
 def bind_queue_heads(handler: Handler, sample: Interpretation) -> None:
     """Assign values to the interpretation's variables that stand for the heads of queues."""
     for choice in handler.choices:
-        sample.variables |= dict.fromkeys(choice.names, 1)
+        sample.variables |= dict.fromkeys(choice.names, 1)  # any values will do if the queue is empty
         is_in_queue = smt.substitute(choice.branch.test, dict(zip(choice.branch.bound, choice.names, strict=True)))
         next(bind_solutions(sample, choice.names, smt.and_(is_in_queue, choice.formula)), None)
 
@@ -92,11 +97,15 @@ def allows_packet_order(
 def evaluate_steps(
     protocol: SymbolicProtocol, handler: Handler, sample: Interpretation, samples: Samples
 ) -> set[StepEffect]:
-    """Evaluate a handler's formulas in the interpretation of one call, and return the steps they allow."""
+    """Evaluate a handler's formulas in the interpretation of one call, and return the steps they allow.
+
+    `samples.values` counts the values that are computed, for the report.
+    """
     p, found = sample.variables[ME], set()
     bind_queue_heads(handler, sample)
 
     def read(cells: list[Cell], shape: Any, path: str) -> Any:
+        """Return the Python value of the type `shape` that the cells define. Their names begin with `path`."""
         reader = ValueReader({cell.symbol: cell.value for cell in cells}, sample)
         value = reader.read(shape, path)
         samples.values += reader.count + 1

@@ -13,6 +13,9 @@ Terms:
 - A model has *batches* if a packet carries earlier messages, which its receiver delivers first.
 - A *hint* is a candidate for the invariant that the user has written.
 - A *path* is the dotted name of a part of a stored value, such as `state.clock`.
+- The strategy inherits the `loaded` Python model, its `encoding`, and `bounds`, which says what channels and sends to
+  assume. The encoding's `state`, `control` and `signals` are the types (*shapes*) of a state and of the packets.
+- A model is *direct* if it has no buffers, relays or signals. A *conjunct* is one statement of the invariant.
 """
 
 from __future__ import annotations
@@ -50,6 +53,7 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
     """The strategy for a model with signals, buffers or relays."""
 
     theory_type = NetworkConditions
+    """The class that generates the conditions for Z3."""
     skipped_paths: Sequence[str] = ()
     """Further fields of the state, by their dotted names, for which no candidates are generated."""
 
@@ -64,7 +68,7 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         runs = RELAY_RUNS if protocol.traffic.second_copies else RUNS
         try:
             return sample_protocol(self.loaded, protocol, self.bounds, self.on_progress, runs, IteratingObserver)
-        except Unsupported:
+        except Unsupported:  # the formulas disagree with Python, perhaps because they allow only one iteration
             if protocol.loops or protocol.traffic.batches:
                 raise
             with defer_signals():
@@ -77,17 +81,19 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
     def create_search(
         self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
     ) -> InvariantSearch:
-        """Create the search in the network theory."""
+        """Create the search among the hints, the clauses, and the meanings of the variables that need one."""
         protocol = self.encoding
         with defer_signals():
             conditions = self.theory_type(protocol, self.bounds)
-        skipped = list(self.skipped_paths)
+        skipped = list(self.skipped_paths)  # the paths of the variables whose meaning is not guessed
         if protocol.traffic.batches:
             hints = [*hints, *find_batch_conjuncts(protocol, samples.interpretations)]
         else:  # the causal past does not determine a buffer; clauses about the whole system describe it
+            # A collection is a buffer if its keys name messages. These functions find where in the key they do.
             find_axis = find_id_axis if protocol.traffic.second_copies else partial(find_buffer_axis, protocol)
             skipped += [at for at, shape in find_collections(protocol.state) if find_axis(shape) is not None]
         if protocol.traffic.second_copies:
+            # A redundant field of an entry always equals its `definition`, by which the proof replaces it.
             for symbol, definition in conditions.redundant_fields.items():
                 # A field that is defined as itself, such as the entries of a clock in a dict, still needs a meaning.
                 is_eliminated = protocol.traffic.batches or definition is not symbol(*symbol.axes)
@@ -113,7 +119,7 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         ]
         bounds = replace(self.bounds, sends=sends, sends_per_process=None)
         for level in explore_batches(IteratingObserver(self.loaded, self.encoding, bounds), self.on_progress):
-            yield from [all(map(level.holds, formulas))] * len(level.tables)
+            yield from [all(map(level.holds, formulas))] * len(level.tables)  # one answer for each state of the level
 
 
 class DeltaStrategy(NetworkStrategy):

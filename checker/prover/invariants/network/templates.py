@@ -1,17 +1,32 @@
-"""Lists the shapes of the clauses that are guessed for most models with buffers, relays or signals.
+"""Lists the forms of the clauses that the prover guesses about a model with buffers, relays or control messages.
 
-Each `Family` (atoms.py) is a template: `Family((k, t, d), SENT, [DELIVERED, HAS_ARRIVED], 2)` stands for all clauses
-"if k.t was sent to d, then ..." with up to two of these atoms, negated or not. The families say where a copy can be,
-what the model's variables tell about that, and how two copies are related. clauses.py keeps the clauses that hold in
-the sampled runs. The number after an atom's wording is its cost: cheaper clauses are tried first.
+The invariant of such a model consists of short clauses about the whole system, such as "if k.t was sent to d and is
+delivered at d, then k.t has arrived at d". Here k.t is message number t of process k. The search (houdini.py) calls
+`generate_families` for the forms to try, and clauses.py keeps their instances that hold in sampled runs. Z3 must prove
+every clause that is used, so this file decides only which proofs are found.
 
-Terms:
+The building blocks come from atoms.py:
 
-- k, d, q and e are processes. k.t is message number t of k, and q.u is another message.
-- A *copy* is a message on its way to one destination.
-- A *signal* is a control message, such as an acknowledgement.
-- A `Relation` is a set, queue or kind of control message of the model, as in "B of d has (k, _)". The _ is a wildcard
-  (`hidden`) in the entry's *key*.
+- `Atom(term, text, cost)` is a formula with its wording, in which variables stand in braces. Cheaper clauses are tried
+  first, and an atom from RARE_COST on is used only in short clauses. `rename` gives the same atom about other
+  variables.
+- `Family(variables, context, atoms, size)` is a *template*. It stands for all clauses "for all `variables`, if
+  `context`, then ..." with up to `size` (by default 3) of the atoms, negated or not.
+- A *copy* is the packet that takes a message to one destination. That of k.t to d passes through *stages*, each of
+  which is an atom: SENT (by the application), HAS_LEFT (its sender), HAS_ARRIVED (at d), DELIVERED (to the
+  application). WAS_SENT says only that k.t exists.
+- A `Relation` is a set, queue or flag of the model, or the control messages of one type in transit, as a predicate
+  `symbol(owner, *entry)`. That list of arguments is a *key*, and its `hidden` variables are wildcards: "B of d has
+  (k, _)". For a queue, `ahead(owner, *first, *second)` gives the order of two entries.
+
+The variables k, d, q and e are processes, and q.u is a second message. The formulas use these functions:
+
+    DEST(k, t, d)           k.t is addressed to d
+    TRANSMITTED(k, t, d)    k.t has left for d; TRANSMITTER(k, t, d) is the process that it left from
+    ARRIVED(k, t, d)        d has received k.t
+    OLDER(k, t, q, u, d)    k.t left for d before q.u did
+    KNOWN(q, k)             the number of messages of k in the causal past of process q
+    CLOCK(q, u, k)          the number of messages of k in the causal past of the message q.u
 """
 
 from __future__ import annotations
@@ -50,8 +65,14 @@ K_IS_NOT_D = not_(eq(k, d))
 
 
 def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
-    """Yield the templates for a protocol. `occurs` tests whether a formula over k, t and d holds in any sample."""
-    protocol, skipped = conditions.protocol, conditions.redundant_fields
+    """Yield the templates for the model whose verification conditions these are.
+
+    `occurs` tests whether a formula is true for some k, t and d in some sampled state.
+    """
+    protocol = conditions.protocol  # the model as formulas
+    skipped = conditions.redundant_fields  # variables that always equal another term, and so need no clauses
+
+    # First collect the atoms about one copy: how far it has come, and how the model's counters compare with t.
     copy_atoms = [DELIVERED, *comparison_atoms(protocol, skipped)]  # statements about the copy of k.t to d
     queue_patterns: list[QueuePattern] = []
     yield Family((k, t, d), SENT._replace(cost=0), [DELIVERED, HAS_ARRIVED, HAS_LEFT], 2)
@@ -59,14 +80,16 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
     for atom, simpler in ((HAS_ARRIVED, DELIVERED), (HAS_LEFT, SENT)):
         if occurs(not_(eq(atom.term, simpler.term))):
             copy_atoms.append(atom)
-    if protocol.relays:
+    if protocol.relays:  # some process forwards the messages of others
         about_process_1 = _fixed_relay_atoms()
         yield _relay_family(about_process_1)
         copy_atoms += about_process_1
     elif HAS_LEFT in copy_atoms or HAS_ARRIVED in copy_atoms:
         copy_atoms += _in_transit_atoms()
+
+    # Then add which collections have an entry for it, trying each way of placing k, t and d in a key.
     for relation in find_relations(protocol, skipped):
-        yield key_equality_family(protocol, relation)
+        yield key_equality_family(protocol, relation)  # which parts of an entry are equal
         for key, hidden in relation.key_patterns():
             atom = relation.contains(key, hidden)
             if atom not in copy_atoms and occurs(and_(K_IS_NOT_D, atom.term)):
@@ -74,8 +97,10 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
                 if relation.ahead and t in key:
                     copy_atoms.append(_head_atom(relation, key, hidden))
                     queue_patterns.append((relation, key, hidden))
+
+    # Finally combine the atoms: in clauses about one copy, about a copy and a third process, and about two copies.
     is_last = Atom(eq(t, KNOWN(k, k)), "{k}.{t} is the latest message of {k}", 1.4)
-    distinct_processes = ALWAYS._replace(term=K_IS_NOT_D)
+    distinct_processes = ALWAYS._replace(term=K_IS_NOT_D)  # a context that the printed clause need not state
     # Clauses of up to three atoms draw on all atoms; all later families only on the common ones.
     if any(atom.cost >= RARE_COST for atom in copy_atoms):
         yield Family((k, d, t), distinct_processes, [SENT, WAS_SENT, is_last, *copy_atoms])
@@ -89,7 +114,7 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
 
 
 def _fixed_relay_atoms() -> list[Atom]:
-    """Return the atoms about process 1, the only one that atoms name. It stands for a relay such as a sequencer."""
+    """Return the atoms about process 1, which often has a special role, such as relaying all messages."""
     is_process_1 = [equality_atom(process, smt.FIRST_PROCESS) for process in (k, d)]
     return [*is_process_1, *(atom.rename({d: smt.FIRST_PROCESS}) for atom in (HAS_LEFT, HAS_ARRIVED))]
 
@@ -136,6 +161,7 @@ def _related_copy_families(
         both_sent = and_(SENT.term, SENT.rename(to_second).term, relationship)
         context = Atom(both_sent, f"{SENT.text} {text}", 0.9 + len(to_second) / 10)
         relating = [equality_atom(d, e), *(_behind_atom(*pattern, to_second) for pattern in queue_patterns)]
+        # The order in which copies leave matters on FIFO channels, unless all leave in their send (`is_prompt`).
         if conditions.is_fifo and not conditions.is_prompt:
             relating += _left_before_atoms(to_second, conditions.protocol.relays)
         if k in to_second:  # the messages have different senders
@@ -179,16 +205,15 @@ def _variable_families(process_atoms: list[Atom]) -> Iterator[Family]:
 def _head_atom(relation: Relation, key: list[Term], hidden: list[Term]) -> Atom:
     """Return the atom "this entry is the head of its queue"."""
     assert relation.ahead
-    other_key = [smt.fresh(x.sort) for x in key[1:]]
-    has_entry_ahead = exists(
-        other_key, and_(relation.symbol(key[0], *other_key), relation.ahead(key[0], *other_key, *key[1:]))
-    )
+    owner, *entry = key
+    other = [smt.fresh(x.sort) for x in entry]
+    has_entry_ahead = exists(other, and_(relation.symbol(owner, *other), relation.ahead(owner, *other, *entry)))
     text = relation.contains(key, hidden).text + " as its head"
     return Atom(exists(hidden, and_(relation.symbol(*key), not_(has_entry_ahead))), text, 1.5)
 
 
 def _behind_atom(relation: Relation, key: list[Term], hidden: list[Term], names: dict[Term, Term]) -> Atom:
-    """Return the atom "this entry is not ahead of the one with the renamed variables"."""
+    """Return the atom "this entry is not ahead of that for the second copy", into which `names` renames it."""
     assert relation.ahead and relation.describe_entry
     new_wildcards = {x: smt.fresh(x.sort) for x in hidden}
     later = [key[0], *((names | new_wildcards).get(x, x) for x in key[1:])]

@@ -9,6 +9,11 @@ Terms:
 - Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
 - DEPENDS_ON is the number of the earlier event on which the current step depends.
 - An `Action` is a method of the model as formulas: a guard, and the new value of each variable (`cells`).
+- `Barriers(send, internal, at_sender, at_receiver)` is one guess. The first two are formulas, true of the events that
+  are barriers. The others say whether later messages wait for (*await*) a barrier's own message too, when they come
+  from its sender, or from a process that has delivered it.
+- ME is the process that takes the step. The `role` of an SMT function says whether it is a variable of a process
+  (STATE), or metadata of a packet.
 """
 
 from __future__ import annotations
@@ -27,7 +32,10 @@ MAX_BARRIER_TESTS = 6
 
 
 def find_predicates(action: Action | None, holder: str, variables: Container[Term]) -> list[Term]:
-    """Return a step's Boolean subterms that read only `holder` and these variables, and their negations."""
+    """Return a step's Boolean subterms that read only functions of the role `holder` and these variables.
+
+    Each is followed by its negation. The search is breadth-first, so the outermost tests come first.
+    """
 
     def fits(term: Term) -> bool:
         is_local = all(symbol.role == holder for symbol in term.symbols)

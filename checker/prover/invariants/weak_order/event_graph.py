@@ -12,6 +12,10 @@ Terms:
 - Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
 - A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
 - A `Sent` is a message with the causal past of its send.
+- A `Past` lists the `events` of its own process in order, each as (kind, sent, depends_on). They are numbered from 1,
+  and depending on 0 means depending on nothing.
+- `calls` calls the Python model, whose methods return one `Step` for each event on which the new one may depend.
+  `algorithm` is the model as formulas, in which ME is the process and DEPENDS_ON that choice.
 """
 
 from __future__ import annotations
@@ -33,7 +37,7 @@ from ..base.interpretations import collect_integers
 class EventNode:
     """A process at its start or after one of its events, under semantic order.
 
-    `before` is its previous node, `sent` the send if the event is one, `send_node` the node of the send if it is a
+    `before` is its previous node, `sent` what it sends or delivers, `send_node` the node of the send if it is a
     delivery, and `depends_on` the number of the earlier event of the process on which it depends.
     """
 
@@ -67,9 +71,9 @@ class EventGraph:
         self.calls = calls
         self.algorithm = algorithm
         self.processes = processes
-        self.step, self.holds = cache(self._step), cache(self._holds)
+        self.step, self.holds = cache(self._step), cache(self._holds)  # each event is replayed only once
         self._interpretation = cache(self._interpret_pre_state)
-        self._nodes: dict[Any, EventNode] = {}
+        self._nodes: dict[Any, EventNode] = {}  # by the arguments of `_intern`
         self._sends: dict[int, tuple[Sent, EventNode]] = {}  # by identity: a Sent with events is slow to hash
 
     def node_at(self, process: int, past: Past) -> EventNode:
@@ -97,6 +101,7 @@ class EventGraph:
         depends_on: int = 0,
         send_node: EventNode | None = None,
     ) -> EventNode:
+        """Return the one node with these parts, and create it if there is none yet."""
         if (key := (process, before, sent and sent.message, depends_on, send_node)) not in self._nodes:
             self._nodes[key] = EventNode(process, before, sent, depends_on, send_node)
         return self._nodes[key]
@@ -106,6 +111,7 @@ class EventGraph:
         return self.step(node).state if node.before else self.calls.start(node.process)
 
     def _step(self, node: EventNode) -> Any:
+        """Call the model again in the state before the event, and return the Step that the event took."""
         state, p = self.state(node.timeline[-2]), node.process
         if node.send_node:
             steps = self.calls.receive(
@@ -116,6 +122,7 @@ class EventGraph:
         return next(step for step in steps if step.depends_on == node.depends_on)
 
     def _interpret_pre_state(self, node: EventNode) -> Interpretation:
+        """Return the state before the event as tables, on which a formula can be evaluated."""
         tables = Tables()
         tabulate(self.algorithm.state, self.state(node.timeline[-2]), STATE, tables)
         numbers = sorted({*range(len(node.timeline)), *collect_integers(tables)})

@@ -11,6 +11,11 @@ Terms:
 - Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
 - A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
 - An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
+- A plan has `barriers`: formulas that say which sends and internal events are barriers, and whether a barrier's own
+  message is awaited at its sender and at its receivers.
+- A *conjunct* is one statement of the invariant, about each process (STATE) or each copy (CONTROL). A
+  `CandidateGenerator` offers the candidates for one slot, from its *templates* (possible meanings).
+- A model is *direct* if it has no buffers, relays or control messages. `algorithm` is such a model as formulas.
 """
 
 from __future__ import annotations
@@ -54,9 +59,11 @@ def needs_causal_order(problem: Problem) -> bool:
 
 
 class _PreparedPlan(NamedTuple):
+    """A plan with all that the search needs to follow it."""
+
     plan: Plan
-    interpretations: dict[str, list[Interpretation]]
-    generators: list[CandidateGenerator]
+    interpretations: dict[str, list[Interpretation]]  # the sampled states and copies, under the plan's barriers
+    generators: list[CandidateGenerator]  # one for each slot
 
 
 class WeakSearch(InvariantSearch):
@@ -96,6 +103,7 @@ class WeakSearch(InvariantSearch):
         self._dependencies = [
             [c for c in x if holds_in_all(c.formula, interpretations[c.holder])] for x in candidate_lists
         ]
+        # For `build_interpretations`, with which the proved invariant is tested in all runs within the bound.
         self._builder = InterpretationBuilder(EventGraph(problem.calls, algorithm, self.bounds.processes), barriers)
         conditions = WeakConditions(algorithm, self.bounds, self.plan, list(map(property_name, problem.properties)))
         super().__init__(conditions, generators, hints, on_progress, effort, deadline)
@@ -117,7 +125,11 @@ class WeakSearch(InvariantSearch):
     def build_interpretations(
         self, state: tuple[int, Any, Past] | None = None, copy: tuple[Packet, Past] | None = None
     ) -> list[Interpretation]:
-        """Build the interpretation of a process, or those of a copy, in a run within the bound."""
+        """Build the interpretation of a process, or those of a copy, in a run within the bound.
+
+        `state` is (process, its variables, its causal past), and `copy` is (packet, the past of its send). A copy gets
+        one interpretation for each event on which its send may have depended.
+        """
         if state is not None:
             return [self._builder.interpret_state(*state)]
         assert copy is not None

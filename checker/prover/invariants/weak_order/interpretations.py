@@ -12,6 +12,11 @@ Terms:
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
 - An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
 - A `Sent` is a message with the causal past of its send.
+- An `EventNode` is one event of a `process`, with its previous node (`before`) and the list of all its nodes so far
+  (`timeline`). A send and a delivery have `sent`, and a delivery also the `send_node`. `known` has the nodes in its
+  causal past, and `dependencies` the messages that it sends or depends on.
+- `Barriers` has a test for sends and one for internal events. `at_sender` and `at_receiver` say whether a barrier's own
+  message is awaited at once, by its sender and by a process that delivers it.
 """
 
 from __future__ import annotations
@@ -37,9 +42,9 @@ Counts = Counter[tuple[int, ...]]
 class CounterTables(NamedTuple):
     """The values of the `PastCounters` of a set of messages."""
 
-    known: Counts
-    seen: Counts
-    covered: Counts
+    known: Counts  # at (k,): the latest message of k in the set
+    seen: Counts  # at (k, d): the latest message of k that d is known to have sent or delivered
+    covered: Counts  # at (k, d): the latest message of k that some message to d waits for
 
     def merge(self, other: CounterTables) -> CounterTables:
         """Return the counters of the union of both sets."""
@@ -79,6 +84,7 @@ class InterpretationBuilder:
             return ViewTables(nothing, nothing)
         if node.sent is None:  # an internal event
             return self.tables_before(node)
+        # A send, or the send of the delivered message: add that message to the tables of its sender.
         send = node.send_node or node
         sender, number, dests = node.sent.message
         p = node.process
@@ -127,14 +133,16 @@ def _add_view(
     events = Counts((x.process,) for x in node.known if x.before)
     delivered = {(k, t, d): True for (k, t), d in past.delivered}
     whole = count_by_sender(past), tabulate_seen(past), view_tables.past.covered
-    view: list[Any] = [*whole, *view_tables.awaited, events, delivered]
+    view: list[Any] = [*whole, *view_tables.awaited, events, delivered]  # in the order of `view_symbols`
     tables = interpretation.tables
     tables |= zip(weak.view_symbols(holder), view, strict=True)
     for symbol in (weak.DEPENDS, weak.HIGHEST, weak.HIGHEST_TO, weak.SEEN_BEFORE, weak.DELIVERED_BEFORE):
         tables[symbol] = {}
-    for send in past.sent:
+    for send in past.sent:  # for each message, `seen` and the deliveries in the past of its own send
         tables[weak.SEEN_BEFORE] |= {(*send.id, *at): t for at, t in tabulate_seen(send.past).items()}
         tables[weak.DELIVERED_BEFORE] |= {(*send.id, *m, d): True for m, d in send.past.delivered}
+    # DEPENDS(q, u, k, t): event u of q depends on message t of k. HIGHEST is the largest such t, and HIGHEST_TO the
+    # largest that goes to d; the messages are sorted, so the last assignment is the one that stays.
     for event in last.known:
         q, u = event.process, len(event.timeline) - 1
         for k, t, dests in sorted(event.dependencies):

@@ -13,6 +13,12 @@ Terms:
 - Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
 - A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
 - A `Sent` is a message with the causal past of its send.
+- A plan has three parts: what keeps the messages of one sender in order (`FifoBy`), for which messages of other senders
+  a copy waits (`WaitRule`), and which events are `Barriers`.
+- `algorithm` is the model as formulas, with an `Action` for each method. The base class `RandomWalk` compares them with
+  Python at each call (`_compare`), and has the random generator and the weights of the choices.
+- A `Past` is a causal past: `to(p)` has the ids (sender, number) of its messages to p, and `delivered_at(p)` those that
+  p has delivered. An `EventGraph` records the events of a run, so that a guess at the barriers can be tried later.
 """
 
 from __future__ import annotations
@@ -107,7 +113,7 @@ class WeakSamples(Samples):
 def sample_weak(
     loaded: LoadedModel, algorithm: SymbolicAlgorithm, bounds: Bounds, on_progress: Callable[[str], None]
 ) -> WeakSamples:
-    """Like `sample_direct`, but a run continues after a violation of causal order, unless the order is semantic."""
+    """Take the seeded random runs. One continues after a violation of causal order, unless the order is semantic."""
     samples = WeakSamples()
     take_walks(loaded, bounds, on_progress, lambda run, seed: WeakWalk(run, algorithm, samples, seed))
     return samples
@@ -123,7 +129,7 @@ class WeakWalk(RandomWalk):
         self.broke_fifo = False
         self.unicast_bias *= 2
         self.receive_bias *= 2
-        self.states: list[tuple[int, Any, Past]] = [self._state_and_past(1)]
+        self.states: list[tuple[int, Any, Past]] = [self._state_and_past(1)]  # (process, its variables, its past)
         self.copies: list[tuple[Packet, Sent]] = []
         self.offers: list[Offer] = []
 
@@ -136,6 +142,7 @@ class WeakWalk(RandomWalk):
         if isinstance(event, SendEvent):
             message = Message(p, count_by_sender(past).get((p,), 0) + 1, event.dests)
             event = event._replace(alternative=self.rng.randrange(len(run.calls.send(state, message))))
+        # Before the step, offer p each copy that is in transit to it, and record the answers.
         for transit in run.in_transit.values():
             packet, sent = transit.packet, transit.sent
             if packet.to == p and isinstance(packet, Packet) and sent is not None:
@@ -165,7 +172,7 @@ class WeakWalk(RandomWalk):
                 return InternalEvent(p, rng.randrange(len(steps)))
         receives: Any = run.enabled_receives()
         # One receipt is offered once for each possible dependency; these alternatives share its weight.
-        alternatives = Counter(e[:2] for e in receives)
+        alternatives = Counter(e[:2] for e in receives)  # by (process, message id)
         speeds = [(self.speed[e.message[0], e.process] / 10) ** 3 / alternatives[e[:2]] for e in receives]
         send = self._choose_send() if rng.random() < 1 / (1 + sum(speeds) * self.receive_bias) else None
         return send or (rng.choices(receives, speeds)[0] if receives else None)

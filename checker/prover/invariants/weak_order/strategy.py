@@ -10,6 +10,8 @@ Terms:
 - Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
 - A *hint* is a candidate for the invariant that the user has written.
 - An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
+- The strategy inherits the `loaded` Python model, its `encoding` as formulas, and `bounds`, which says what channels
+  and sends to assume. theorem.py calls its methods in their order here.
 """
 
 from __future__ import annotations
@@ -31,6 +33,7 @@ class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
     """The strategy for a direct model that guarantees an order weaker than causal order."""
 
     is_weak_order = True
+    """A user's properties are translated for the axioms that do not assume causal order."""
 
     def sample_runs(self) -> Samples:
         """Sample random runs, which may violate causal order."""
@@ -39,12 +42,12 @@ class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
     def create_search(
         self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
     ) -> InvariantSearch:
-        """Create the search in the weak-order theory."""
+        """Choose a plan, and create the search under it. `effort` multiplies Z3's resource limits."""
         assert isinstance(samples, WeakSamples)
         self.weak_search = WeakSearch(self.problem, self.encoding, samples, hints, self.on_progress, effort, deadline)
-        self.notes = self.weak_search.notes()
+        self.notes = self.weak_search.notes()  # footnotes to the printed invariant
         return self.weak_search
 
     def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:
-        """Build the interpretations under the proof plan that the search has chosen."""
+        """Build the interpretations of a `state` or a packet (`copy`) under the chosen plan, to test the invariant."""
         return list(self.weak_search.build_interpretations(**subject))

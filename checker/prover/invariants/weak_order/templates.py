@@ -17,6 +17,16 @@ Terms:
 - A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
 - Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
   those that do.
+- `Template(term, text)` is an expression with its wording. Of a slot, `axes(sort)` maps the indices of one sort to
+  their printed names, and `processes` adds those that its holder can name, such as "the sender".
+- A *view* is what a process knows (STATE_VIEW), or what a copy's sender knew (COPY_VIEW). `events(k)` counts the events
+  of k in it. For its whole `past` and for its `awaited` part, `known(k)` counts the messages of k, and `seen(k, d)` is
+  the latest that d is known to have delivered. A message is *outstanding* at d until it is known to be delivered there,
+  or a message to d waits for it.
+- DEPENDS(q, u, k, t) says that event u of q sends or depends on k.t. HIGHEST(q, u, k) is the largest such t, and
+  HIGHEST_TO(q, u, k, d) the largest that goes to d. COPY_DEPENDS_ON is the event on which a copy's send depends.
+- The `plan` of the proof says whether the messages of one sender are delivered `in_order`, and which events are
+  `barriers`. DEST(k, t, d) says that k.t is addressed to d.
 """
 
 from __future__ import annotations
@@ -192,7 +202,11 @@ def _prefix_templates(top: Term, k: Term, d: Term, text: str, adjective: str = "
 def dependency_candidates(
     algorithm: SymbolicAlgorithm, barriers: Barriers, slots: Sequence[Slot]
 ) -> Iterator[list[Conjunct]]:
-    """Yield lists of candidates about the messages on which events depend. Each implies the later ones in its list."""
+    """Yield lists of candidates about the messages on which events depend. Each implies the later ones in its list.
+
+    `algorithm` is the model as formulas. `barriers.send` is true of the sends that are barriers, and with
+    `barriers.at_receiver`, a process that delivers such a message awaits it too.
+    """
     u, k = smt.fresh(INT), smt.fresh(PROCESS)
 
     def only_awaited(holder: str, indices: Sequence[Term], q: Term, test: Term, text: str) -> list[Conjunct]:

@@ -9,6 +9,11 @@ The first part of the file speeds up quantifiers with many variables. It reads c
 tables, as a database join does, instead of trying all combinations. In "exists k, t, d: LOG(k, t) and d = ME", the
 equation gives d, and the true rows of the table of LOG give k and t. `_plan_search` chooses these steps, and each
 `Finder` carries out one.
+
+A `Term` has an operator `op`, `args`, its `free` variables, and `data`: the value of a constant, the `Symbol` of an
+applied function, or a `Binder`. A binder is the scope of `exists`, `sum`, `greatest` (the largest number that passes a
+test) or `group` (the set of processes that do). Its `body` mentions its `bound` variables, and `params` that stand for
+the term's arguments. Concretely, a process is a number from 1, and a group is a bit mask.
 """
 
 from __future__ import annotations
@@ -23,6 +28,7 @@ from . import terms as smt
 from .terms import BOOL, GROUP, INT, MEMBER, PROCESS, RANK, TRUE, Binder, Symbol, Term, to_bitmask, with_args
 
 Assignment = dict[Term, int]
+"""Values of variables."""
 Finder = Callable[[Any, Assignment], Iterable[Assignment]]
 """A function from an interpretation and a partial assignment to the extensions of that assignment."""
 
@@ -30,7 +36,10 @@ Finder = Callable[[Any, Assignment], Iterable[Assignment]]
 def compile_enumerator(
     bound: tuple[Term, ...], test: Term, compiler: Callable[[Term], Any]
 ) -> Callable[[Any, Assignment], Any]:
-    """Return a function that lists, ascending and without repeats, a superset of the solutions of `test`."""
+    """Return a function that lists, ascending and without repeats, a superset of the solutions of `test`.
+
+    A solution is a tuple of values for the `bound` variables. `compiler` is `compile_term`.
+    """
     if len(bound) < 3:  # so few combinations are tried faster than a join is made
         return lambda interpretation, values: product(*(interpretation.domains[x.sort] for x in bound))
     find = _plan_search(frozenset(bound), bound, test, compiler)
@@ -117,10 +126,12 @@ class Interpretation:
         everyone = range(1, processes + 1)
         self.domains: dict[str, Sequence[int]] = {PROCESS: everyone, INT: numbers, BOOL: (False, True)}
         self.domains[GROUP] = range(2**processes)
+        """For each sort, the values over which its quantifiers range."""
+        # The built-in functions get tables too. RANK turns a process into the integer that Python sees.
         self.tables: Tables = {**tables, RANK: {(p,): p for p in everyone}, smt.PROCESS_COUNT.data: {(): processes}}
         self.tables[smt.FIRST_PROCESS.data] = {(): 1}
         self.variables = dict(variables)
-        self.cache: dict[Any, int] = {}
+        self.cache: dict[Any, int] = {}  # the values of quantified terms, by operator, binder and arguments
 
     def evaluate(self, term: Term, more: Mapping[Term, int] | None = None) -> Any:
         """Evaluate a term; `more` has values for further variables."""
@@ -155,9 +166,8 @@ def compile_term(term: Term) -> Compiled:
         return lambda interp, values: values[term]
     if data == MEMBER:
         group, process = parts
-        return lambda interp, values: bool(
-            group(interp, values) >> (process(interp, values) - 1) & 1
-        )  # see `to_bitmask`
+        # Bit p - 1 of a group says whether process p is a member.
+        return lambda interp, values: bool(group(interp, values) >> (process(interp, values) - 1) & 1)
     if data == smt.PROCESS_OF:
         # A number that is no process's stands for an arbitrary process: here, process 1.
         return lambda interp, values: x if (x := parts[0](interp, values)) in interp.domains[PROCESS] else 1
@@ -203,7 +213,7 @@ def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
         ranges = [(binder.bound, TRUE, binder.body)]
     else:  # a group collects the processes that pass the test, and `exists` asks only whether there is an item
         ranges = [(binder.bound, binder.body, binder.bound[0] if op == "group" else TRUE)]
-    cases = []
+    cases = []  # the same, compiled: (parameters and variables, enumerator of their values, test, item)
     for bound, test, item in ranges:
         choices = compile_enumerator(bound, test, compile_term)
         cases.append(((*binder.params, *bound), choices, compile_term(test), compile_term(item)))

@@ -7,6 +7,11 @@ resource limit instead of a timeout. So neither earlier queries nor a busy machi
 Terms have four operators that Z3 lacks: the `greatest` number with a property, a `sum` over a range, a `group` (a set
 of processes as a value), and PROCESS_OF. Each becomes an uninterpreted function with axioms, and a query gets only the
 axioms of those that occur in it.
+
+A `Term` has an operator `op`, `args`, and `data`: the value of a constant, the name of a variable, an applied function,
+or a `Binder`. A binder is the scope of `exists` or of one of the first three operators above. Its `body` mentions its
+`bound` variables, and `params` that stand for the term's arguments. Processes are an uninterpreted sort: RANK(p) is the
+number of p, from 1 to PROCESS_COUNT, and PROCESS_OF is its inverse.
 """
 
 from __future__ import annotations
@@ -80,13 +85,13 @@ class Script:
     """The SMT-LIB text of one query. Names are numbered as they occur, so it does not depend on earlier queries."""
 
     def __init__(self) -> None:
-        self.lines = [PRELUDE]
-        self._names: dict[Any, str] = {}
+        self.lines = [PRELUDE]  # the declarations and their axioms
+        self._names: dict[Any, str] = {}  # by (op, sort, data), the name of each function, free variable or binder
 
     def render(self, term: Term, bound: Sequence[Term] = ()) -> str:
         """Render a term, with each shared subterm written once, and add the declarations it needs to `lines`."""
-        texts = {v: str(v.data) for v in bound}
-        lets: list[str] = []
+        texts = {v: str(v.data) for v in bound}  # the name of each subterm so far; `bound` variables keep their own
+        lets: list[str] = []  # the openings of nested `let`s, which name the subterms s0, s1 and so on
 
         def visit(t: Term) -> str:
             if t.op == "const":
@@ -139,7 +144,10 @@ class SolverResult(NamedTuple):
 
 @lru_cache(maxsize=1)
 def _parse(formulas: tuple[Term, ...], thread: int) -> z3.AstVector:
-    """Parse the formulas in a new Z3 context. Only the same query, repeated with another seed, shares it."""
+    """Parse the formulas in a new Z3 context. Only the same query, repeated with another seed, shares it.
+
+    `thread` is only a key of the cache: two threads must not use one context.
+    """
     script = Script()
     asserted = [f"(assert {script.render(term)})" for term in formulas]
     return z3.parse_smt2_string("\n".join([*script.lines, *asserted]), ctx=z3.Context())
@@ -156,6 +164,7 @@ def check_implication(
 ) -> SolverResult:
     """Check whether the hypotheses imply the goal for all values of the free variables, within a resource limit.
 
+    The `optional` formulas are further hypotheses, of which the result says which were used.
     Raises TimeoutError after the `deadline`, a time of `time.monotonic()`, and KeyboardInterrupt at Ctrl-C.
     """
     if goal is TRUE:
@@ -172,7 +181,7 @@ def _run_solver(formulas: tuple[Term, ...], optional: int, deadline: float | Non
     parsed = _parse(formulas, get_ident())
     solver = z3.SimpleSolver(ctx=parsed.ctx)
     solver.set(**settings)
-    for index, formula in enumerate(parsed, len(formulas) - len(parsed)):
+    for index, formula in enumerate(parsed, len(formulas) - len(parsed)):  # the axioms come first, at negative indexes
         if 0 <= index < optional:
             solver.assert_and_track(formula, f"h{index}")
         else:

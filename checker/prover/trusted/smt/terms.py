@@ -28,6 +28,9 @@ GROUP = "Group"
 class Term:
     """An operator with its arguments. `data` is a constant's value, a variable's name, a Symbol or a Binder.
 
+    `op` is "const", "var" or "apply"; "exists", "greatest", "sum" or "group", which have a Binder; or else a logical or
+    arithmetic operator, whose `data` is None.
+
     `free` has the free variables, as an ordered set, and `symbols` the uninterpreted functions that occur in the term.
     """
 
@@ -82,8 +85,8 @@ class Binder(NamedTuple):
 Definitions = Mapping[Symbol, Term]
 """For each function its value, as a term over its `axes`."""
 
-_terms: WeakValueDictionary[Any, Term] = WeakValueDictionary()
-_serial = count()
+_terms: WeakValueDictionary[Any, Term] = WeakValueDictionary()  # all live terms, by their parts
+_serial = count()  # numbers the fresh variables
 
 
 def _intern(op: str, sort: str, args: tuple[Term, ...] = (), data: Any = None) -> Term:
@@ -400,6 +403,7 @@ def find_applications(term: Term, symbols: Iterable[Symbol]) -> Iterator[Term]:
 DEST = Symbol("dest", (PROCESS, INT, PROCESS), BOOL)
 """dest(k, t, d): message t of process k goes to d."""
 MEMBER = Symbol("member", (GROUP, PROCESS), BOOL)
+"""member(g, p): the process p is in the group g."""
 _K, _T, _P = fresh(PROCESS), fresh(INT), fresh(PROCESS)
 _MESSAGE_GROUP = make_binder("group", GROUP, [_P], or_(DEST(_K, _T, _P), eq(_P, _K)))
 

@@ -13,6 +13,10 @@ Terms:
 - A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
   (`cells`), transmissions and deliveries.
 - *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
+- A *conjunct* is one statement of the invariant. One about a copy calls it message NUMBER of SENDER to TO.
+  DEST(k, t, d) says that message t of process k is addressed to d.
+- `Condition(step, location, assumed, goal, text)` asks Z3 to derive `goal` from `assumed` and the invariant.
+- A model *relays* if it forwards the messages of others, and has *batches* if a packet brings earlier messages along.
 """
 
 from __future__ import annotations
@@ -40,7 +44,7 @@ def is_order_free(protocol: SymbolicProtocol) -> bool:
     That of buffers, loops and batches relies on facts that only the theory of networks proves.
     """
     stores_messages = any(map(has_message, walk_shapes(protocol.state)))
-    has_queues = any(handler.choices for handler in protocol.handlers)
+    has_queues = any(handler.choices for handler in protocol.handlers)  # a choice stands for a read of `queue[0]`
     has_loops = protocol.loops or any(move.next_loop for handler in protocol.handlers for move in handler.moves)
     return not (stores_messages or has_queues or has_loops or protocol.traffic.batches)
 
@@ -59,6 +63,7 @@ class OrderFreeConditions(Theory):
             for formula, text, location in dict.fromkeys(handler.obligations)
         ]
         self.goals = dict.fromkeys(names, side_conditions)
+        # If Z3 can derive false at every send, or at every receipt, the hypotheses contradict each other.
         self.vacuity_checks = [
             [self._build_condition(handler, [move.guard], smt.FALSE, "no step happens") for move in handler.moves]
             for handler in (protocol.handler("send"), protocol.handler("receive"))
@@ -73,7 +78,10 @@ class OrderFreeConditions(Theory):
         return self.goals.get(name)
 
     def _call_hypotheses(self, handler: Handler) -> tuple[Term, ...]:
-        """Return what holds whenever the method is called. Without relays, side conditions keep copies on course."""
+        """Return what holds whenever the method is called.
+
+        Without relays, a copy is received only by a destination of its message; the side conditions prove that.
+        """
         if handler.name == "send":
             return smt.le(smt.ONE, NUMBER), smt.exists([axioms.d], DEST(ME, NUMBER, axioms.d))
         return (DEST(SENDER, NUMBER, ME),) if handler.name == "receive" and not self.protocol.relays else ()
@@ -93,7 +101,7 @@ class OrderFreeConditions(Theory):
                     goal = smt.expand(formula, {cell.symbol: cell.value for cell in move.cells})
                     yield self._build_condition(handler, [move.guard], goal, text)
                     continue
-                for copy in (one for one in move.transmissions if one.kind is None):
+                for copy in (one for one in move.transmissions if one.kind is None):  # the others are control messages
                     of_copy = smt.substitute(formula, {SENDER: copy.origin, NUMBER: copy.number, TO: copy.to})
                     goal = smt.expand(of_copy, {cell.symbol: cell.value for cell in copy.cells})
                     yield self._build_condition(handler, [move.guard, copy.branch.test], goal, text)

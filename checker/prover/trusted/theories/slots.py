@@ -14,7 +14,10 @@ Terms:
 
 - A *copy* is a message on its way to one destination.
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
-- A *shape* is the inferred type of a stored value.
+- A *conjunct* is one statement of an invariant.
+- A *shape* is the inferred type of a stored value: a `Scalar`, a `Fixed` constant, a `Vector` with an item for each
+  process, the `Fields` of a tuple or record, or the `Entries` of a set, dict or queue. The scalars that identify an
+  entry are its *key*.
 - The *axes* of an SMT function are its formal parameters.
 """
 
@@ -34,6 +37,7 @@ from ..symexec.values import Maybe, Words
 ROLES = {STATE: {ME: "this process"}, CONTROL: {SENDER: "the sender", TO: "the receiver"}}
 """For each holder, the processes that a conjunct can name without a quantifier, with their printed names."""
 LETTERS = {PROCESS: "kdqrs", INT: "tuvw", BOOL: "bc", smt.GROUP: "gh"}
+"""For each sort, the printed names of its indices. A GROUP is a set of processes."""
 
 
 @dataclass(frozen=True)
@@ -89,6 +93,7 @@ def find_slots(
         yield Slot(holder, Symbol(path, takes, shape.sort), present, text, choose_letters(takes))
     elif isinstance(shape, Fields):
         names = _describe_fields(shape, text)
+        # An entry with only one varying part, such as the value of a dict, is printed without a selector.
         is_sole_field = path.endswith(".entry") and sum(not _is_constant(part) for part in shape.parts) == 1
         for i, (part_path, part) in enumerate(shape.with_paths(path)):
             part_text = names[i] if names else text if is_sole_field else f"{text}[{i}]"

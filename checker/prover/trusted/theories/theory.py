@@ -17,6 +17,11 @@ Terms:
 - A *signal* is a control message, such as an acknowledgement.
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
 - The *load* says whom a message may address: unicast, multicast or broadcast.
+- A conjunct about a copy calls it message NUMBER of SENDER to TO. DEST(k, t, d) says that message t of process k is
+  addressed to d.
+- A *theory* is a set of axioms about channels and causal pasts, for one kind of algorithm. All build on base/axioms.py.
+- Of the built-in properties, CausalOrder and FifoOrder forbid a delivery that is too early. Delivery demands that each
+  message is delivered in the end, and Agreement at least each that some process has delivered.
 """
 
 from __future__ import annotations
@@ -115,7 +120,7 @@ class Theory(ABC):
 
     def __init__(self, bounds: Bounds) -> None:
         self.load, self.channel = bounds.dests, bounds.channel
-        self._axioms = cache(axioms.step_axioms)
+        self._axioms = cache(axioms.step_axioms)  # by the name of a step and the load
         self._induction_steps = dict[Conjunct, list[Condition]]()
 
     def covers(self, problem: Problem) -> bool:
@@ -175,6 +180,7 @@ class Theory(ABC):
     def relevant_axioms(self, condition: Condition, symbols: frozenset[smt.Symbol]) -> list[Term]:
         """Return those axioms of the step that mention only the functions that occur."""
         step = "receive" if condition.has_copy else "relay" if condition.may_relay else condition.step
+        # Some functions always count as occurring: the destinations, and the message counts of the two causal pasts.
         symbols |= {DEST, smt.PROCESS_COUNT.data, *(axioms.past_symbols(holder)[0] for holder in (STATE, CONTROL))}
         symbols |= {axioms.LATEST_IN} if axioms.COUNT_IN in symbols else set()
         return [x for x in (*self._axioms(step, self.load), *axioms.group_axioms(step)) if x.symbols <= symbols]

@@ -6,7 +6,7 @@ one process, which the proof must then show to be invariant.
     def counts_messages(state, past):
         return sum(state.V) == len(past.sent)
 
-The argument `past` is the causal past. No model stores it, so `PropertyInterpreter` builds it from the functions of
+The argument `past` is the causal past. No model stores it, so `PastArgument` builds it from the functions of
 base/axioms.py. Minimality says that each state and each copy stores exactly the facts that causal order requires.
 
 Terms:
@@ -14,6 +14,11 @@ Terms:
 - A *fact* ((k, t), d) says that message t of process k must still reach process d.
 - A *copy* is a message on its way to one destination; a *signal* is a control message.
 - The *holder* of a conjunct is its subject: every state (STATE), or every copy (CONTROL).
+- A *conjunct* is one statement of an invariant. It calls its process ME, and its copy message NUMBER of SENDER to TO.
+- A *hint* is a conjunct that the user suggests, written like a property.
+- DEST(k, t, d) says that message t of k is addressed to d, and CLOCK(k, t, q) counts the messages of q that precede it.
+- Symbolic values: a `SymTuple` is a record with a type tag, and a `SymCollection` a union of `Branch`es, each a set
+  comprehension (variables, test, item). RANK(k) is the integer by which Python code knows the process k.
 """
 
 from __future__ import annotations
@@ -55,6 +60,7 @@ from .base.axioms import CLOCK, COPY_PAST, STATE_PAST, required_on_copy, within
 from .theory import REQUIRED, Conjunct
 
 PASTS = {STATE: STATE_PAST, CONTROL: COPY_PAST}
+"""For each holder its past, as functions: `known(k)` counts the messages of k in it, `seen(k, d)` those known to d."""
 
 
 class Past:
@@ -76,7 +82,10 @@ def facts_where(test: Callable[[Term, Term, Term], Term]) -> SymCollection:
 
 
 class PastArgument(Extension):
-    """Lets an evaluator use the `past` argument of a property."""
+    """Lets the symbolic evaluator use the `past` argument of a property.
+
+    The evaluator calls each `on_` method as a hook. `proceed` does what it would have done without the hook.
+    """
 
     def past(self, holder: str) -> SymTuple:
         """Return the symbolic past of a state, or of a copy."""
@@ -95,6 +104,7 @@ class PastArgument(Extension):
         if name == "sent":
             k, t = smt.fresh(PROCESS), smt.fresh(INT)
             before = SymTuple(Past, (None, sym.vector(tuple, lambda q: CLOCK(k, t, q))))
+            # A Sent has its message, its past, the event on which it depends, and the count of sends before a restart.
             sent = SymTuple(Sent, (symbolic_message(k, t), before, None, smt.ZERO))
             return SymCollection(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
         if holder and name == "delivered":

@@ -17,6 +17,9 @@ Terms:
 - A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
 - The *load* says whom a message may address: unicast, multicast or broadcast.
+- DEST(k, t, d) says that k.t is addressed to d. TO is the destination of a copy, and RANK(k) the number of process k.
+- The variables k, q and d are processes; t and u are numbers of messages.
+- The *group* of a message is the set of its sender and its destinations. Some algorithms keep a counter for each group.
 """
 
 from __future__ import annotations
@@ -58,6 +61,7 @@ COUNT_TO = Symbol("amount", (PROCESS, INT, PROCESS), INT)
 """count_to(k, t, d): how many of the first t messages of k go to d."""
 
 COUNTERS = frozenset({LATEST, COUNT_TO})
+"""The functions that describe the messages of one channel. A query gets their axioms only if it mentions them."""
 
 k, q, d = (smt.variable(name, PROCESS) for name in "kqd")
 t, u = (smt.variable(name, INT) for name in "tu")
@@ -141,7 +145,7 @@ class SymbolicPast(NamedTuple):
 
 def past_symbols(holder: str) -> list[Symbol]:
     """Return the uninterpreted functions for the past of a state or of a copy (the `holder`)."""
-    arities = zip(SymbolicPast._fields, (1, 2, 2, 1), strict=True)
+    arities = zip(SymbolicPast._fields, (1, 2, 2, 1), strict=True)  # known, seen, covered, followed
     return [Symbol(f"{name} of {holder}", (PROCESS,) * n, INT) for name, n in arities]
 
 
@@ -159,7 +163,7 @@ PAST_AFTER = {
 }
 """The past of ME after each step."""
 
-_sender, _number, _destination = DEST.axes
+_sender, _number, _destination = DEST.axes  # the formal parameters, in terms of which a function is defined
 BROADCAST_DEFINITIONS = {
     DEST: and_(le(ONE, _number), smt.not_(eq(_sender, _destination))),
     **{symbol: ite(eq(_sender, _destination), ZERO, _number) for symbol in (LATEST, COUNT_TO)},

@@ -17,6 +17,12 @@ Terms:
 - A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
 - k.t is message number t of process k.
 - *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
+- A *conjunct* is one statement of the invariant. Its *holder* is what it speaks of: each process (STATE), or the
+  metadata on each copy (CONTROL), whose destination it calls TO. DEST(k, t, d) says that k.t is addressed to d.
+- `Condition(step, location, assumed, goal, text)` asks Z3 to derive `goal` from `assumed`, the invariant and the
+  axioms.
+- Delivery says that each message is delivered in the end, and NoNeedlessDelay that none waits longer than it must.
+- The *load* says whom a message may address. For broadcasts, `specialise` simplifies a formula.
 """
 
 from __future__ import annotations
@@ -45,6 +51,7 @@ class DirectConditions(Theory):
     def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds) -> None:
         super().__init__(bounds)
         self.algorithm, receive = algorithm, algorithm.receive
+        # On the channel `fifo-delivery`, a packet is offered only after the earlier ones of its sender are delivered.
         # The guard of `receive` must be false while some k.t is missing (safety), and true once none is (liveness).
         fifo = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
@@ -60,6 +67,7 @@ class DirectConditions(Theory):
             "Delivery": accepts_if_deliverable, "NoNeedlessDelay": accepts_if_deliverable,
             "Integrity": [],  # each copy is taken once, and by the side conditions it delivers its own message only
         }  # fmt: skip
+        # If Z3 can derive false at a send or at a delivery, the hypotheses contradict each other.
         self.vacuity_checks = [
             [at_step(algorithm.send, (algorithm.send.guard, DEST(ME, NUMBER, TO)), smt.FALSE, "no send happens")],
             [at_step(receive, (receive.guard, *self.at_delivery), smt.FALSE, "no delivery happens")],
@@ -108,6 +116,8 @@ def instantiation_hints(symbols: frozenset[smt.Symbol], k: Term, t: Term) -> Ite
     nothing, but makes S(k, t) occur.
     """
     for symbol in sorted(symbols):
+        # A function may be indexed by messages if it takes exactly one number, or one *group*: the set of a message's
+        # sender and destinations. Within a group, an algorithm may identify a message by its `count` instead of by t.
         if 1 in map(symbol.takes.count, (smt.INT, smt.GROUP)) and smt.BOOL not in symbol.takes:
             count = axioms.COUNT_IN(k, axioms.COPY_PAST.known(k), message_group(k, t))
             numbers = (t, count) if smt.GROUP in symbol.takes else (t,)

@@ -1,16 +1,17 @@
-"""A variant of the base theory, for a model whose clock advances at deliveries as well as at sends.
+"""Verification conditions for an algorithm whose clock advances at deliveries as well as at sends.
 
-The base theory counts only messages, so it cannot say what such a clock means. This variant pretends that each delivery
-is followed by the send of a message to nobody. If a process sends, delivers and sends again, its two real messages get
-the numbers 1 and 3: exactly the values of its clock. The axioms of the base theory then apply unchanged.
+The base theory (axioms.py and conditions.py) describes causal order to Z3 by counting messages: `known(k)` is the
+number of messages of process k in a causal past. So it cannot say what a clock means that also counts deliveries. This
+variant pretends that each delivery is followed by the send of a message to nobody. If a process sends, delivers and
+sends again, its two real messages get the numbers 1 and 3: exactly the values of its clock. The axioms then apply
+unchanged.
 
 That is sound only if nothing can notice the new numbers, which `EventConditions.covers` tests.
 
-Terms:
-
-- ME is the process that takes the step.
-- A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
-- DEST(k, t, d) says that message t of process k goes to process d.
+In the formulas, the process ME sends its message NUMBER, or receives message NUMBER of SENDER. DEST(k, t, d) says that
+message t of k goes to d, and CLOCK(k, t, q) counts the messages of q that causally precede it. Each method of the
+algorithm is an *action*: a guard, the new value of each variable (`cells`), and `obligations` such as "this index is in
+range".
 """
 
 from __future__ import annotations
@@ -27,13 +28,14 @@ from .conditions import DirectConditions
 
 _PAST_AFTER_DELIVERY = axioms.PAST_AFTER["receive"]
 _NEXT_NUMBER = smt.plus(_PAST_AFTER_DELIVERY.known(ME), 1)
+"""The number of the message to nobody that follows a delivery."""
 
 
 def ignores_message_numbers(algorithm: SymbolicAlgorithm) -> bool:
     """Return whether message numbers serve only as identifiers, so that the proof may renumber the messages."""
     for action, sender in ((algorithm.send, ME), (algorithm.receive, SENDER)):
         # NUMBER may occur only to ask where this message goes. Replacing those questions must make it disappear.
-        *_, destination = DEST.axes
+        *_, destination = DEST.axes  # the formal parameters of DEST
         any_dests = {DEST: smt.Symbol("goes to", (smt.PROCESS,), smt.BOOL)(destination)}
         for term in (
             action.guard,
@@ -50,6 +52,8 @@ class EventConditions(DirectConditions):
     """Verification conditions in which a receipt is the delivery followed by the send to nobody."""
 
     pasts = axioms.PAST_AFTER | {"receive": _PAST_AFTER_DELIVERY.after_send(ME, _NEXT_NUMBER)}
+    """The causal past of ME after each step."""
+    # What Z3 may assume at a delivery: it keeps causal order, and the extra message has no destination and ME's past.
     at_delivery = (
         axioms.DELIVERABLE,
         smt.forall([d], smt.not_(DEST(ME, _NEXT_NUMBER, d))),
@@ -57,7 +61,10 @@ class EventConditions(DirectConditions):
     )
 
     def covers(self, problem: Problem) -> bool:
-        """Return whether nothing can notice the extra messages: not the model, the load, or a property."""
+        """Return whether nothing can notice the extra messages: neither the model nor a property.
+
+        Nor may the `load` demand that every message is a broadcast, since the extra ones go to nobody.
+        """
         return (
             super().covers(problem)
             and ignores_message_numbers(self.algorithm)

@@ -16,6 +16,10 @@ Terms:
 - A *packet* is a *copy* (a message on its way to one destination) or a *signal* (a control message). The packet that a
   step receives comes from SENDER.
 - DEST(k, t, d) says that message t of process k goes to process d.
+- The message that a step sends or receives has the number NUMBER. A packet is *offered* to ME when its method `receive`
+  or `signal` is called with it, and *taken* if that accepts it.
+- The *causal past* of a process is the set of messages that it has sent or delivered, with their own pasts.
+- `within(t, n)` is 1 <= t <= n. The `axes` of a `Symbol` are its formal parameters.
 """
 
 from __future__ import annotations
@@ -142,6 +146,7 @@ def _numbering(name: str, *to: str) -> Numbering:
 
 
 AMONG_ALL, AMONG_ADDRESSED = _numbering("among all"), _numbering("among addressed", PROCESS)
+"""The numbering of all messages of the system, and for each process that of the messages to it."""
 
 
 def counter_symbols(time: str) -> list[Symbol]:
@@ -158,6 +163,7 @@ def define_snapshot(time: str, snapshot: Snapshot) -> dict[Symbol, Term]:
 NOW, THEN, LATER = (Snapshot._make(counter_symbols(time)) for time in ("now", "then", "later"))
 """Before the step; just before SENDER transmitted the packet that ME is offered; after a step of another process."""
 START = Snapshot(*[lambda *_: ZERO] * 4)
+"""The counters at the start of a run."""
 PACKET_POSITION = plus(THEN.packets(SENDER, ME), 1)
 """The position of the offered packet in its channel."""
 EARLIER_DELIVERED = and_(
@@ -171,6 +177,7 @@ EARLIER_TAKEN = and_(
 )
 """ME has taken the packets to it that left before this one."""
 OTHER_PROCESS_STEP = "a step of another process"
+"""The name of a step that leaves the state of ME alone, but may increase the counters."""
 
 
 def first_own_above(bound: Term, position: Term) -> Term:

@@ -19,6 +19,12 @@ Terms:
   (`cells`), transmissions and deliveries.
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
 - A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
+- A transmission's `kind` is None for a copy, and else numbers the type of the signal. TO is the receiver of a packet.
+- A *conjunct* is one statement of the invariant. Besides STATE and CONTROL, its holder may be each signal (SIGNAL), or
+  the whole system (SYSTEM), of which the only statement is "there is at most one token".
+- DEST(k, t, d) says that k.t is addressed to d. DELIVERABLE says that causal order allows ME to deliver its packet.
+- Among the ghost functions, TAKEN(q, u) says that ME has taken the u-th packet from q, IDLE that ME is not inside a
+  loop, KIND is the type of a signal, and PACKET_PAST is the causal past of a packet.
 """
 
 from __future__ import annotations
@@ -53,6 +59,7 @@ ONE_COPY_EACH = "send transmits one copy of the message to each destination"
 DELIVERS_OWN_PACKET = "receive delivers the message of its packet, and no other step delivers"
 ONE_SIGNAL = "a `for` loop transmits at most one signal to each process"
 ITERATION_STEPS = (RECURSION_AFTER, RECURSION_BEFORE, ITERATION)
+"""The names of the handlers that are no methods: each is one recursive call, or one iteration of a loop."""
 # The base theory's known(k) of ME and of the copy, in ghost counters. TAKEN.axes[0] is just the formal parameter k.
 _PASTS_AS_COUNTERS = {
     base.past_symbols(STATE)[0]: NOW.known(ME, TAKEN.axes[0]),
@@ -143,6 +150,7 @@ class GhostConditions(Theory):
         if any(handler.name in ITERATION_STEPS for handler in protocol.handlers):
             self.lemmas = [TERMINATION_HYPOTHESIS]
         self.token = find_token(protocol)
+        """How a process tells that it has the token, and which signals carry it; None if there is no token."""
         self.signals_first = not self.token and (
             any(handler.name == RECURSION_BEFORE for handler in protocol.handlers)
             or any(one.kind is not None for move in send.moves for one in move.transmissions[:1])
@@ -153,6 +161,7 @@ class GhostConditions(Theory):
             "NoNeedlessDelay": [self._call_condition(receive, [network.DELIVERABLE], receive.enabled, WAITS_NO_LONGER)],
             "Delivery": list(self._delivery_conditions()), "Integrity": [],
         }  # fmt: skip
+        # If Z3 can derive false at every send, or at every receipt, the hypotheses contradict each other.
         self.vacuity_checks = [
             [self._step_condition(handler, move, (), smt.FALSE, "the step never happens") for move in handler.moves]
             for handler in (send, receive)
@@ -239,8 +248,9 @@ class GhostConditions(Theory):
         if is_fifo and not self._is_oldest_offered():
             text = "no packet waits in a FIFO channel behind another of the same step"
             yield self._call_condition(receive, [], smt.FALSE, text)
-        # Besides "all earlier messages are delivered", Z3 is given a name for the first own message above each stored
-        # number: it exists if any does, but Z3 cannot derive a least element itself.
+        # For the oldest packet, all messages sent before it are delivered. A stored number may be a position in the
+        # order of all sends; Z3 also gets a name for the first message of ME after that position. That message exists
+        # if any later one does, but Z3 cannot derive a least element itself.
         oldest = [ghost.EARLIER_DELIVERED]
         if self.token and self.protocol.loops:
             for slot in find_slots(self.protocol.state, STATE, STATE):
@@ -303,6 +313,7 @@ class GhostConditions(Theory):
             conjunct.holder in condition.holders for conjunct in conjuncts
         )
         step, kind = condition.step, condition.kind
+        # In the conjuncts, replace the two propositions by what they mean at this step.
         token = {AT_MOST_ONE_TOKEN: and_(*self.token.consequences(step, kind))} if self.token else {}
         definitions = token | {IDLE: smt.constant(step != ITERATION)}
         known = [smt.expand(smt.substitute(conjunct.formula, {TO: ME}), definitions) for conjunct in conjuncts]
@@ -328,6 +339,7 @@ class GhostConditions(Theory):
         return [x for x in (*found, NOT_ALONE) if x.symbols <= symbols]
 
 
+# Each of these is one ghost counter at its three times.
 _packets, _known, _messages, _addressed = zip(*map(ghost.counter_symbols, ("now", "then", "later")), strict=True)
 _RELATED_SYMBOLS = (
     {*base.COUNTERS}, {*_packets}, {*_known},

@@ -14,6 +14,8 @@ Terms:
 - A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
 - NOW, THEN and LATER are the global counts of packets and messages: before the step, when the received packet left, and
   after a step of another process.
+- A *conjunct* is one statement of the inductive invariant. Each type of signal has a number, its `kind`.
+- A *slot* is one variable of the state as an SMT function (`symbol`), with its `value` and its printed name (`text`).
 """
 
 from __future__ import annotations
@@ -56,6 +58,8 @@ class Token(NamedTuple):
             other = smt.fresh(smt.PROCESS)
             return implies(and_(held_after, smt.substitute(held_after, {ME: other})), smt.eq(other, ME))
         signals = (packet.branch._replace(item=None) for packet in move.transmissions if packet.kind in self.kinds)
+        # The places of a token after the move: ME, and each signal that it transmits. At most one may have it, and
+        # only if ME held the token before, or has just received it.
         tokens_after = [sym.Branch((), held_after, None), *signals]
         had_token = smt.TRUE if handler.kind in self.kinds else self.held
         return and_(
@@ -65,9 +69,9 @@ class Token(NamedTuple):
 
     def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
         """Yield the consequences of uniqueness at a step; `kind` is that of the signal that ME receives."""
-        if step == OTHER_PROCESS_STEP:
+        if step == OTHER_PROCESS_STEP:  # while ME holds the token, nobody else sends a message
             yield from (implies(self.held, same) for same in NOW.same_messages(LATER))
-        if kind in self.kinds:
+        if kind in self.kinds:  # while the token was in transit, nobody held it, and nobody sent a message
             yield from (not_(self.held), *THEN.same_messages(NOW))
 
 
@@ -102,6 +106,6 @@ def _candidate_predicates(protocol: SymbolicProtocol, enabled: Term) -> Iterator
         if slot.symbol in enabled.symbols and not slot.symbol.takes:
             if slot.symbol.sort == BOOL:
                 yield from ((slot.value, f"{slot.text} is true"), (not_(slot.value), f"{slot.text} is false"))
-            for part in smt.conjuncts(enabled):
+            for part in smt.conjuncts(enabled):  # a test such as `owner == me`; RANK(ME) is the number of ME
                 if part.symbols - {smt.RANK} == {slot.symbol} and part.free.keys() <= {ME}:
                     yield part, f"{slot.text} allows a send"

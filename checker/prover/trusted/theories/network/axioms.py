@@ -1,10 +1,11 @@
 """The global state and the transition relation of a model with buffers, relays or signals.
 
-Such a model may receive a message long before it delivers it, so its invariant must speak of all processes and packets
-together. Uninterpreted functions describe them: the model's vector V becomes "all state.V"(p, k) for all processes p,
-and TRANSMITTED, ARRIVED and KNOWN say how far each message has come. `Transition.post_state` defines each function
-after a step, in terms of those before it. Like base/axioms.py, this describes a run up to its first violation of causal
-order. tests/prover/test_network_axioms.py checks the transitions in real runs.
+A model is a message-ordering algorithm. One of this kind may receive a message long before it *delivers* it to the
+application, or forward (*relay*) it. So its invariant must speak of all processes and packets together. Uninterpreted
+functions describe them: the model's vector V becomes "all state.V"(p, k) for all processes p, and TRANSMITTED, ARRIVED
+and KNOWN say how far each message has come. `Transition.post_state` defines each function after a step, in terms of
+those before it. Like base/axioms.py, this describes a run up to its first violation of causal order.
+tests/prover/test_network_axioms.py checks the transitions in real runs.
 
 The model's `Traffic` decides how much is assumed of packets:
 
@@ -25,6 +26,12 @@ Terms:
   (`cells`), transmissions and deliveries.
 - A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
 - The *axes* of an SMT function are its formal parameters.
+- DEST(k, t, d) says that k.t is addressed to d, and CLOCK(k, t, q) counts the messages of q that causally precede it.
+- STATE_PAST and COPY_PAST are the causal pasts of ME and of the send of THIS_COPY. Their `known(k)` counts the messages
+  of k in them, and `seen(k, d)` those that d is known to know.
+- FROM is the process that transmitted the packet which ME receives. A transmission's `kind` is None for a copy, and
+  else numbers the type of the signal.
+- The name of a model's function begins with its `role`: STATE for a variable of ME, CONTROL for metadata on a packet.
 """
 
 from __future__ import annotations
@@ -119,6 +126,7 @@ def held(k: Term, t: Term, d: Term) -> Term:
 
 
 IN_TRANSIT, HELD = and_(TRANSMITTED(*THIS_COPY), not_(ARRIVED(*THIS_COPY))), held(*THIS_COPY)
+"""THIS_COPY is in its channel; it is in the buffer of ME."""
 DELIVERABLE = forall([k, t], implies(and_(DEST(k, t, ME), le(t, COPY_PAST.known(k))), le(t, STATE_PAST.known(k))))
 """Causal order allows ME to deliver the copy. Unlike the formula in base/axioms.py, it quantifies over messages."""
 _BASIC_INVARIANTS = {
@@ -159,7 +167,7 @@ SEEN_AXIOMS = (
 
 def call_hypotheses(protocol: SymbolicProtocol, handler: Handler) -> tuple[Term, ...]:
     """Return the formulas that hold whenever the handler's method is called."""
-    queue_heads = tuple(choice.formula for choice in handler.choices)
+    queue_heads = tuple(choice.formula for choice in handler.choices)  # they define variables for each `queue[0]`
     if handler.kind is not None:
         return (*queue_heads, signal_symbols(protocol, handler.kind).one(*received_signal_key(protocol, handler.kind)))
     if handler.name == "receive" and protocol.traffic.second_copies:
@@ -189,7 +197,7 @@ class Transition:
 
     handler: Handler
     move: Move
-    case: Term
+    case: Term  # the move's guard, and that it delivers THIS_COPY or nothing
     delivers: bool
 
     def post_state(self, protocol: SymbolicProtocol) -> dict[Symbol, Term]:
@@ -246,7 +254,7 @@ class Transition:
         *copy, transmitter = LEFT.axes
         has_left, is_mine = LEFT(*LEFT.axes), eq(transmitter, ME)
         updates = {LEFT: or_(has_left, and_(is_mine, self._transmits(tuple(copy))))}
-        if self.handler.name != ITERATION:
+        if self.handler.name != ITERATION:  # an iteration of a loop is a step, but continues the same call
             updates[LEFT_EARLIER] = or_(LEFT_EARLIER(*LEFT.axes), and_(is_mine, has_left))
         first_sender, first_number, *second, transmitter = AHEAD.axes
         *_, receiver = second
@@ -265,7 +273,7 @@ class Transition:
             return dict.fromkeys(symbols, smt.FALSE)
         # The number of equal signals in transit is abstracted to none, one or several. Taking one of several leaves at
         # least one, and the free variable SEVERAL_REMAIN covers both cases.
-        key = symbols.one.axes
+        key = symbols.one.axes  # sender, receiver, and the numbers that the signal carries
         one, several = (symbol(*key) for symbol in symbols)
         if (self.handler.name, self.handler.kind) == (SIGNAL, kind):
             is_taken = smt.all_equal(key, received_signal_key(protocol, kind))

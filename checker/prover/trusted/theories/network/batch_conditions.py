@@ -18,6 +18,11 @@ Terms:
   (`cells`), transmissions and deliveries.
 - A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
 - CLOCK(k, t, q) is the vector clock of message t of k: how many messages of q precede it.
+- `CallCondition(handler, assumed, goal, text)` asks Z3 to derive `goal` from `assumed` at any call of the method. A
+  `StepCondition` does so for one `Transition`: a move that is taken. The `text` is shown to the user.
+- DEST(k, t, d) says that k.t is addressed to d, and `within(t, n)` that 1 <= t <= n.
+- The deliveries of a move are branches whose `item.items` is (sender, number). `freshen` gives a branch new bound
+  variables, so that two instances of it can occur in one formula.
 """
 
 from __future__ import annotations

@@ -18,6 +18,15 @@ Terms:
 - A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
   (`cells`), transmissions and deliveries.
 - *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
+- A *conjunct* is one statement of the invariant. Its *holder* is what it speaks of: each process (STATE), the metadata
+  on each copy (CONTROL), or the global state (SYSTEM).
+- TRANSMITTED(k, t, d) and ARRIVED(k, t, d) say that k.t has left for d, and that d has received it. KNOWN(q, k) counts
+  the messages of k in the causal past of q.
+- THIS_COPY is HELD if it has arrived but is not delivered, and DELIVERABLE if causal order allows its delivery.
+- A model *relays* if it forwards the messages of others. It has *second copies* if one message may reach a process in
+  several packets, and *batches* if a packet brings earlier messages along.
+- On the channel `fifo`, only a packet that its receiver refuses may be overtaken; on `fifo-delivery`, none may. On
+  `rendezvous`, a send and its receipts are one step.
 """
 
 from __future__ import annotations
@@ -86,8 +95,11 @@ class NetworkConditions(Theory):
         """Collect the conditions of each property in `goals`."""
         super().__init__(bounds)
         self.protocol, self.traffic = protocol, protocol.traffic
+        """The model as formulas, and whether it has second copies or batches."""
         self.redundant_fields = find_redundant_fields(protocol)
+        """Variables that always equal another term, such as a buffered timestamp, each with that term."""
         self.varying_fields = find_varying_fields(protocol, self.redundant_fields)
+        """Metadata in which two packets of one message may differ, each with a function for the packet at hand."""
         self.globalise = cache(self._globalise)
         self.basic_invariants = network.basic_invariants(protocol)
         """Facts of every model, such as "a delivered message has arrived"; proved along with CausalOrder."""
@@ -97,7 +109,9 @@ class NetworkConditions(Theory):
         self.is_prompt = not protocol.relays and all(map(_transmits_only_new_message, self.steps))
         """Whether `send` transmits all copies itself, so that none is relayed or waits at its sender."""
         self.delivers_by_loops = delivers_by_loops(protocol)
+        """Whether loops, and no steps of the method `internal`, take messages out of the receiver's buffer."""
         basic_conditions = list(self._basic_invariant_conditions())
+        # The other loops wait for something, as a sender's loop over its queue waits for an acknowledgement.
         waiting_loops = [loop for loop in protocol.loops if not drains_buffer(loop)]
         self._loop_conditions = list(map(self._build, self._generate_loop_conditions(waiting_loops)))
         self.loops_blocked = [forall([ME], self.globalise(is_blocked(loop))) for loop in waiting_loops]
@@ -121,6 +135,7 @@ class NetworkConditions(Theory):
             )
             self.goals["Delivery"] = [*map(self._build, generate_delivery_conditions(summary)), *self._loop_conditions]
         sends = [step for step in self.steps if step.handler.name == "send"]
+        # If Z3 can derive false at every send, or at every delivery, the hypotheses contradict each other.
         self.vacuity_checks = [
             [self._step_condition(step, (), smt.FALSE, "no send happens") for step in sends],
             [self._step_condition(step, (), smt.FALSE, "no delivery happens") for step in self.steps if step.delivers],
@@ -220,6 +235,7 @@ class NetworkConditions(Theory):
         for handler in self.protocol.handlers:
             for formula, text, location in dict.fromkeys(handler.obligations):
                 own = replace(self._call_condition(handler, [], formula, text), place=location)
+                # An obligation about several buffered entries needs the conjuncts about all copies, not just one.
                 needs_all = text == OTHER_ENTRIES_STAY or (handler.name != "receive" and self._reads_metadata(formula))
                 yield AllCopiesCondition(**vars(own)) if needs_all else own
             for move in handler.moves:
@@ -267,7 +283,8 @@ class NetworkConditions(Theory):
                 }
                 # Assume that a predecessor q.u is missing, point Z3 to the entries about it, and derive false.
                 too_early = [base.last_missing(q, u)]
-                too_early += instantiation_hints(frozenset(s for s in symbols if len(s.takes) < 4), q, u)
+                small_symbols = frozenset(s for s in symbols if len(s.takes) < 4)  # hints grow exponentially in arity
+                too_early += instantiation_hints(small_symbols, q, u)
                 too_early += [self._link_order(step.handler, q, u)] if self.traffic.second_copies else []
                 yield self._step_condition(step, too_early, smt.FALSE, WAITS_LONG_ENOUGH, in_order=False)
 
@@ -342,6 +359,7 @@ class NetworkConditions(Theory):
         (`is_local`). The basic invariants are left out if it mentions nothing else.
         """
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
+        # A conjunct about a copy calls its destination TO. Here that is the process which takes the step.
         invariant = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
         if isinstance(condition, AllCopiesCondition):
             pairs = zip(conjuncts, invariant, strict=True)
@@ -350,10 +368,9 @@ class NetworkConditions(Theory):
         # Causal order has two formulas: base.DELIVERABLE with counters, for local conjuncts, and network.DELIVERABLE
         # with a quantifier over messages, for global ones.
         given = list(condition.assumed)
-        if is_local := any(conjunct.holder != SYSTEM for conjunct in conjuncts) or not symbols.isdisjoint(
-            base.COUNTERS
-        ):
-            symbols |= {base.LATEST}
+        is_local = any(conjunct.holder != SYSTEM for conjunct in conjuncts) or not symbols.isdisjoint(base.COUNTERS)
+        if is_local:
+            symbols |= {base.LATEST}  # `symbols` selects the axioms, and base.DELIVERABLE needs those of this counter
             if network.DELIVERABLE in given:
                 given.append(base.DELIVERABLE)
         is_global = self.traffic.second_copies or any(conjunct.holder == SYSTEM for conjunct in conjuncts)

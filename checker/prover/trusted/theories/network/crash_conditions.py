@@ -23,6 +23,14 @@ Terms:
 - A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
   (`cells`), transmissions and deliveries.
 - A model has *second copies* if one message may reach a process in several packets.
+- With *partial sends* (`bounds.cuts_sends`), a crash may cut off packets of the crashing process's last call.
+- `CallCondition(handler, assumed, goal, text)` asks Z3 to derive `goal` from `assumed` at any call of the method; with
+  `has_copy`, THIS_COPY has left and is not delivered. `handler.enabled` says that the method can run.
+- TRANSMITTED(k, t, d) and ARRIVED(k, t, d) say that k.t has left for d, and that d has received it. TRANSMITTER is the
+  process that it left from. With second copies there may be several: LEFT(k, t, d, r) says that r is one, and
+  LEFT_EARLIER that r has begun another call since.
+- KNOWN(q, k) counts the messages of k in the causal past of q.
+- THIS_COPY is HELD if it has arrived but is not delivered, and DELIVERABLE if causal order allows its delivery.
 """
 
 from __future__ import annotations
@@ -49,12 +57,14 @@ def generate_conditions(protocol: SymbolicProtocol, name: str, bounds: Bounds) -
     """Yield the conditions of Delivery or Agreement (`name`), apart from those about loops."""
     receive = protocol.handler("receive")
     internal = protocol.handler("internal")
+    # Point 1 of the argument above.
     if bounds.channel.startswith("fifo"):  # a packet that waits could block its link
         yield CallCondition(receive, [], receive.enabled, "a copy never waits in its channel")
         for handler in protocol.handlers:
             if handler.name == SIGNAL:
                 yield CallCondition(handler, [], handler.enabled, "a signal never waits")
     yield CallCondition(receive, [DELIVERABLE], receive.enabled, NEXT_MESSAGE + "is received", has_copy=True)
+    # Point 2. Fairness gives `arrives`, from which Z3 must derive that the message which ME lacks has arrived.
     arrives = implies(and_(is_never_cut(protocol, bounds), not_(DOWN(d))), ARRIVED(k, t, d))
     if is_valid(receive.enabled):  # then the same goes for every packet, which helps if a relay needs several hops
         arrives = forall([k, t, d], arrives)
@@ -64,10 +74,12 @@ def generate_conditions(protocol: SymbolicProtocol, name: str, bounds: Bounds) -
         given = [smt.expand(formula, {DOWN: smt.FALSE}) for formula in given]
     the_end = Handler("the end of a run", None, receive.location)  # no method is called; ME is any process
     yield CallCondition(the_end, given, ARRIVED(*THIS_COPY), NEXT_MESSAGE + "reaches each destination that stays up")
+    # Point 3. If loops empty the buffer, loop_conditions.py has the conditions instead.
     if not delivers_by_loops(protocol):
         moves = internal.moves if any(move.deliveries for move in internal.moves) else []
         text = NEXT_MESSAGE + "leaves the receiver's buffer"
-        yield CallCondition(internal, [DELIVERABLE, HELD], internal.enabled if moves else smt.FALSE, text, True)
+        can_step = internal.enabled if moves else smt.FALSE
+        yield CallCondition(internal, [DELIVERABLE, HELD], can_step, text, has_copy=True)
         for move in moves:
             text = "each internal step transmits or delivers a message"
             yield CallCondition(internal, [move.guard], network.moves_message(protocol, move), text)
@@ -93,6 +105,6 @@ def is_owed(name: str, bounds: Bounds) -> Term:
     """
     if not bounds.cuts_sends:
         return smt.TRUE
-    knower = smt.fresh(PROCESS)
+    knower = smt.fresh(PROCESS)  # free in a hypothesis, so it stands for some process with the message in its past
     is_relevant = not_(DOWN(knower)) if name == "Delivery" else not_(smt.eq(knower, SENDER))
     return and_(is_relevant, smt.le(NUMBER, KNOWN(knower, SENDER)))

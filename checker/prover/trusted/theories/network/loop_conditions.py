@@ -20,6 +20,13 @@ Terms:
 - A *signal* is a control message, such as an acknowledgement.
 - A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
   (`cells`), transmissions and deliveries.
+- A step (`Transition`) is a move together with its `case`: it `delivers` THIS_COPY, or it delivers nothing.
+- THIS_COPY is HELD if it has ARRIVED but is not delivered, and DELIVERABLE if causal order allows its delivery.
+- A loop may read the arguments of the call that started it, such as the sender of the packet. OUTER_VARIABLES maps each
+  of these variables to the name that it has inside an iteration.
+- `internal` is the model's method for spontaneous steps. A *timer* is such a step that moves no message.
+- A cell has an SMT function (`symbol`, with the parameters `axes`) and its new `value`. A set or a queue is the
+  predicate "it has this entry", and is named by its *path* in the state, such as `state.buffer`.
 """
 
 from __future__ import annotations
@@ -43,13 +50,13 @@ LOOP_TERMINATES = "each turn of the loop but the last delivers or transmits a me
 
 
 class CallCondition(NamedTuple):
-    """A condition: at any call of the handler, `assumed` implies `goal`. `has_copy` is as in `Condition`."""
+    """A condition: at any call of the handler, `assumed` implies `goal`."""
 
     handler: Handler
     assumed: list[Term]
     goal: Term
-    text: str
-    has_copy: bool = False
+    text: str  # the condition in words, for the user
+    has_copy: bool = False  # whether Z3 may also assume that THIS_COPY has left, and that ME has not delivered it
 
 
 def call_variables(loop: Handler) -> list[Term]:
@@ -92,7 +99,11 @@ def drained_conditions(protocol: SymbolicProtocol, steps: Iterable[Transition]) 
 
 
 def termination_conditions(protocol: SymbolicProtocol) -> Iterator[CallCondition]:
-    """Yield conditions for termination: each copy is transmitted and delivered once, and collections are finite."""
+    """Yield the conditions that each loop ends.
+
+    A loop whose iterations all shrink the same collection needs none. In any other, each iteration must transmit or
+    deliver a copy, which happens only once to each.
+    """
     for loop in protocol.loops:
         iterations = [move for move in loop.moves if move.next_loop]
         collections = find_collections(protocol.state)
@@ -197,8 +208,9 @@ def can_receive_signal(protocol: SymbolicProtocol, handler: Handler) -> Term:
     """Return the formula "this handler of ME accepts a signal in transit"; false if its vectors or sets matter."""
     assert handler.kind is not None
     key = network.received_signal_key(protocol, handler.kind)
+    # The key is (sender, receiver, *numbers). The numbers are constants, and become variables to be quantified.
     numbers = {x.data: smt.fresh(x.sort) for x in key[2:]}
-    in_transit = network.signal_symbols(protocol, handler.kind)[0](*key)
+    in_transit = network.signal_symbols(protocol, handler.kind).one(*key)
     is_accepted = and_(in_transit, not_(_as_hypothesis(handler, not_(handler.enabled))))
     found = exists([FROM, *numbers.values()], smt.expand(is_accepted, numbers))
     return smt.FALSE if any(s.name.startswith(SIGNAL) for s in found.symbols) or found.free.keys() - {ME} else found

@@ -14,10 +14,14 @@ Terms:
 
 - ME is the process that takes the step.
 - A model has *second copies* if one message may reach a process in several packets.
-- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
-- A *shape* is the inferred type of a stored value.
-- The *axes* of an SMT function are its formal parameters.
-- A *cell* is an SMT function with its value after a step.
+- The *protocol* is the model as formulas. Each of its `handlers` is a method, and each of their `moves` a possible
+  step: a guard, new values (`cells`), and `transmissions`, whose `kind` is None unless they are control messages.
+- A *field* or *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k]. It belongs to a
+  process (STATE) or to the metadata of a packet (CONTROL). `takes` has the sorts of the indices.
+- A *shape* is the inferred type of a stored value: a `Scalar`, the `Fields` of a record, or the `Entries` of a set,
+  dict or queue. The *key* of an entry is the tuple of its scalars, and a *path* is a name such as `state.buffer`.
+- `global_symbol(f)(k, t, d)` is the metadata f on the packet that takes message t of process k to d, and DEST(k, t, d)
+  says that d is a destination of that message.
 """
 
 from __future__ import annotations
@@ -52,7 +56,7 @@ def find_collections(shape: Shape, path: str = STATE) -> Iterator[tuple[str, Ent
 
 def find_message_axis(shape: Entries) -> int | None:
     """Return the key position of the sender of an entry's first Message (its number follows), or None."""
-    for axis, place in enumerate(shape.keys()):
+    for axis, place in enumerate(shape.keys()):  # `place` has the indexes that lead from the entry to this scalar
         part = shape.item
         for i in place[:-1]:
             assert isinstance(part, Fields)
@@ -167,9 +171,8 @@ def _compare_with_definitions(move: Move, definitions: dict[Symbol, Term]) -> It
         for cell in packet.cells:
             if cell.symbol in definitions:
                 expected, axes = definitions[cell.symbol], cell.symbol.axes
-                if expected is cell.symbol(
-                    *axes
-                ):  # it is shared by the packets of the transmitted message, not of THIS_COPY
+                # A field that is defined as itself must equal that of the other packets of the transmitted message.
+                if expected is cell.symbol(*axes):
                     expected = global_symbol(cell.symbol)(packet.origin, packet.number, ME, *axes)
                 yield cell, smt.implies(packet.branch.test, smt.eq(cell.value, expected))
 

@@ -19,6 +19,10 @@ Terms:
 - Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
   those that do.
 - DEPENDS_ON is the number of the earlier event on which the current step depends.
+- DEST(k, t, d) says that k.t is addressed to d, and CLOCK(k, t, q) counts the messages of q that causally precede it.
+- The *events* of a process are its sends, deliveries and internal steps, numbered from 1. In the formulas, (q, u) is
+  mostly event u of process q.
+- The *load* says whom a message may address: unicast, multicast or broadcast.
 """
 
 from __future__ import annotations
@@ -50,6 +54,7 @@ from ..base import axioms as base
 from ..base.axioms import CLOCK, COUNT_TO, LATEST, d, k, maximum, q, t, u, within
 
 Function = Callable[..., Term]
+"""An SMT function, or a Python function that builds a term in its place."""
 
 DEPENDS = Symbol("depends", (PROCESS, INT, PROCESS, INT), BOOL)
 """depends(q, u, k, t): event u of q is the send of k.t, or depends on that send."""
@@ -65,6 +70,7 @@ TIMELESS_SYMBOLS = (DEPENDS, HIGHEST, HIGHEST_TO, SEEN_BEFORE, DELIVERED_BEFORE)
 COPY_DEPENDS_ON = Symbol("the copy depends on", (), INT)()
 """The `depends_on` of the copy's send."""
 IS_BARRIER = Symbol("the copy is a barrier", (), BOOL)()
+"""Whether the copy's send is a barrier."""
 
 
 class Barriers(NamedTuple):
@@ -107,8 +113,8 @@ def _combine(merge: Callable[[Term, Term], Term], a: PastCounters, b: PastCounte
 class View(NamedTuple):
     """The knowledge of a process; for a copy, that of its sender just before the send but after its barrier."""
 
-    past: PastCounters
-    awaited: PastCounters
+    past: PastCounters  # the whole causal past
+    awaited: PastCounters  # its part that lies before some barrier
     events: Function
     """events(k): how many events of k are in the past."""
     delivered: Function
@@ -203,6 +209,7 @@ def _build_view(functions: Sequence[Any]) -> View:
 
 
 STATE_VIEW, COPY_VIEW = _build_view(view_symbols(STATE)), _build_view(view_symbols(CONTROL))
+"""The view of ME before the step, and that of the copy which it receives."""
 VIEWS = {STATE: STATE_VIEW, CONTROL: COPY_VIEW}
 
 

@@ -14,6 +14,15 @@ Terms:
 - Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
 - A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
 - *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
+- DEST(k, t, d) says that k.t is addressed to d. An `Action` is a method as formulas: a `guard`, and new values
+  (`cells`).
+- STATE_VIEW and COPY_VIEW are what ME knows, and what the copy's sender knew. In them, `past.known(k)` counts the
+  messages of k, `past.seen(k, d)` is the latest that d is known to have delivered, and `events(k)` counts k's events.
+- DEPENDS_ON and COPY_DEPENDS_ON are the numbers of the events on which the step and the copy's send depend.
+  DEPENDS(q, u, k, t) says that event u of q is, or depends on, the send of k.t.
+- A *conjunct* is one statement of the invariant. Its *holder* is each process (STATE), or each copy (CONTROL).
+- `at_step(action, assumed, goal, text)` is the condition that `goal` follows from `assumed` and the invariant.
+  `instantiation_hints` are trivially true formulas that lead Z3 to the right instances of quantifiers.
 """
 
 from __future__ import annotations
@@ -65,7 +74,7 @@ class Plan(NamedTuple):
 
     in_order: FifoBy | None = None  # None if the messages of one sender may overtake each other
     waits: WaitRule | None = None  # requires `in_order`
-    barriers: Barriers = Barriers()
+    barriers: Barriers = Barriers()  # which events are barriers; by default none
 
 
 def _is_accepted(receive: Action) -> Term:
@@ -94,10 +103,11 @@ class WeakConditions(Theory):
             self._at_delivery += (weak.has_delivered_up_to(WAIT_RULES[plan.waits]),)
         if plan.waits and plan.in_order is FifoBy.CHANNEL and bounds.channel == "fifo":
             self.lemmas = [FIFO_LEMMA]
-        self._ready = _is_accepted(receive)
+        self._ready = _is_accepted(receive)  # a copy that is not ready waits in its channel
         own_goals = self._property_conditions()
         self._shared_goals = [*self._plan_conditions(bounds.channel), *self._side_conditions(bounds.channel)]
         self.goals = {name: [*own_goals.get(name, ()), *self._shared_goals] for name in (*names, "Delivery")}
+        # If Z3 can derive false at a send or at a delivery, the hypotheses contradict each other.
         self.vacuity_checks = [
             [at_step(send, (*self._step_hypotheses(send), DEST(ME, NUMBER, TO)), smt.FALSE, "no send happens")],
             [at_step(receive, self._step_hypotheses(receive), smt.FALSE, "no delivery happens")],
@@ -203,6 +213,7 @@ class WeakConditions(Theory):
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
         invariant = [self._assume_fifo(smt.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
         goal, *assumed = map(self._assume_fifo, (condition.goal, *condition.assumed))
+        # The query gets only the axioms whose functions all occur in it, or are closely related to those that do.
         symbols = goal.symbols.union(*(x.symbols for x in (*invariant, *assumed)))
         symbols |= {LATEST, DEST, smt.PROCESS_COUNT.data}
         symbols |= {view.past.known(ME).data for view in (STATE_VIEW, COPY_VIEW)}

@@ -10,6 +10,10 @@ Terms:
 - k.t is message number t of process k.
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
 - A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
+- A `SymTuple` is a symbolic record with a type tag. `facts_where(test)` is the symbolic set of all pairs ((k, t), d)
+  that pass the test.
+- DEST(k, t, d) says that k.t is addressed to d. CLOCK(k, t, q) counts the messages of q in the past of k.t, and
+  DELIVERED_BEFORE(k, t, ...) says which deliveries are in it. VIEWS has the same for the past of each holder.
 """
 
 from __future__ import annotations
@@ -43,9 +47,13 @@ def _symbolic_past(known: Function, delivered: Function) -> SymTuple:
 
 
 class WeakPastArgument(PastArgument):
-    """Lets an evaluator use `past.sent`, `.delivered`, `.to(p)` and `.delivered_at(p)`, also of nested pasts."""
+    """Lets an evaluator use `past.sent`, `.delivered`, `.to(p)` and `.delivered_at(p)`, also of nested pasts.
+
+    The evaluator calls each `on_` method as a hook. `proceed` does what it would have done without the hook.
+    """
 
     def __init__(self, model: Model) -> None:
+        # The value of `Sent.depends_on`. Only a `semantic` model names an event on which each send depends.
         self._depends_on = Events if model.semantic else None
 
     def past(self, holder: str) -> SymTuple:
