@@ -24,7 +24,7 @@ MAX_PROCESSES, MAX_BACKLOG, MAX_STREAM = 128, 1024, 2**16
 """The largest constants of a model that set a number of processes, a backlog, and a number of messages."""
 CRASH_SIZES = (3, 4, 5, 6, 8)
 """The numbers of processes in the runs with crashes."""
-BUDGET, BUDGET_PER_MESSAGE = 0.6 * WORK_PER_SECOND, WORK_PER_SECOND / 4000
+BUDGET, BUDGET_PER_MESSAGE = 0.6 * WORK_PER_SECOND, WORK_PER_SECOND / 2000
 """The work for a run of the default size, and what a long run gets for each message; in lines of Python (work.py)."""
 
 Sends = Iterator[tuple[int, Sequence[int]]]
