@@ -1,8 +1,13 @@
-"""Symbolic execution: translates a model's Python code into formulas, for an unknown number of processes.
+"""Symbolic execution: translates a model's Python code into SMT formulas, for an unknown number of processes.
+
+A *model* is a user's Python class that implements a message-ordering algorithm, with methods such as `send` and
+`receive`. The prover runs these methods on unknown values, and so obtains the transition relation for its proof:
 
     clock[me - 1] += 1      becomes      state.clock(p) := state.clock(p) + 1 if p == me else state.clock(p)
 
-Code that cannot be translated exactly raises `Unsupported`. docs/internals/symbolic-execution.md explains the method.
+A mistake here can give a false proof. So code is *refused*, by raising `Unsupported`, unless the formulas cover all
+that Python does. Where Python might raise an error, as for a missing key, the translation records a *proof obligation*:
+a formula that the proof must establish too. docs/internals/symbolic-execution.md explains the method.
 
 - `translation`: the entry points, `translate_direct` and `translate_protocol`.
 - `evaluator`, `flow`: the interface between the parts below. `interpreter` says which function does each operation.
@@ -11,6 +16,7 @@ Code that cannot be translated exactly raises `Unsupported`. docs/internals/symb
 - `dispatch`, `operations`: operators and methods, by the kind of value. `library`: built-in and library functions.
 - `values`: symbolic values. `encoding`: stored values as SMT functions.
 - `introspection`: reads the model's functions and classes. `rewriting`: simplifies their syntax trees.
+- `hypotheses`, `magnitudes`: what is assumed without proof, and bounds on the size of numbers.
 - `errors`, `rewrite_advice`, `obstacles`: what the user is told of unsupported code.
 
 Throughout the prover, `smt` is the module `smt.terms` (formulas), and `sym` is the package `values`.

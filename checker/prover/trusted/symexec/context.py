@@ -1,9 +1,11 @@
-"""The facts that one translation of a model collects across all its methods.
+"""The facts that the prover collects while it translates all methods of one model into SMT formulas.
 
-A `Translation` is given to each evaluator, and stays with the translated model. For example, once any method has called
-NumPy, its `hypotheses` contain NO_OVERFLOW, which the report of the proof then lists.
+Each method is executed symbolically by an evaluator of its own. They share one `Translation`, which stays with the
+translated model. For example, once any method has called NumPy, its `hypotheses` contain "no integer overflows", which
+the report of the proof then lists. `Bookkeeping` records which fields of a process's state can be left out of the
+formulas.
 
-Nothing here outlives a `with` block. Two context variables spare deeply nested code an argument:
+Two context variables spare deeply nested code an argument. Each is set only within a `with` block:
 
 - The *active* translation serves the functions on values that have no evaluator: `equal`, `merge` and `to_cells`.
 - `ignoring_bookkeeping` is an option of the caller, which applies to all translations in its block.
@@ -25,12 +27,16 @@ from .magnitudes import Magnitudes
 
 @dataclass
 class Bookkeeping:
-    """Which fields of one model a proof can leave out, because no step depends on them (see `translation.bookkeeping`).
+    """Which fields of a process's state a proof can leave out, because they affect no step, as a statistic does not.
 
-    A field is named by its path, such as "state.stats.sent". `operations.untracked` explains the guarantees.
+    A field is named by its path, such as "state.stats.sent". It is *tracked* if the formulas describe its value, and
+    *untracked* if they leave it out. Code that touches an untracked field must still raise no error, which may rest on
+    a *guarantee* about its contents: `counts.get(k, 0) + 1` needs "all values are numbers". If some code needs a
+    guarantee that other code breaks, the field is tracked after all. `operations.untracked` fills these sets.
     """
 
     is_enabled: bool = True
+    """False if all fields are to be tracked."""
     used: set[str] = field(default_factory=set)
     """The fields that have turned out to affect a step, and so are tracked."""
     untracked: set[str] = field(default_factory=set)
@@ -40,11 +46,11 @@ class Bookkeeping:
     breaks: set[tuple[str, str]] = field(default_factory=set)
     """Pairs of a field and a guarantee that some code breaks."""
     aliased: set[str] = field(default_factory=set)
-    """The fields that hold an object which the model can still change under another name."""
+    """The untracked fields that hold a mutable object which the model can still change through another reference."""
     broken_by_writes: set[str] = field(default_factory=set)
-    """The guarantees that a write to some object breaks, and so for each aliased field."""
+    """The guarantees that some change of a tracked object breaks. That object may be in any `aliased` field."""
     hosts: set[type] = field(default_factory=set)
-    """The classes of the records that have an untracked field."""
+    """The classes of the objects that have an untracked field. Storing one in such a field may nest without bound."""
     multiplied: set[str] = field(default_factory=set)
     """The fields whose numbers are multiplied, or added to each other, and so may grow quickly."""
 
@@ -72,18 +78,20 @@ class Translation:
     """
 
     bookkeeping: Bookkeeping = field(default_factory=lambda: _bookkeeping.get(Bookkeeping(is_enabled=False)))
+    """The one of the enclosing `ignoring_bookkeeping` block, which outlasts a restart of the translation."""
     hypotheses: set[str] = field(default_factory=set)
     """What the formulas assume without proof (see the module `hypotheses`)."""
     look_alikes: set[type] = field(default_factory=set)
     """The classes that the model uses and that the formulas take for others: OrderedDict for dict, and NumPy's scalars
     for int and bool. The few operations that tell them apart are then refused."""
     magnitudes: Magnitudes = field(default_factory=Magnitudes)
-    """The numbers that are stored, and those that must not grow too large."""
+    """The numbers that the model stores, and those that must not grow too large, as for `str`, which limits digits."""
     checked_caches: set[Any] = field(default_factory=set)
     """The functions under `functools.cache` whose cached results have been compared with their code."""
     cache_arguments: dict[Any, dict[object, Any]] = field(default_factory=dict)
     """For each of these functions, one symbolic argument list of each combination of types."""
     _serials: Counter[str] = field(default_factory=Counter)
+    """How many numbers `next_serial` has given out for each purpose."""
 
     @property
     def uses_arrays(self) -> bool:

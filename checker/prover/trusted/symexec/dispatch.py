@@ -1,10 +1,19 @@
-"""Chooses the code for an operation by the kind of its operand, as Python chooses a method by the class.
+"""Chooses the code for an operation on a symbolic value by its kind, as Python chooses a method by the class.
 
 `value[index]` means one thing for a NumPy array, another for a dict, and a third for a tuple. Each function here is one
-such operation of the `Evaluator`, and only tells the cases apart. The modules in `operations` do the work.
+such operation of the `Evaluator`, which executes a model's code on unknown values. It only tells the cases apart, and
+the modules in `operations` do the work. The cases are:
 
-A number or a Boolean is an SMT `Term`. A *record* is an object with fixed fields, whose class may define operators. A
-*vector* has one item for each process. An `Untracked` value belongs to a field that the proof leaves out.
+- `Term`: a number or a Boolean, as an SMT term.
+- `SymTuple`: a tuple or list of known length, or a *record* (an object with fixed fields), whose class may define
+  operators. A dict whose keys are fixed strings counts as a record too.
+- `SymCollection`: a collection of unknown size, as a union of comprehensions, its `branches`. It has the flag `vector`
+  if it has one item for each process, and `is_heap` if `heapq` has arranged it.
+- `Untracked`: the contents of a field that the proof leaves out, such as a statistics counter.
+- `Unreadable`: an object whose contents are unknown at this point. Code may at most append to it.
+
+The `kind` of a value is its Python class, which `sym.is_a(value, *classes)` tests. `evaluator.unwrap` takes a value
+that may be None, and obliges the proof to show that it is not.
 """
 
 from __future__ import annotations
@@ -54,6 +63,7 @@ def item(evaluator: Evaluator, value: Value, index: Value) -> Value:
     """Evaluate `value[index]`."""
     if sym.is_array(value):
         return array_item(evaluator, value, index)
+    # A Counter gives 0 for a missing key, so the look-up cannot fail.
     if isinstance(value, Untracked) and value.kind is Counter:
         return evaluator.call_method(value, "get", [index, smt.ZERO], {})
     if sym.is_a(value, dict) or (isinstance(value, SymTuple) and is_dict_record(value.kind)):
@@ -62,6 +72,7 @@ def item(evaluator: Evaluator, value: Value, index: Value) -> Value:
         require_no_boolean(evaluator, index, "an index")
     if isinstance(value, SymCollection) and value.is_heap and index is smt.ZERO and value.branches:
         return least_item(evaluator, value)
+    # `value[-1]` of a sorted sequence is its maximum.
     if index is LAST and is_sorted(value) and not value.vector:
         return first_or_last(evaluator, "max", value)
     return sequence_item(evaluator, value, index)
@@ -71,6 +82,7 @@ def get_slice(evaluator: Evaluator, value: Value, start: Term | None, stop: Term
     """Evaluate `value[start:stop]`."""
     if sym.is_array(value):
         return slice_array(evaluator, value, start, stop)
+    # `value[:1]` and `value[-1:]` of a sorted sequence hold its minimum and its maximum.
     if is_sorted(value) and not value.vector:
         if start in (None, smt.ZERO) and stop is smt.ONE:
             return slice_sorted(evaluator, value, "min")
@@ -80,7 +92,7 @@ def get_slice(evaluator: Evaluator, value: Value, start: Term | None, stop: Term
 
 
 def head(evaluator: Evaluator, items: Value, alone: bool = False) -> Value:
-    """Return the first item of a sequence. With `alone`, require that it is the only one."""
+    """Return the first item of a sequence. With `alone`, the proof must show that it is the only one."""
     if is_sorted(items) and not alone:
         return first_or_last(evaluator, "min", items)
     return take_head(evaluator, items, alone)
@@ -95,11 +107,13 @@ def members(evaluator: Evaluator, value: Value) -> Value:
 def length(evaluator: Evaluator, value: Value) -> Value:
     """Evaluate `len(value)`."""
     value = evaluator.unwrap(value)
+    # MISSING means that the value has no `__len__` of the user.
     if (size := length_of_record(evaluator, value)) is not MISSING:
         return size
     if isinstance(value, Untracked) and value.kind not in (int, object):
         return number_from(evaluator.translation, value)
     size = collection_length(evaluator, value)
+    # A branch with an integer variable is a range between arbitrary numbers, and not one over the processes.
     if sym.is_a(value, range) and any(x.sort == smt.INT for b in value.branches for x in b.bound):
         # Unlike other collections, a range can be longer than the greatest number that `len` may return.
         require_within(evaluator, magnitudes.stored_at(magnitudes.KEYS), magnitudes.LENGTH)
@@ -125,6 +139,7 @@ def binary(evaluator: Evaluator, op: type[ast.operator], a: Value, b: Value) -> 
     require_no_boolean_arithmetic(evaluator, op, a, b)
     if untracked := combine_untracked(evaluator.translation, op, a, b):
         return untracked
+    # The text of a computed string is not tracked, unless both parts are constants.
     if op is ast.Add and is_string(a) and is_string(b):
         return a + b if type(a) is type(b) is str else sym.FormattedString()
     if op is ast.Mod and type(a) is str:
@@ -194,10 +209,14 @@ def change_by_operator(evaluator: Evaluator, target: Value, op: type[ast.operato
 
 
 def write(evaluator: Evaluator, target: Value, part: int, value: Value, how: str) -> None:
-    """Store a value as field number `part` of a record, or as the contents of a collection (see `write_slot`)."""
+    """Store a value as field number `part` of the record `target`, or as the contents of a collection (`part` is 0).
+
+    `how` names the change, such as "append", for the analysis of loops.
+    """
     old = target.items[part] if isinstance(target, SymTuple) and field_names(target.kind) else None
     if isinstance(old, Untracked):
         write_untracked_field(evaluator.translation, target, old, value)
     else:
+        # An untracked field may hold this same object.
         note_written(evaluator.translation, target, value)
         write_slot(evaluator, target, part, value, how)

@@ -1,7 +1,8 @@
 """The errors with which symbolic execution refuses code, and their source locations.
 
-Code that cannot be translated exactly is never approximated. It raises `Unsupported`, which tells the user what the
-obstacle is, where it is, and what to write instead:
+The prover executes a model (a user's algorithm) on unknown values to obtain SMT formulas. Code that cannot be
+translated exactly is never approximated, since that could give a false proof. It raises `Unsupported`, which tells the
+user what the obstacle is, where it is, and what to write instead:
 
     raise Unsupported("a range skips numbers", "go through all processes, and choose among them with `if`")
 """
@@ -16,13 +17,15 @@ from typing import Any
 from precede.checker.support.errors import SpecificationError
 
 NO_REWRITE = "no rewrite is known to make this provable; use `precede check`"
+"""The advice for an algorithm that the prover cannot handle, however it is written."""
 
 
 class Unsupported(SpecificationError):
     """The model uses an unsupported construct: `what` it is, what to write `instead`, and its source line, `place`."""
 
     def __init__(self, what: str, instead: str = "see docs/reference/provable-subset.md") -> None:
-        self.what, self.instead = re.sub(r" \(object \d+\)", "", what), instead  # as in the name of a slot
+        # The evaluator numbers the objects of one name, as in "log (object 2)". The number means nothing to the user.
+        self.what, self.instead = re.sub(r" \(object \d+\)", "", what), instead
         super().__init__(self.what)
         self.place: tuple[str, int] | None = None
         self.others: list[Unsupported] = []
@@ -44,18 +47,28 @@ class Unsupported(SpecificationError):
 
 
 class MissingShape(Unsupported):
-    """The code reads a collection that has only been seen empty, perhaps because another method was refused."""
+    """The code reads an item of a collection that has only been seen empty, so the type (shape) of its items is
+    unknown.
+
+    Often the method that fills the collection was refused, and this error is only a consequence of that one.
+    """
 
 
 class FieldIsUsed(Exception):
-    """These `fields` of the state were taken for bookkeeping, but a step depends on them (see `bookkeeping`)."""
+    """These `fields` of the state were left out of the formulas as mere statistics, but the algorithm depends on them.
+
+    The user never sees this: `translation.bookkeeping` catches it, and translates the model again with these fields.
+    """
 
     def __init__(self, fields: Iterable[str]) -> None:
         self.fields = frozenset(fields)
 
 
 def first_with_others(errors: Sequence[Unsupported]) -> Unsupported:
-    """Return the first of the errors of several methods, with those in `others` that are not its consequences."""
+    """Combine the errors of several methods: return the first, with the further ones in its `others`.
+
+    Repetitions are dropped, and so is each `MissingShape` if there is an error of another class.
+    """
     causes = [error for error in errors if not isinstance(error, MissingShape)] or errors
     first, *others = (x for i, x in enumerate(causes) if all(x.what != earlier.what for earlier in causes[:i]))
     first.others = others
@@ -80,4 +93,4 @@ def locate_errors(location: tuple[str, int]) -> Iterator[None]:
 
 
 class UnsupportedWhile(Unsupported):
-    """The obstacle is a `while` statement, which another loop strategy may be able to translate."""
+    """The obstacle is a `while` statement. The caller may try again with another way to translate loops."""

@@ -1,6 +1,8 @@
 """The base class of the objects that change how an evaluator performs some of its operations.
 
-The loop strategies are such extensions. This one would count the `while` loops that are executed:
+An evaluator executes Python code on symbolic values, through operations such as `execute` (a statement) and `evaluate`
+(an expression). The ways to translate special kinds of loops are extensions that intercept a few of these. This one
+would count the `while` loops that are executed:
 
     class CountLoops(Extension):
         count = 0
@@ -33,9 +35,13 @@ class Extension:
     """
 
     evaluator: Evaluator
+    """The evaluator that this extension serves; set by `attach`."""
 
     def attach(self, evaluator: Evaluator) -> None:
-        """Put each `on_` method in front of its operation. Raises AttributeError if there is no such operation."""
+        """Put each `on_` method in front of its operation. Raises AttributeError if there is no such operation.
+
+        The operation is replaced on this evaluator only, by the method with the previous operation bound as `proceed`.
+        """
         self.evaluator = evaluator
         for hook in dir(self):
             if hook.startswith(HOOK_PREFIX):

@@ -1,7 +1,10 @@
 """Bounds the size of numbers, for the few operations of Python that raise an error on a huge one.
 
 `str` refuses an int of more than 4,300 digits, a format such as `:.1f` one beyond the range of floats, and `len` a
-result above `sys.maxsize`. The translation records each such *use* of a number, and each term that is stored:
+result above `sys.maxsize`. SMT integers have no such limits, so a proof would overlook these errors. While the prover
+translates a model into formulas, it therefore records each such *use* of a number, and each SMT term that the model
+stores. `find_excess` then bounds all stored numbers by a static analysis, and the model is refused if a use may exceed
+its limit:
 
     state.count = state.count + 1       grows by additions: at most 1 for each step of the run
     state.id = state.count * n + me     at most a product of such numbers
@@ -9,7 +12,8 @@ result above `sys.maxsize`. The translation records each such *use* of a number,
 
 A *place* is a name under which numbers are stored, such as "state.count". Places that are computed from each other form
 a cycle. If no assignment in a cycle adds or multiplies two of its numbers, they grow by a bounded increment in each
-step. The bound needs a *horizon*: a number that the processes, the steps and the items of a collection stay below.
+step. The bound needs a *horizon*: a number that the counts of processes, of steps and of a collection's items are taken
+to stay below. So `count` above is at most its initial value plus the horizon.
 """
 
 from __future__ import annotations
@@ -25,10 +29,15 @@ from ..smt.terms import Term
 UNBOUNDED = 2**20_000
 """Stands for any larger bound, and for none."""
 KEYS, UNTRACKED, OTHER = "keys", "untracked", "other"
-"""Three common places: of the numbers in ranges and in the keys of entries, which formulas have as variables; of those
-in bookkeeping fields; and of the symbols that the translation introduces, which may stand for any stored number."""
+"""Three places that many numbers share.
+
+- KEYS: the numbers in ranges and in the items of sets and dicts. In formulas, these are quantified variables.
+- UNTRACKED: the numbers in fields that the formulas leave out, such as statistics.
+- OTHER: auxiliary SMT functions of the translation, which may stand for any stored number.
+"""
 _OWN_PLACES = ("state", "control", "signal", "loop")
-"""How the names of those symbols begin for which all assignments are recorded."""
+"""An SMT function whose name begins so is a place of its own, since all assignments to it are recorded. These are the
+parts of a process's state, of the data on packets and on control messages, and of the variables of a loop."""
 
 
 class Limit(NamedTuple):
@@ -52,7 +61,10 @@ def text_limit() -> Limit:
 
 
 class Use(NamedTuple):
-    """A number that must stay within a limit, at `location`. An untracked one names its bookkeeping `fields`."""
+    """A `number` that must stay within a `limit`, with the file and the line of the operation.
+
+    If it comes from fields that the formulas leave out, `fields` has their names.
+    """
 
     number: Term
     limit: Limit
@@ -82,7 +94,9 @@ class Magnitudes:
 
     def __init__(self) -> None:
         self._stored: defaultdict[str, set[Term]] = defaultdict(set)
+        """For each place, the terms that may be stored there."""
         self._uses: dict[Use, None] = {}
+        """The uses, as an ordered set."""
 
     def forget_uses(self) -> None:
         """Forget the uses so far, so that further code is checked on its own."""
@@ -112,7 +126,9 @@ class _Bounds:
 
     def __init__(self, stored: dict[str, set[Term]], horizon: int) -> None:
         self._stored = defaultdict(set, stored)
+        # OTHER may hold the number of any tracked place.
         self._stored[OTHER] = self._stored[OTHER] | {stored_at(place) for place in stored if place != UNTRACKED}
+        # `_bounds` caches the results of `_of_place`. `_reads` has, for each place, those that its terms mention.
         self._horizon, self._bounds = horizon, dict[str, int]()
         self._reads = {place: self._find_reads(terms) for place, terms in self._stored.items()}
 
@@ -123,6 +139,7 @@ class _Bounds:
     def _of_place(self, place: str) -> int:
         """Return a bound on the absolute value of all numbers that are ever stored at the place."""
         if place not in self._bounds:
+            # The places that both feed this one and are fed by it. All others are bounded first, by recursion.
             cycle = {one for one in self._find_sources(place) if place in self._find_sources(one)}
 
             def growth_of(one: str) -> _Growth:
@@ -162,9 +179,14 @@ def _place_of(name: str) -> str:
 
 
 def _estimate(term: Term, growth_of: Callable[[str], _Growth], horizon: int) -> _Growth:
-    """Bound the size of a term, given a bound for each place."""
+    """Bound the absolute value of a term by recursion on its structure, given the bound `growth_of` each place.
+
+    `op` is the operator of a term and `args` its operands. `data` is the value of a constant, the name of a variable,
+    or the function of an application. RANK(p) is the number of the process p. "sum" and "greatest" are the sum and the
+    maximum over all values of a bound variable, and `open_binder` returns that variable and the body.
+    """
     known: dict[Term, _Growth] = {}
-    count = _Growth(rest=horizon)
+    within_horizon = _Growth(rest=horizon)
 
     def visit(part: Term) -> _Growth:
         if part not in known:
@@ -175,11 +197,11 @@ def _estimate(term: Term, growth_of: Callable[[str], _Growth], horizon: int) -> 
         match part.op:
             case "const":
                 return _Growth(rest=abs(part.data))
-            case "var":  # "number" is that of a message
-                return count if part.data == "number" else growth_of(KEYS)
+            case "var":  # "number" is the sequence number of a message, and so at most the number of steps
+                return within_horizon if part.data == "number" else growth_of(KEYS)
             case "apply":
                 is_count = part.data == smt.RANK or part is smt.PROCESS_COUNT
-                return count if is_count else growth_of(_place_of(part.data.name))
+                return within_horizon if is_count else growth_of(_place_of(part.data.name))
             case "+" | "-":
                 return _add(*map(visit, part.args))
             case "*":
@@ -189,9 +211,10 @@ def _estimate(term: Term, growth_of: Callable[[str], _Growth], horizon: int) -> 
             case "mod":
                 return visit(part.args[1])
             case "sum":
-                return _multiply(count, visit(smt.open_binder(part)[1]))
+                return _multiply(within_horizon, visit(smt.open_binder(part)[1]))
             case "greatest":
                 return _widest(map(visit, _find_candidates(part)))
+        # The result is one of the last two operands.
         assert part.op in ("ite", "max", "min"), part.op
         return _widest(map(visit, part.args[-2:]))
 

@@ -1,8 +1,11 @@
-"""Lists all the unsupported code of a model at once.
+"""Lists all the code of a model that the prover cannot translate, so that the user can mend it in one go.
 
-Symbolic execution stops at the first obstacle in each method, and cannot enter a method whose arguments it has not been
-able to build. So after a refusal, this module also reads the functions that the model's methods name, directly or
-through others, and reports the constructs and library calls that are never translated.
+The prover executes the methods of a model (a user's algorithm) symbolically. That stops at the first obstacle in each
+method, and cannot enter a method whose arguments it has not been able to build. So after a refusal, this module reads
+the syntax trees of all functions that the model's methods name, directly or through others. It reports the constructs
+and library calls that are never translated, such as `global` or a float.
+
+This only improves the error message of a model that is already refused. No proof depends on it.
 """
 
 from __future__ import annotations
@@ -24,10 +27,11 @@ from .library.library_calls import is_translated
 from .syntax.calls import is_library
 
 _ENTRY_POINTS = ("start", "send", "receive", "signal", "internal")
+"""The methods of a model that the prover calls."""
 
 
 def add_other_obstacles(error: Unsupported, model: Model) -> Unsupported:
-    """Return the error with all further obstacles in `others`, those first that no rewrite will cure."""
+    """Return one error that has all further obstacles in its `others`. Those that no rewrite can avoid come first."""
     found = [error, *error.others]
     for one in _Scan(model).run():
         if not any((one.what, one.place) == (known.what, known.place) for known in found):
@@ -43,6 +47,7 @@ class _Scan:
 
     def __init__(self, model: Model) -> None:
         self.model = model
+        # The classes, attribute names and functions that the code read so far mentions. The dicts are ordered sets.
         self.classes: dict[type, None] = {type(model): None}
         self.attributes = set(_ENTRY_POINTS)
         self.functions: dict[FunctionType, None] = {}
@@ -57,6 +62,7 @@ class _Scan:
                     yield from sorted(self._read(function), key=lambda one: one.place or ("", 0))
 
     def _named_methods(self) -> Iterator[FunctionType]:
+        """Yield the methods of the known classes whose names are mentioned, and those that operators may call."""
         for kind in self.classes:
             for name in dict.fromkeys(name for base in kind.__mro__ for name in vars(base)):
                 member = inspect.getattr_static(kind, name)
@@ -66,6 +72,7 @@ class _Scan:
                     yield function
 
     def _read(self, function: FunctionType) -> Iterator[Unsupported]:
+        """Yield the obstacles in one function, each with its file and line."""
         definition = find_definition(function)
         body = definition.body if isinstance(definition.body, list) else [definition.body]
         for node in dict.fromkeys(_executed_nodes(body)):
@@ -91,6 +98,8 @@ class _Scan:
                 pass
             case ast.With() | ast.Match() | ast.ClassDef() | ast.TryStar() | ast.Try(finalbody=[_, *_]):
                 raise advice.unsupported_statement(node)
+            # A `direct` model is one that declares that it buffers no messages. Only loops over a buffer are
+            # translated.
             case ast.While() if node.orelse or self.model.direct:
                 raise advice.unsupported_statement(node)
             case ast.Constant(float() | bytes() | complex() as value):
@@ -101,6 +110,7 @@ class _Scan:
             self.classes[named] = None
 
     def _check_call(self, function: Any) -> None:
+        """Raise Unsupported unless this is a function or class of the user, or a supported library function."""
         is_interpreted = _is_own(inspect.unwrap(function)) or function in (super, suppress)
         function = function.__origin__ if isinstance(function, GenericAlias) else function
         if not is_interpreted and not is_record(function) and not is_translated(function):

@@ -1,7 +1,8 @@
 """Builds the errors for Python constructs and library functions that are not translated.
 
-Each error has two texts for the user: what was found, and what to write instead. For `queue.insert(0, x)`, the advice
-is "append the item, and choose the next one with min(...)".
+The prover translates a model (a user's message-ordering algorithm) into SMT formulas, and supports only a part of
+Python. Its modules raise the errors that are built here. Each has two texts for the user: what was found, and what to
+write instead. For `queue.insert(0, x)`, the advice is "append the item, and choose the next one with min(...)".
 """
 
 from __future__ import annotations
@@ -18,8 +19,9 @@ BUFFER_LOOP = (
     "keep the waiting packets in one list, and write `while ready := [p for p in pending if deliverable(p)]:` with "
     "`pending.remove(ready[0])` and the delivery of `ready[0]` as its body"
 )
-"""The form of a loop over a buffer that is always translated."""
+"""The form of a loop over a buffer, the received messages that cannot be delivered yet, that is always translated."""
 NOT_RAISED = "the error is not raised"
+"""The description of the proof obligation that a `raise` statement is never reached."""
 RECURSION_ADVICE = f"write it without recursion; to empty a buffer, {BUFFER_LOOP}"
 STATISTIC_ADVICE = "take a mere statistic out of the model, and keep only the counts from which it is computed"
 ARRAY_ADVICE = "use comparisons, +, -, np.maximum, np.minimum, np.where, all, any and sum; or use lists"
@@ -146,7 +148,11 @@ def unsupported_expression(node: ast.expr) -> Unsupported:
 
 
 def violated_obligation(text: str) -> Unsupported:
-    """Return the error for a proof obligation that is false in a run in which the Python model does not fail."""
+    """Return the error for a proof obligation, described by `text`, that a test run shows to be too strict.
+
+    An obligation is a side condition under which the formulas match Python, such as "the dict has the key". If it is
+    false in a run in which the Python code does not fail, no proof can succeed.
+    """
     if text == NOT_RAISED:
         what = "an error is raised here, and the `except` that catches it is not understood"
         return Unsupported(what, "return None or False instead of raising it, and test for that with `if`")

@@ -1,14 +1,21 @@
-"""The state of symbolic execution: all that changes while one method of a model is executed.
+"""The state of symbolic execution: all that changes while one method of a model runs on unknown values.
 
-The two central parts are the *path condition*, under which the current code runs, and the *obligations*: the side
-conditions without which Python would raise an error. The proof must establish them later.
+The two central parts are the *path condition*, an SMT formula under which the current code runs, and the *obligations*:
+the side conditions without which Python would raise an error. The proof must establish them later.
 
     with state.assuming(k_is_in_d):                      # as in the body of `if k in d:`
         state.require(k_is_in_d, "the dict has the key")  # follows from the path condition, so nothing is recorded
     state.require(k_is_in_d, "the dict has the key")      # recorded as an obligation
 
-Variables are in the `scope`. The contents of mutable objects are in *slots*, hidden variables of the same scope, and a
-*site* is where objects are created (see `values.heap`).
+Variables are in the `scope`. A variable that cannot be read holds an `Unsupported` error in place of a value.
+
+A symbolic value is an immutable snapshot. So that a change of a list is seen through all references to it, the `heap`
+gives each mutable object an identity, its *site*, and keeps its current contents in *slots*: hidden variables of the
+scope. `track` creates the sites of new objects, and `resolve` updates a snapshot from the slots. Sites are numbered in
+the order of their creation.
+
+Iterators are evaluated at once, whereas Python evaluates them lazily. So an iterator is marked as `spent`, which
+refuses any further use of it, when something changes that it might still read.
 """
 
 from __future__ import annotations
@@ -53,35 +60,43 @@ class State:
 
     def __init__(self, translation: Translation, location: tuple[str, int] = ("", 0)) -> None:
         self.translation = translation
+        """The facts that all executions for one model share."""
 
         # The formulas so far.
         self.path = smt.TRUE  # the path condition
         self.obligations: list[Obligation] = []
-        self.choices: HeadChoices | None = None  # the first items taken from queues; None in a model without queues
+        # The variables that stand for the first items of stored lists, as in `queue[0]`; None if a model has no queues.
+        self.choices: HeadChoices | None = None
 
         # Where the execution is.
         self.location = location  # the file and the line
-        self.call_stack: list[Definition] = []
+        self.call_stack: list[Definition] = []  # the syntax trees of the running functions
         self.is_nested = False  # whether the execution goes on in a call that another evaluator has begun
         self.depth = 0  # the number of enclosing loops that are executed for an arbitrary item
         self.loop_variables: tuple[Term, ...] = ()  # the variables that stand for those items
         self.catch: Catcher | None = None  # the enclosing `try`
         self.target_name = ""  # the target of the current assignment, after which errors name new objects
         self._statement_path = smt.TRUE  # the path condition at the start of the current statement
-        self._nodes = 0
+        self._nodes = 0  # the expressions and statements executed so far
 
         # Mutable objects and iterators.
         self.heap = Heap()
         self.input_slots: Variables = {}  # the slots of the arguments of the outermost call
-        self.iterators: list[OneShotIterator] = []
+        self.iterators: list[OneShotIterator] = []  # all that were created, in that order
 
-        # What single modules remember from one operation to the next.
-        self.collection_by_size: dict[Term, SymCollection] = {}  # `sizes`: the argument of each `len`
-        self.all_keys: dict[Site, SymCollection] = {}  # `dicts`: each defaultdict's last result of `with_all_keys`
+        # For each term that `len` has returned, its collection, so that `len(S) == 0` can become "S has no item".
+        self.collection_by_size: dict[Term, SymCollection] = {}
+
+        # Reading `d[k]` adds a key to a defaultdict, which is an error in a loop over it.
+        self.all_keys: dict[Site, SymCollection] = {}  # the entries of each defaultdict when they were last listed
         self.iterated_dicts: dict[Site, SymCollection] = {}  # those of them that an enclosing loop goes through
-        self.consumed_calls: set[ast.expr] = set()  # `expressions`: the arguments of `list(...)` and `tuple(...)`
+
+        # In `list(generator())` the generator runs at once, and so may change objects.
+        self.consumed_calls: set[ast.expr] = set()  # the arguments of `list(...)` and `tuple(...)` being evaluated
         self.consumed_function: Value = None  # the function of the call that is about to run, if it is such an argument
-        self.barrier_before_queue: tuple[int, str] | None = None  # `intrinsics`: what `show_queue` restores
+
+        # The heap's `barrier` and its reason (see `read_only`), saved while a rewritten loop over a queue sets its own.
+        self.barrier_before_queue: tuple[int, str] | None = None
 
     @contextmanager
     def assuming(self, test: Term, loop: tuple[Term, ...] | None = None) -> Iterator[None]:
@@ -138,6 +153,7 @@ class State:
         now, which gives the same result only if it has no side effect. `reason` and `advice` go into the error.
         """
         heap, before = self.heap, (self.heap.barrier, self.heap.barrier_reason, self.heap.barrier_advice)
+        # The heap refuses to change a site whose number is below the `barrier`; `count` is the number of the next one.
         heap.barrier, heap.barrier_reason, heap.barrier_advice = heap.count, reason, advice
         try:
             with self.catching(None):
@@ -149,6 +165,7 @@ class State:
     def iterating(self, iterable: Value) -> Iterator[None]:
         """Execute the body of a loop. If it goes through a defaultdict or a view of one, reading must add no key."""
         before, is_lazy = self.iterated_dicts, isinstance(iterable, OneShotIterator)
+        # The sites of the objects that the loop may read while it takes its items.
         sites = iterable.reads if is_lazy else find_ancestors(iterable)
         self.iterated_dicts = before | {x: self.all_keys[x] for x in sites & self.all_keys.keys()}
         try:
@@ -181,7 +198,7 @@ class State:
 
     @contextmanager
     def in_statement(self) -> Iterator[None]:
-        """Execute a statement. Its changes are unconditional, unless a part of an expression makes them."""
+        """Note that the block is one statement, and under which path condition it begins (see `change_guard`)."""
         before = self._statement_path, self.target_name
         self._statement_path, self.target_name = self.path, ""
         try:
@@ -218,7 +235,10 @@ class State:
         self.scope.variables[name] = value
 
     def track(self, value: Value, sharing: Sharing | None = None, name: str = "") -> Value:
-        """Return the value with an identity for each new object in it."""
+        """Return the value with an identity for each new object in it.
+
+        `sharing` says which of these may have other references; by default none. `name` is for error messages.
+        """
         _, line = self.location
         name = name or self.target_name or f"the object from line {line}"
         return self.heap.track(value, self.memory, name, self.loop_variables, sharing)

@@ -1,14 +1,27 @@
 """Defines the SMT functions of a stored value after a step, in terms of the functions before it.
 
-A value is encoded by one function for each of its parts, as its *shape* prescribes (see `shapes`). The parameters of
-such a function are its *axes*, and a `Cell` is its definition:
+These definitions are the prover's transition relation. A value is encoded by one uninterpreted function for each of its
+parts, which is named by a `path` such as "state.M". The parameters of such a function are its *axes*, and a `Cell` is
+its definition:
 
     M[me][k] = 0       state.M(axis0, axis1) := 0 if (axis0, axis1) == (me, k) else state.M(axis0, axis1)
     seen.add((k, t))   state.seen(axis0, axis1) := (axis0, axis1) == (k, t) or state.seen(axis0, axis1)
 
 A set, dict or queue is encoded by the *keys* of its entries, which are the numbers in them. That is exact only if a key
-determines its entry. Such conditions go to the callback `require`, which makes them proof obligations. Throughout,
-`at` has the axes that the enclosing vectors and entries contribute.
+determines its entry. Such conditions go to the callback `require`, which makes them proof obligations: side conditions
+that the proof must establish. `at` has the axes that the enclosing vectors and entries contribute.
+
+The *shape*, or inferred type, of the value says which functions there are:
+
+- `Scalar`: one function. The number of a process is stored as a term of the sort PROCESS, less a fixed `offset`.
+- `Fields`: those of each part. Special cases are an optional value (`Maybe`), a string that is one of some `Words`, and
+  a list of n + 1 items for n processes (`Padded`).
+- `Vector`: those of an item, with one more axis for the process.
+- `Entries`: a predicate "this key is present", and functions of the key for the other parts of an entry. A *queue*, a
+  sequence with a known order, also has the predicate `ahead` on two keys.
+- A constant has none.
+
+The value itself is symbolic. A collection is a union of *branches*, each a comprehension `item for bound if test`.
 """
 
 from __future__ import annotations
@@ -53,7 +66,10 @@ NO_REPEATED_ENTRY = "no two entries of a stored tuple have the same numbers"
 
 @dataclass(frozen=True)
 class Cell:
-    """The definition of one function of a stored value: its `value`, and when the enclosing entries are `present`."""
+    """The definition of one function of a stored value: `symbol(axis0, ...)` is the term `value`.
+
+    It matters only where `present` holds: the condition that the enclosing entries exist.
+    """
 
     symbol: Symbol
     value: Term
@@ -75,6 +91,7 @@ def to_cells(
             number = smt.as_process(value)
             assert number is not None and number.offset == shape.offset
             value = number.process
+        # Tell the analysis of how large numbers can grow. (`apply_symbol(...).data` below is the function itself.)
         active_translation().magnitudes.note_stored(path, value)
         yield Cell(apply_symbol(path, at, shape.sort).data, value, present)
     elif isinstance(shape, Fields) and shape.kind is sym.Maybe:
@@ -101,7 +118,8 @@ def to_cells(
         test, item = _find_entry(shape, entries, key, lambda c, text: require(smt.implies(present, c), text))
         yield Cell(apply_symbol(path, (*at, *key), BOOL).data, test, present)
         yield from to_cells(non_key_shape(shape), item, f"{path}.entry", require, (*at, *key), smt.and_(present, test))
-        # A predicate on keys cannot count, so it encodes a sequence exactly only if no key occurs twice.
+        # These kinds are the sequences: a queue, a sorted one, and one of unknown order. A predicate on keys cannot
+        # count, so it encodes them exactly only if no key occurs twice.
         if shape.kind in (tuple, sorted, AnyOrder):
             twice = sym.has_several(_restrict_to_key(shape, value or sym.tuple_of(), key))
             require(smt.not_(smt.and_(present, twice)), NO_REPEATED_ENTRY)
@@ -127,7 +145,7 @@ def deduplicate(value: SymCollection, require: Require) -> SymCollection:
 
 def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], require: Require) -> tuple[Term, Value]:
     """Return the formula "the collection has this key", and the entry, or None if it never has the key."""
-    parts = key_values(shape, key)
+    parts = key_values(shape, key)  # the value of each number of the key, by its position in the entry
     for branch in value.branches if isinstance(value, SymCollection) else sym.branches(value):
         if branch.test is not smt.FALSE:
             active_translation().magnitudes.note_stored(magnitudes.KEYS, *(get_part(branch.item, at) for at in parts))

@@ -2,11 +2,17 @@
 
 A shape (see `shapes`) is the inferred type of a stored value: `Scalar`, `Fields` (a tuple or record), `Vector` (one
 item per process) or `Entries` (a set, dict or queue, whose entries are identified by their numbers, the *key*). A path
-such as `state.clock` names the function of one part. `Words` lists the possible values of a varying string.
+such as `state.clock` names the function of one part. The `kind` of a shape is usually its Python class. For `Fields` it
+may also be `Maybe` (a value or None), `Words` (the possible values of a varying string) or `Padded` (a list of n + 1
+items, stored as its first item and a vector). For `Entries`, `tuple` means a queue, whose order is tracked, `sorted` a
+sorted sequence, and `AnyOrder` one of unknown order. The shape `Fixed` is a constant, and has no function.
 
 `tabulate` goes from Python to tables: the vector (4, 0, 7) at `state.clock` becomes {(1,): 4, (2,): 0, (3,): 7}, and
 the set {(2, 5)} becomes the predicate {(2, 5): True}. `ValueReader` goes back, from the formulas that define these
 functions after a step. With both, the prover tests on concrete states that the formulas compute what Python does.
+
+A table maps tuples of arguments to values. A process is given by its number from 1, and a set of processes that is a
+key (the sort GROUP) by a bit mask. `at` has the arguments that the enclosing vectors and entries contribute.
 """
 
 from __future__ import annotations
@@ -89,7 +95,7 @@ def _make_record(kind: Any, parts: list[Any]) -> Any:
 
 
 def _to_plain(value: Any) -> Any:
-    """Return a NumPy array as nested tuples, a NumPy scalar as Python's, and a member of an Enum as its word."""
+    """Return a NumPy array as nested tuples, a NumPy scalar as Python's, and an Enum member as its stand-in string."""
     if isinstance(value, Enum):
         return EnumWord(value)
     return to_immutable(value.tolist()) if isinstance(value, np.ndarray | np.generic) else value
@@ -191,7 +197,7 @@ def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
 
 
 def _real_class(shape: Fields | Vector | Entries) -> Any:
-    """Return the Python class of the values of this shape."""
+    """Return the Python class of the values of this shape. A `KeyedRecord` stands in for a dict with string keys."""
     return sequence_class(shape) or (vars(shape.kind)["real"] if issubclass(shape.kind, KeyedRecord) else shape.kind)
 
 
@@ -217,13 +223,17 @@ def _part(value: Any, indexes: tuple[int, ...]) -> Any:
 
 
 class ValueReader:
-    """Rebuilds a value, as `to_immutable` gives it, from definitions of functions. `count` counts evaluations."""
+    """Rebuilds a value, in the form that `to_immutable` gives, from the definitions of its functions after a step.
+
+    The `interpretation` has the tables of the functions before the step. `count` counts the terms that were evaluated.
+    """
 
     def __init__(self, definitions: Definitions, interpretation: Interpretation) -> None:
         self.interpretation, self.count = interpretation, 0
         self._by_name = {symbol.name: (symbol.axes, term) for symbol, term in definitions.items()}
 
     def _evaluate(self, path: str, at: tuple[int, ...]) -> Any:
+        """Return the value of the function named `path` for the arguments `at`. `axes` are its parameters."""
         axes, term = self._by_name[path]
         self.count += 1
         return self.interpretation.evaluate(term, dict(zip(axes, at, strict=True)))
@@ -260,6 +270,7 @@ class ValueReader:
             return FrozenDict() if shape.kind is dict else frozenset()
         axes, has_key = self._by_name[path]
         known = self.interpretation.variables | dict(zip(axes, at, strict=False))
+        # Enumerate candidates for the keys from the definition of the predicate, and keep those for which it holds.
         keys = compile_enumerator(axes[len(at) :], has_key, compile_term)(self.interpretation, known)
         present = (x for x in keys if self._evaluate(path, at + x))
         found = {x: self._read_entry(shape, f"{path}.entry", at, x) for x in present}
@@ -274,6 +285,7 @@ class ValueReader:
         return tuple(found[by_position[i]] for i in range(len(found)) if i in by_position)
 
     def _read_entry(self, shape: Any, path: str, at: tuple[int, ...], key: tuple[int, ...]) -> Any:
+        """Build the entry of a collection that has this key; for a dict, a pair (key, value)."""
         if shape.kind is not dict:
             return self.read(shape.item, path, at + key, iter(key))
         keys = (iter(key), None)  # the value of a dict is no part of the key

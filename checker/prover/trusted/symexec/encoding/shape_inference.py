@@ -1,6 +1,7 @@
 """Infers the shape (the type, see `shapes`) of a symbolic value, and finds a shape that covers several values.
 
-A model declares no types, so the shape of its state is the join of the shapes of all values that its methods store:
+The prover needs the shape of a process's state to encode it as SMT functions. A model declares no types, so the shape
+of its state is the join of the shapes of all values that its methods store:
 
     infer_shape of set()       Entries(set, None)                 nothing is known of the items yet
     infer_shape of {(me, t)}   Entries(set, Fields(tuple, ...))   an item is a process and an integer
@@ -8,6 +9,18 @@ A model declares no types, so the shape of its state is the join of the shapes o
 
 A number that is the number of a process gets the sort PROCESS. Joined with another integer, it becomes a plain integer.
 A value without a shape, or two shapes without a join, raise Unsupported.
+
+The shapes are `Fixed` (a constant), `Scalar` (a number or a Boolean), `Fields` (a tuple or an object), `Vector` (one
+item for each process) and `Entries` (a collection of varying size). The `kind` of a shape is usually its Python class,
+with these exceptions:
+
+- `Fields`: `Maybe` is a flag and an optional value, `Words` a string with a few possible values, and `Padded` a first
+  item followed by a vector.
+- `Entries` of a sequence: `tuple` is a *queue*, whose order is tracked, `sorted` is sorted, and `AnyOrder` has an
+  unknown order. Their `variant` is list or deque if that is the real class.
+
+A symbolic collection is a union of comprehensions, its `branches`. It has the flag `ordered` if it is a queue, and
+`ascending` if it is sorted. An `Untracked` value is one that the formulas leave out.
 """
 
 from __future__ import annotations
@@ -152,6 +165,7 @@ def join_shapes(a: Shape | None, b: Shape) -> Shape:
     None for `a` means that no value has been seen yet. For example, None and an integer join to an optional integer,
     and tuples of lengths 0 and 1 join to a queue.
     """
+    # `is_key=False` marks a number that is to stay out of the key by which an entry is identified. Keep that mark.
     if a is None or a == b or (isinstance(b, Scalar) and a == Scalar(b.sort, is_key=False)):
         return a or b
     a, b = (infer_shape(s.value) if isinstance(s, Fixed) else s for s in (a, b))  # a number that is not fixed after all
@@ -202,6 +216,7 @@ def _join_collections(a: Shape, b: Shape) -> Shape:
             is_heap = all(one.is_heap or one.item is None for one in (a, b)) and (a.is_heap or b.is_heap)
             return Entries(AnyOrder, join_shapes(a.item, b.item) if b.item else a.item, a.variant, is_heap=is_heap)
     if isinstance(a, Entries) and isinstance(b, Entries) and (a.kind, a.variant) == (b.kind, b.variant):
+        # The order of a dict is tracked only if both sides have one, or the earlier side is empty.
         is_ordered = b.is_ordered and (a.is_ordered or a.item is None)
         return a if b.item is None else replace(a, item=join_shapes(a.item, b.item), is_ordered=is_ordered)
     first, second = (sym.describe(arbitrary_value(s, "")) for s in (a, b))

@@ -1,16 +1,20 @@
 """Shapes: the types of stored values, which decide how a value is encoded as SMT functions.
 
-Z3 cannot hold a collection of unknown size in a variable. So each part of a state becomes an uninterpreted function,
-which is named by its *path*:
+The prover's formulas hold for any number of processes, so collections have no fixed size. Each part of a process's
+state becomes an uninterpreted function, which is named by its *path*:
 
     state.M, a matrix              Vector(Vector(Scalar))   state.M(p, q): an integer
     state.seen, a set of (k, t)    Entries(set, Fields)     state.seen(k, t): whether the set has this entry
     state.Q, a queue               Entries(tuple, ...)      as for a set, and state.Q.ahead(key, other key)
 
-The *key* of an entry consists of the numbers and Booleans in it, outside nested collections; for a dict, those of its
-key. A *group* is a set of processes as a single term. `arbitrary_value` builds the most general value of a shape from
-such functions, and a method is executed on that value. Its argument `at` has the function arguments that the enclosing
+A *queue* is a sequence of varying length whose order is tracked: `ahead` says which of two entries comes first. The
+*key* of an entry consists of the numbers and Booleans in it, outside nested collections; for a dict, those of its key.
+A *group* is a set of processes as a single term. `arbitrary_value` builds the most general value of a shape from such
+functions, and a method is executed on that value. Its argument `at` has the function arguments that the enclosing
 vectors and entries contribute.
+
+That value is symbolic: an SMT `Term`, a `SymTuple` of known length, or a `SymCollection`, which is a union of
+comprehensions `item for bound if test` (`Branch`). RANK(p) is the number, from 1, of a term p of the sort PROCESS.
 """
 
 from __future__ import annotations
@@ -59,7 +63,11 @@ class Scalar:
 
 @dataclass(frozen=True)
 class Fields:
-    """The shape of a tuple or record of known length. For `Maybe`, the parts are a presence flag and the value."""
+    """The shape of a tuple or an object with fixed fields: its class, `kind`, and the shapes of its `parts`.
+
+    Three other kinds use this form. For `Maybe`, the parts are a presence flag and the value. For `Words`, a string
+    with a few possible values, they are the Booleans that choose among these. For `Padded`, see there.
+    """
 
     kind: Any
     parts: tuple[Shape, ...]
@@ -72,7 +80,7 @@ class Fields:
 
 @dataclass(frozen=True)
 class Vector:
-    """The shape of a sequence with one item for each process."""
+    """The shape of a sequence of the class `kind` that has one `item` for each process."""
 
     kind: Any
     item: Shape
@@ -86,10 +94,12 @@ class Padded:
 
 @dataclass(frozen=True)
 class Entries:
-    """The shape of a set, a dict, a queue (`kind` is tuple), a sorted tuple (sorted) or another tuple (AnyOrder).
+    """The shape of a collection of varying size, whose entries have the shape `item`; None if it was always empty so
+    far.
 
-    `item` is None while the collection has only been seen empty. `variant` is list or deque for such a sequence, and
-    the `Default` of a Counter or a defaultdict.
+    `kind` is set, frozenset or dict, or for a sequence: `tuple` if it is a queue, `sorted` if it is sorted, and
+    `AnyOrder` otherwise. `variant` is list or deque if that is the real class of such a sequence. For a Counter or a
+    defaultdict, it is the `Default` that describes a missing key.
     """
 
     kind: Any
@@ -237,6 +247,7 @@ def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value
     branch = Branch(bound, apply_symbol(path, (*at, *bound), BOOL), item)
     if not has_order(shape):
         return sym.with_default(SymCollection(kind, (branch,), distinct=True), default)
+    # The predicate `ahead` has no arguments for an enclosing collection, so a queue must not be nested in one.
     if at:
         what = f"a {kind.__name__} of varying length is kept in a collection"
         raise Unsupported(what, f"make it a field of the state, or a set; for a buffer, {BUFFER_LOOP}")

@@ -3,7 +3,8 @@
     for k in stamp:            assigned_names: k, late
         late = stamp[k] > t    mentioned_names: k, stamp, late, stamp, k, t
 
-As in Python, a local function or a comprehension has a scope of its own, and its assignments do not count outside it.
+The prover uses that to find the local variables of a function, and those that a loop changes. As in Python, a local
+function or a comprehension has a scope of its own, and its assignments do not count outside it.
 """
 
 from __future__ import annotations

@@ -4,8 +4,9 @@
     if blocker is not None:
         return None
 
-Which item `next` returns depends on the order of `pending`, which the formulas may not know. Here that does not matter,
-so the translation need not prove that there is only one such item.
+Which item `next` returns depends on the order of `pending`, which the prover's formulas may not know. So the proof must
+usually show that there is only one such item. Here any item gives the same answer, provided that none of them is None
+itself, and that condition is dropped.
 """
 
 from __future__ import annotations
@@ -19,7 +20,10 @@ from .definitions import find_definition
 
 
 def is_never_none(items: Value) -> bool:
-    """Return whether each of these items is a number, a record or a collection."""
+    """Return whether these are the items of a symbolic collection, and each is a number, an object or a collection.
+
+    Such a collection is a union of comprehensions, its `branches`, each with one symbolic `item` for all of its items.
+    """
     parts = [branch.item for branch in items.branches] if isinstance(items, SymCollection) else [None]
     return all(isinstance(part, Term | SymTuple | SymCollection) for part in parts)
 
@@ -29,8 +33,7 @@ def is_only_tested_for_none(expression: ast.expr, function: FunctionType) -> boo
     nodes = list(ast.walk(find_definition(function)))
 
     def users_of(part: ast.AST) -> list[ast.AST]:
-        # A rewriting may have put one node in several places.
-        """Return the parents of a node in the syntax tree."""
+        """Return the parents of a node in the syntax tree. A rewriting may have put one node in several places."""
         return [node for node in nodes if part in ast.iter_child_nodes(node)]
 
     def is_only_tested(variable: str) -> bool:
@@ -39,6 +42,7 @@ def is_only_tested_for_none(expression: ast.expr, function: FunctionType) -> boo
         return all(_is_none_test(user) or _target_of(user) is name for name in mentions for user in users_of(name))
 
     def is_harmless(user: ast.AST) -> bool:
+        """Return whether this parent of the expression tests it for None, or assigns it to such a variable."""
         target = _target_of(user)
         return is_only_tested(target.id) if target else _is_none_test(user)
 

@@ -1,11 +1,14 @@
 """The table of the built-in and standard-library functions that a model may call, each with its *handler*.
 
-A handler is the symbolic version of its function. It gets the evaluator and the symbolic arguments, and returns a
-symbolic value. So `any(V[p] > 0 for p in S)` calls the handler of `any`, which returns `exists p: S(p) and V(p) > 0`.
+The prover runs a model's code on unknown values, to obtain SMT formulas. A handler is the symbolic version of its
+function. It gets the evaluator and the symbolic arguments, and returns a symbolic value. So `any(V[p] > 0 for p in S)`
+calls the handler of `any`, which returns `exists p: S(p) and V(p) > 0`.
 
 To support another function, add a row to `BUILTINS`, and a row to `KEYWORDS` if it takes keyword arguments. The
 signature of the handler says which calls are understood. A handler must not change an object. Where Python could raise
-an error, it calls `evaluator.require`, and where it has no exact formula, it raises Unsupported.
+an error, it calls `evaluator.require`, which leaves a side condition to the proof. Where it has no exact formula, it
+raises Unsupported. `evaluator.members(x)` and `iterate` give the items of an iterable; only the former may repeat those
+of a set.
 """
 
 from __future__ import annotations
@@ -152,10 +155,11 @@ def call_builtin(evaluator: Evaluator, function: Value, args: list[Value], keywo
     handler, name = partial(handlers[0], evaluator), sym.describe(function)
     if unknown := keywords.keys() - KEYWORDS.get(function, set()):
         raise Unsupported(f"{name} gets the keyword argument {min(unknown)}", "pass arguments by position")
+    # `zip(*rows)` with an unknown number of rows.
     if function is zip and len(args) == 1 and isinstance(args[0], StarArgument):
         return transpose_rows(evaluator, args[0].items)
     if function is iter and len(args) == 2:
         raise Unsupported("iter gets a function and a sentinel", "write `while (item := take()) is not None:`")
-    bind_arguments(handler, name, args, keywords)
-    with evaluator.read_only(f"in a call of {name}"):
+    bind_arguments(handler, name, args, keywords)  # refuses arguments that do not fit the handler's signature
+    with evaluator.read_only(f"in a call of {name}"):  # a callback, such as `key`, must change no object either
         return handler(*args, **keywords)

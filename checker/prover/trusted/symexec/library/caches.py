@@ -1,11 +1,14 @@
-"""Calls of functions under `functools.cache` or `lru_cache`. The evaluator ignores the cache, and runs the function.
+"""Calls of functions under `functools.cache` or `lru_cache`, while the prover runs a model's code on symbolic values.
 
-That is exact under three conditions, which this module checks:
+The evaluator ignores the cache, and runs the function. That is exact under three conditions, which this module checks:
 
 - The cache holds no stale result, as it does after a global has changed that the function reads.
 - The cache cannot take one argument for another. It finds the result of `f(True)` when asked for `f(1)`; such values
   are *confusable*.
 - No caller changes a result, which all callers share.
+
+If one may fail, Unsupported is raised, and the model is not proved. A cached method has the `Model`, the user's
+algorithm object, among its arguments. The `translation` keeps what is known of each cache across all calls.
 """
 
 from __future__ import annotations
@@ -37,7 +40,7 @@ def call_cached(evaluator: Evaluator, function: Any, args: list[Value], keywords
     result = evaluator.call(function.__wrapped__, args, keywords)
     if any(isinstance(part, OneShotIterator) for part in components(result)):
         raise Unsupported("an iterator is cached", "return a tuple")
-    return as_constant(result)
+    return as_constant(result)  # marks its objects, so that changing them is refused
 
 
 def _require_cacheable(translation: Translation, function: Any, arguments: SymTuple) -> None:
@@ -54,8 +57,9 @@ def _require_cacheable(translation: Translation, function: Any, arguments: SymTu
 
 
 def _record_key(translation: Translation, function: Any, arguments: SymTuple) -> SymTuple:
-    """Record and return the arguments as the cache compares them."""
+    """Return the arguments as the cache compares them, and keep them as the sample for their combination of types."""
     key = tuple_of(*(_fields_of(x) if isinstance(x, Model) else x for x in arguments.items))
+    # The type of a part is its Python class (`kind`), or for an SMT term its `sort`.
     signature = tuple(getattr(x, "kind", None) or getattr(x, "sort", None) for x in components(key))
     translation.cache_arguments.setdefault(function, {})[signature] = key
     return key
@@ -74,6 +78,7 @@ def _fields_of(model: Model) -> SymTuple:
 
 
 def _symbolic_or_none(value: Any) -> Value:
+    """Convert a concrete argument or field to a symbolic value; None if its type has no translation."""
     with suppress(Unsupported):  # translated code cannot read such a value
         return _fields_of(value) if isinstance(value, Model) else to_symbolic(value)
     return None

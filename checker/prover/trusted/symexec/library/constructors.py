@@ -1,9 +1,14 @@
-"""The constructors of the special dicts: `dict.fromkeys`, `OrderedDict`, `Counter` and `defaultdict`.
+"""The prover's symbolic versions of `dict.fromkeys`, `OrderedDict`, `Counter` and `defaultdict`.
 
-Each gives a symbolic dict. A Counter or a defaultdict also has a `Default`, which describes the value of a missing key:
+The prover runs a model's code on symbolic values, to obtain SMT formulas. Each function here gives a symbolic dict, a
+`SymCollection` of pairs (key, value). A Counter or a defaultdict also has a `Default`, a pair of its class and a
+description of the value of a missing key:
 
-    Counter()           an empty dict with Default(Counter, 0)
-    defaultdict(set)    an empty dict with Default(defaultdict, set)
+    Counter()                       an empty dict with Default(Counter, 0)
+    defaultdict(set)                an empty dict with Default(defaultdict, set)
+    defaultdict(lambda: [0] * n)    an empty dict with Default(defaultdict, PerProcess(list, is_padded=False))
+
+n is the number of processes; `[0] * (n + 1)` is called *padded*. A call with no exact translation raises Unsupported.
 """
 
 from __future__ import annotations
@@ -32,6 +37,7 @@ def dict_from_keys(evaluator: Evaluator, keys: Value, value: Value = None, /) ->
 
 def make_ordered_dict(evaluator: Evaluator, source: Value = EMPTY_TUPLE, /) -> SymCollection:
     """Evaluate `OrderedDict(source)` as a plain dict: the order of neither is tracked."""
+    # From now on `==` on dicts is refused, since it would compare the order of two OrderedDicts.
     evaluator.translation.look_alikes.add(OrderedDict)
     return to_dict(evaluator, source)
 
@@ -46,23 +52,32 @@ def make_counter(evaluator: Evaluator, source: Value = EMPTY_TUPLE, /) -> SymCol
 
 
 def make_defaultdict(evaluator: Evaluator, factory: Value, source: Value = EMPTY_TUPLE, /) -> SymCollection:
-    """Evaluate `defaultdict(factory, source)`. The factory must give a constant that is empty or all zero."""
+    """Evaluate `defaultdict(factory, source)`. The factory must give a constant that is empty or all zero.
+
+    Python calls the factory for each missing key. Here it is called once, and a `Default` takes its place afterwards.
+    """
     value = evaluator.call(factory, [], {})
-    is_steady = not isinstance(factory, Closure) or factory.reads_only_parameters()
-    # Guess the `Default` from one result of the factory. The checks below refuse the call if the guess is wrong.
-    if isinstance(value, Term):
-        default = sym.Default(defaultdict, value if value in (smt.ZERO, smt.FALSE) else smt.ZERO)
-    elif sym.is_vector(value) or sym.is_padded(value):
-        default = sym.Default(defaultdict, sym.PerProcess(value.kind, value.padded))
-    else:
-        default = sym.Default(defaultdict, getattr(value, "default", None) or getattr(value, "kind", tuple))
-    # The factory must return a new object each time, and the same value as `default` describes.
-    is_new = not any(x.serial < evaluator.heap.barrier for x in find_sites(value))
-    is_zero = sym.terms_of(value) == sym.terms_of(default_value(default))
-    is_known = isinstance(value, Term) or sym.is_a(value, dict, *sym.SEQUENCES, *SETS)
-    is_steady = is_steady and not isinstance(factory, BoundMethod)
-    if not (
-        is_steady and is_new and is_known and is_zero and infer_shape(value) == infer_shape(default_value(default))
-    ):
+    default = _guess_default(value)
+
+    # Later calls must give the same: a lambda may read no variable that changes, and a method could read its object.
+    is_constant = not isinstance(factory, Closure) or factory.reads_only_parameters()
+    is_constant = is_constant and not isinstance(factory, BoundMethod)
+    # Each call must give a new object. Objects are numbered, and those from before this call lie below the `barrier`.
+    is_new = not any(site.serial < evaluator.heap.barrier for site in find_sites(value))
+    # The guess must describe the value exactly: with the same SMT terms, and with the same type (shape).
+    has_same_terms = sym.terms_of(value) == sym.terms_of(default_value(default))
+    is_supported = isinstance(value, Term) or sym.is_a(value, dict, *sym.SEQUENCES, *SETS)
+    fits = is_constant and is_new and is_supported and has_same_terms
+    if not fits or infer_shape(value) != infer_shape(default_value(default)):
         raise Unsupported("the default of a defaultdict is not 0 or empty", "use a dict, and .get(key, default)")
     return sym.with_default(to_dict(evaluator, source), default)
+
+
+def _guess_default(value: Value) -> sym.Default:
+    """Return the `Default` that describes one result of a factory, if any does. The caller checks that."""
+    if isinstance(value, Term):
+        return sym.Default(defaultdict, value if value in (smt.ZERO, smt.FALSE) else smt.ZERO)
+    if sym.is_vector(value) or sym.is_padded(value):
+        return sym.Default(defaultdict, sym.PerProcess(value.kind, value.padded))
+    # A nested Counter or defaultdict is described by its own Default, and another collection by its class (`kind`).
+    return sym.Default(defaultdict, getattr(value, "default", None) or getattr(value, "kind", tuple))

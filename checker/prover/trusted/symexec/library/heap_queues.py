@@ -1,11 +1,14 @@
-"""The functions of `heapq`. (The module `values.heap` is about something else: the identity of objects.)
+"""The functions of `heapq`, as SMT formulas for the prover. (`values.heap` is about the identity of objects instead.)
 
-A heap is a list of unknown order with the flag `is_heap`, which any other change of the list clears. Only its first
+A list of unknown length, a `SymCollection`, is a union of *branches*, each a comprehension `item for bound if test`. A
+heap is such a list with the flag `is_heap`, which any other change of the list clears. Of its order, only the first
 item is known. The *priority* of an item consists of the numbers with which it begins.
 
     heappush(Q, (t, packet))    the items of Q, and one more
     Q[0]                        the item with the least priority; proof obligation: no two priorities are equal
     heappop(Q)                  that item, and Q keeps the items with another priority
+
+A proof obligation is a side condition that `evaluator.require` leaves to the proof.
 """
 
 from __future__ import annotations
@@ -30,6 +33,7 @@ from ..values.item_order import leading_numbers
 from ..values.preconditions import order_key
 
 NO_TIES = "the entries of a heap differ in the numbers with which they begin"
+"""The description of the obligation that no two priorities are equal."""
 
 
 def call_heapq(evaluator: Evaluator, function: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
@@ -66,11 +70,13 @@ def least_item(evaluator: Evaluator, value: SymCollection) -> Value:
     evaluator.require(sym.to_bool(value), "there is a first item")
     ties = map_items(evaluator, value, lambda item: sym.has_several(_same_priority(value, item)))
     evaluator.require(smt.not_(sym.any_item(ties, sym.to_bool)), NO_TIES)
+    # `evaluator.choices` lets fresh variables stand for the least item, which is easier for Z3. It exists only in a
+    # model that stores queues, and does not work within a loop (`depth`). Otherwise, use a term for the minimum.
     if evaluator.choices is None or evaluator.depth:
         keyed = map_items(evaluator, value, lambda item: sym.tuple_of(_priority(item), item))
         with evaluator.assuming(sym.to_bool(value)):
             return sym.value_of(find_best_item(evaluator, "min", keyed, _first))
-    # The least item of each branch is chosen by the solver, and these are compared.
+    # Each branch gives the formula "it has an item" and its least item. Keep the least of those that exist.
     (has, least), *others = (evaluator.choices.least(b, partial(_comes_before, evaluator)) for b in sym.branches(value))
     for is_there, other in others:
         least = sym.merge(smt.and_(is_there, smt.implies(has, _comes_before(evaluator, other, least))), other, least)
@@ -79,6 +85,7 @@ def least_item(evaluator: Evaluator, value: SymCollection) -> Value:
 
 
 def _same_priority(heap: SymCollection, item: Value) -> tuple[sym.Branch, ...]:
+    """Return the branches of the heap's items that have the priority of this item, which includes itself."""
     return sym.filter_branches(heap, lambda other: sym.equal(_priority(other), _priority(item)))
 
 

@@ -1,7 +1,8 @@
 """Intrinsics: functions of the evaluator that only rewritten code calls, never a model itself.
 
-The package `rewriting` changes syntax trees, and knows no values. Where a rewriting is exact only for certain values,
-it inserts the call of an intrinsic, which raises Unsupported for the others:
+Before the prover executes a model's code symbolically, the package `rewriting` simplifies loops over a *queue*, a list
+or deque of waiting messages. It changes syntax trees, and knows no values. Where a rewriting is exact only for certain
+values, it inserts the call of an intrinsic, which raises Unsupported for the others:
 
     for i, p in enumerate(Q):     enter_queue(Q, ...)     # Q must be a list or a deque
         if ready(p):              snapshot = list(Q)
@@ -10,6 +11,10 @@ it inserts the call of an intrinsic, which raises Unsupported for the others:
                                           remove_indexed(Q, snapshot, p)    # Q must still equal the snapshot
 
 The arguments are symbolic values, so a flag such as `is_rotated` is the term TRUE or FALSE.
+
+Some intrinsics restrict access to mutable objects through `evaluator.heap`. It keeps the contents of an object in
+*slots*, hidden variables: one for a collection, or one for each field. `origin.site.initial` lists the slots of a
+value's object, and `find_ancestors` gives the sites (identities) of all objects that the value may be.
 """
 
 from __future__ import annotations
@@ -39,19 +44,25 @@ def require_builtins(evaluator: Evaluator, *names: str) -> None:
 
 
 def require_current_function(evaluator: Evaluator, callee: Value, is_method: Value) -> None:
-    """Raise Unsupported unless a recursive call reaches the function that is running, and not an override."""
+    """Raise Unsupported unless a recursive call reaches the function that is running, and not an override.
+
+    The call has been rewritten as a loop. `is_method` says whether it was written as `self.name(...)`.
+    """
     is_bound = isinstance(callee, BoundMethod)
     function = callee.function if is_bound else callee
     is_same = function is evaluator.scope.function and not evaluator.scope.outer
     if not is_same or is_bound != (is_method is smt.TRUE):
         raise Unsupported("a recursive call may reach another function", RECURSION_ADVICE)
-    evaluator.translation.hypotheses.add(
-        hypotheses.SHALLOW_RECURSION
-    )  # the loop that replaces the recursion has no limit
+    # The loop has no recursion limit, so the proof reports the assumption that Python does not reach it.
+    evaluator.translation.hypotheses.add(hypotheses.SHALLOW_RECURSION)
 
 
 def enter_queue(evaluator: Evaluator, queue: Value, kind: type | None, is_rotated: Value) -> None:
-    """Check the class of a queue. Forget its order if the loop may leave it rotated."""
+    """Check that the queue has the class `kind`; for None, a list or a deque.
+
+    `is_rotated` says that the original loop pops and appends entries, and may stop halfway. The order of the queue is
+    then forgotten, so that the proof covers every order.
+    """
     if not sym.is_a(queue, *([kind] if kind else [list, deque])) or getattr(queue, "is_heap", False):
         raise Unsupported(f"{sym.describe(queue)} is searched as a queue", BUFFER_LOOP)
     if is_rotated is smt.TRUE:
@@ -67,6 +78,7 @@ def hide_queue(evaluator: Evaluator, queue: Value, is_read_only: Value) -> None:
     heap = evaluator.heap
     heap.hidden = frozenset(slot for one in sym.origins_of(queue) for slot in one.site.initial)
     if is_read_only is smt.TRUE:
+        # Objects are numbered, and those below the `barrier` may not change. `count` is the number of the next one.
         evaluator.barrier_before_queue = heap.barrier, heap.barrier_reason
         heap.barrier, heap.barrier_reason = heap.count, "although the loop does not start its count again"
 
@@ -105,10 +117,9 @@ def _require_unchanged(before: Value, after: Value) -> None:
 
 
 def hide_field(evaluator: Evaluator, owner: Value, name: str, is_hidden: Value) -> None:
-    """Forbid or allow the use of a record's field.
+    """Forbid or allow the use of the field `name` of an object. A slot in `heap.write_only` cannot be read.
 
-    A loop that `while_rewriting` has changed gives the field other values than Python does, so its body must not
-    see it.
+    A rewritten loop removes entries from that field earlier than Python does, so its body must not see it.
     """
     origins = sym.origins_of(owner)
     if len(origins) != 1 or name not in field_names(owner.kind) or not origins[0].site.record:
@@ -120,7 +131,10 @@ def hide_field(evaluator: Evaluator, owner: Value, name: str, is_hidden: Value) 
 
 
 def require_one_name(evaluator: Evaluator, value: Value) -> None:
-    """Raise Unsupported if several variables of the current function may refer to this object."""
+    """Raise Unsupported if several variables of the current function may refer to this object.
+
+    A rewritten loop removes items from this set earlier than Python does, which another name for it could observe.
+    """
     heap, own = evaluator.heap, find_ancestors(value)
     variables = [evaluator.resolve(x) for name, x in evaluator.scope.variables.items() if name not in heap.sites]
     if sum(any(not own.isdisjoint(site.ancestors) for site in find_sites(x)) for x in variables) > 1:

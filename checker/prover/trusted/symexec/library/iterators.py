@@ -1,6 +1,7 @@
-"""`range`, `zip`, `map`, `filter`, `next` and the functions of `itertools`.
+"""The prover's symbolic versions of `range`, `zip`, `map`, `filter`, `next` and the functions of `itertools`.
 
-A collection of unknown size is a union of *branches*, each a comprehension `item for bound if test`. A *vector* has one
+They run on unknown values, and give SMT terms. A `SymTuple` has a known number of `items`. A collection of unknown
+size, a `SymCollection`, is a union of *branches*, each a comprehension `item for bound if test`. A *vector* has one
 item for each of the n processes, and a *padded* one has a further item in front. `RANK(p)` is the number of process p.
 
     range(1, n + 1)    the vector whose item for p is RANK(p)
@@ -8,6 +9,9 @@ item for each of the n processes, and a *padded* one has a further item in front
     zip(V, W)          the vector whose item for p is (V(p), W(p))
 
 The items of an iterator are computed at once. `make_iterator` wraps them, so that a second use is refused.
+
+The order of a collection is known only if a flag says so: `ascending` (by value), `by_variables` (by the bound
+variables) or `ordered` (branch after branch). MISSING marks an argument that was not given.
 """
 
 from __future__ import annotations
@@ -31,6 +35,7 @@ from ..values.scopes import OneShotIterator, Slice
 def make_range(evaluator: Evaluator, first: Value, second: Value = MISSING, step: Value = smt.ONE, /) -> SymCollection:
     """Evaluate `range`. A range of n numbers, for n processes, is a vector; a descending one loses its order."""
     start, stop = map(sym.to_int, (smt.ZERO, first) if second is MISSING else (first, second))
+    # The analysis of how large numbers can get must know that a quantified variable can be as large as these ends.
     evaluator.translation.magnitudes.note_stored(magnitudes.KEYS, start, stop)
     if step is smt.constant(-1):
         return SymCollection(range, make_range(evaluator, smt.plus(stop, 1), smt.plus(start, 1)).branches)
@@ -40,7 +45,7 @@ def make_range(evaluator: Evaluator, first: Value, second: Value = MISSING, step
         return sym.vector(range, lambda p: smt.plus(smt.RANK(p), start.data - 1))
     if start is smt.ZERO and stop is smt.plus(smt.PROCESS_COUNT, 1):  # range(n + 1)
         return sym.pad(start, sym.vector(range, lambda p: smt.RANK(p)))
-    # A final part of range(n) or of range(1, n + 1) is indexed by processes too.
+    # A final part of range(n) or of range(1, n + 1) gets a process as its variable too. `stop` is `base + offset`.
     base, offset = smt.split_offset(stop)
     if start.op == "const" and base is smt.PROCESS_COUNT and 0 <= offset <= min(start.data, 1):
         p = smt.fresh(smt.PROCESS)
@@ -92,7 +97,8 @@ def transpose_rows(evaluator: Evaluator, rows: SymCollection) -> Value:
 def map_function(evaluator: Evaluator, function: Value, /, *iterables: Value) -> Value:
     """Evaluate `map(function, *iterables)`."""
     rows = iterate(evaluator, zip_items(evaluator, *iterables))
-    with evaluator.iterating(iterables[0]):  # dicts cannot be paired, so a dict is the only iterable
+    # The function must not add keys to a defaultdict that is being iterated. `zip_items` accepts a dict only alone.
+    with evaluator.iterating(iterables[0]):
         return make_iterator(
             evaluator, map_items(evaluator, rows, lambda row: evaluator.call(function, list(row.items), {}))
         )
@@ -155,14 +161,19 @@ def product_pairs(evaluator: Evaluator, *iterables: Value, repeat: Value = smt.O
 
 
 def process_combinations(evaluator: Evaluator, iterable: Value, size: Value, /) -> Value:
-    """Evaluate `combinations` of all processes: one tuple for each set of processes of this size."""
+    """Evaluate `combinations` of all processes: one tuple for each set of processes of this size.
+
+    The bound variable has the sort GROUP, whose values are sets of processes.
+    """
     items, group = iterate(evaluator, iterable), smt.fresh(smt.GROUP)
     if not sym.is_vector(items) or items.branches[0].item is not smt.RANK(*items.branches[0].bound):
         raise Unsupported("combinations are made of something other than all processes", "write nested loops")
     evaluator.require(smt.le(smt.ZERO, size := sym.to_int(size)), "the size is not negative")
     members = sym.group_members(group, tuple)
     fits = smt.eq(size, count := evaluator.length(members))
-    if number := smt.as_process(size):  # the same again, solved for the variable of a range
+    # If the size is RANK(p) + offset, as in `for size in range(n)`, add the same equation solved for p. That lets the
+    # simplifier eliminate p.
+    if number := smt.as_process(size):
         fits = smt.and_(fits, smt.eq(number.process, smt.process_of(smt.plus(count, -number.offset))))
     return make_iterator(evaluator, SymCollection(tuple, (Branch((group,), fits, members),)))
 

@@ -1,11 +1,16 @@
 """Chooses the handler for a call of anything that is not a Python function of the model.
 
-Most such functions have a row in `builtin_table`, and those of NumPy in `numpy_functions`. The others are recognised
-here, because they form families or change objects:
+The prover runs a model (a user's algorithm) on symbolic values. It inlines the model's own functions, and has a
+*handler*, a symbolic version, for each library function that it supports. Any other call raises Unsupported. Most
+handlers have a row in `builtin_table`, and those of NumPy in `numpy_functions`. The others are recognised here, because
+they form families or change objects:
 
     State(clock, log)            the class of a record, that is, of an object with fixed fields
     set.union(a, b)              a method that is called through its class
     heapq.heappush(queue, x)     a function that changes its argument
+
+The `kind` of a symbolic value is its Python class. A dict whose keys are fixed strings is treated as a record too, a
+*keyed record*, so that its values can have different types.
 """
 
 from __future__ import annotations
@@ -62,6 +67,7 @@ def call_library(evaluator: Evaluator, function: Value, args: list[Value], keywo
         return make_keyed_record(dict(zip(field_names(args[0].kind), args[0].items, strict=True)) | keywords)
     if type(function) is MethodDescriptorType and args and sym.is_a(args[0], function.__objclass__):
         receiver, *others = args  # as in `set.union(a, b)`
+        # `default` marks a Counter or a defaultdict, whose own method may differ from that of dict.
         if getattr(receiver, "default", None):
             raise Unsupported(f"a method of dict is applied to {sym.describe(receiver)}", "call its own method")
         return evaluator.call_method(receiver, function.__name__, others, keywords)
@@ -73,6 +79,7 @@ def call_library(evaluator: Evaluator, function: Value, args: list[Value], keywo
     if _is_among(function, _replace_functions()):
         _require_own_library(function, args)
         return replace_declared_fields(evaluator, *args, **keywords)
+    # Tell an enclosing `try` of the StopIteration here, since it gets no errors from within `call_builtin`.
     if function is next and len(args) == 1 and isinstance(args[0], OneShotIterator) and not args[0].spent:
         evaluator.raise_unless(sym.to_bool(args[0].items), StopIteration)
     return call_builtin(evaluator, function, args, keywords)

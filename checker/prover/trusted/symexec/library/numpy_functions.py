@@ -1,12 +1,15 @@
-"""The functions of NumPy: a table from their names to their handlers, and the handlers.
+"""The functions of NumPy that a provable model may call: a table from their names to their handlers, and the handlers.
 
-An array has one number for each process, or one such row (see `operations.array_values`):
+The prover runs a model's code on unknown values, for any number n of processes. A *handler* is the symbolic version of
+a function. It gets the evaluator and the arguments of the call, and its signature says which calls are understood. An
+array has one SMT term for each process, or one such row:
 
     np.zeros(n, dtype=np.int64)    the array whose item for process p is 0
     np.maximum(V, W)               the array whose item for process p is max(V(p), W(p))
     np.all(V <= W)                 the formula `forall p: V(p) <= W(p)`
 
-A handler gets the evaluator and the arguments of the call. Its signature says which calls are understood.
+`map_array` applies a function to each number of an array, and `elementwise` to those of several, with broadcasting.
+Items are of the SMT sorts INT or BOOL. NumPy's default type, float, is refused by `sort_of_dtype`.
 """
 
 from __future__ import annotations
@@ -68,6 +71,7 @@ def _as_typed_array(evaluator: Evaluator, source: Value, /, dtype: Value = None)
 
 
 def _where(evaluator: Evaluator, test: Value, a: Value, b: Value, /) -> Value:
+    """Evaluate `np.where(test, a, b)`."""
     return _require_array(elementwise(evaluator, _choose, *map(partial(as_array, evaluator), (test, a, b))))
 
 
@@ -88,10 +92,12 @@ def _reduce_array(evaluator: Evaluator, name: str, array: Value, /, axis: Value 
     """Evaluate `np.all`, `np.any`, `np.sum`, `np.max` or `np.min`."""
     array = as_array(evaluator, array)
     if axis is not None and array_dimensions(array) == 2 and axis in (smt.ZERO, smt.ONE):
+        # Reduce each row, or each column as a row of the transposed matrix. `branches` holds the items of an array.
         rows = array if axis is smt.ONE else transpose_array(evaluator, array)
         return replace(rows, branches=map_items(evaluator, rows, partial(_reduce_array, evaluator, name)).branches)
     if axis is not None:
         raise Unsupported(f"{name} gets an axis other than 0 or 1 of a matrix", "leave out `axis`")
+    # Without an axis, flatten the array and apply Python's function of the same name.
     items = sym.tuple_of(array) if isinstance(array, Term) else iterate(evaluator, array)
     for _ in range(array_dimensions(array) - 1):
         items = flatten(items)
@@ -180,7 +186,11 @@ def is_numpy_function(function: Value) -> bool:
 
 
 def call_numpy(evaluator: Evaluator, function: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
-    """Evaluate a call of a function of NumPy. From now on, any number of the model may be one of NumPy's."""
+    """Evaluate a call of a function of NumPy.
+
+    From now on, any number of the model may be one of NumPy's, which the formulas do not tell from Python's. The
+    operations in which they differ are then refused, and the proof reports the assumption that no int64 overflows.
+    """
     evaluator.translation.look_alikes.add(np.integer)
     evaluator.translation.hypotheses.add(hypotheses.NO_OVERFLOW)
     if function.__name__ not in NUMPY_FUNCTIONS:

@@ -1,9 +1,15 @@
-"""`isinstance`, `type`, `getattr`, and the getters of the module `operator`.
+"""The prover's symbolic versions of `isinstance`, `type`, `getattr`, and the getters of the module `operator`.
 
-The class of a symbolic value is known during the translation, so a test of it is usually a constant:
+The prover runs a model's code on symbolic values. Their contents are unknown, but their classes are known, so a test of
+the class is usually a constant formula:
 
     isinstance(packet, Packet)    True
     isinstance(entry, tuple)      the formula "entry is not None", if the entry is a tuple or None
+
+A `Term` is an SMT integer or Boolean, an `EnumWord` a member of an Enum, and a `Maybe` its `value` if its `test` holds
+and else None. A `SymTuple` (known length) and a `SymCollection` (unknown size) have their class in `kind`, with two
+exceptions. A Counter or a defaultdict has it in `default.kind`. A dict with fixed string keys, or a SimpleNamespace,
+has a stand-in class, a `KeyedRecord`, whose attribute `real` is the true one.
 """
 
 from __future__ import annotations
@@ -30,6 +36,7 @@ from ..values.constants import to_symbolic
 def is_instance(evaluator: Evaluator, value: Value, classes: Value, /) -> Term:
     """Evaluate `isinstance(value, classes)`."""
     kinds = classes.items if isinstance(classes, SymTuple) and classes.kind is tuple else (classes,)
+    # Another metaclass may define its own test. An OrderedDict is represented as a dict, and cannot be told from one.
     if all(type(kind) in (type, EnumType) or _is_plain_abc(kind) for kind in kinds) and OrderedDict not in kinds:
         if value is None or type(value) is str or isinstance(value, EnumWord):
             return smt.constant(isinstance(getattr(value, "member", value), kinds))

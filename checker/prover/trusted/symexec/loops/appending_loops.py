@@ -1,21 +1,28 @@
-"""A loop strategy for a `for` loop over a queue that reads a list to which it appends.
+"""Translates a `for` loop that reads a list to which it appends, for a *queue* of items: of unknown length, in order.
 
     for m in packet.control:
         if m not in past:      # the other iterations add other messages, so this test could be made before the loop
             past.append(m)
 
-The body is executed for an arbitrary item, from the values before the loop, and its *additions* are recorded. It is
-then executed again, with the additions of all earlier items in place. If Z3 shows that it adds the same, then by
-induction every iteration does, and the loop appends all these additions in the order of its items.
+The prover cannot unroll the loop. It executes the body symbolically for an arbitrary item, from the values before the
+loop, and records its *additions*. It then executes the body again, with the additions of all earlier items in place. If
+Z3 shows that it adds the same, then by induction every iteration does, and the loop appends all these additions in the
+order of its items. Any other loop is left to the evaluator.
 
-Any other loop is left to the evaluator. A `Branch` is a comprehension `item for bound if test`, and a *slot* is a
-hidden variable with the contents of a mutable object (see `values.heap`).
+`AppendingLoops` is an `Extension` of the evaluator: a method `on_x` takes over the operation x, and calls `proceed` for
+the usual behaviour. Undoing an execution means restoring three things: the variables, the `obligations` (side
+conditions for the proof), and the log of changed objects, `heap.writes`.
+
+A collection consists of *branches*, each a comprehension `item for bound if test`. In a queue (`ordered`), the
+predicate `ahead` of a branch says which of two items comes first. The contents of a mutable object are in *slots*,
+hidden variables. Its *site* is its identity, and sites have serial numbers in the order of their creation.
 """
 
 from __future__ import annotations
 
 import ast
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -47,10 +54,15 @@ class _Recording:
     """What one iteration adds to the objects and the variables that are older than it."""
 
     scope: Scope
-    names: set[str]  # the variables that hold a tuple or a frozenset before the loop, and that its body assigns
+    """The scope of the function that has the loop."""
+    names: set[str]
+    """The variables that hold a tuple or a frozenset before the loop, and that its body assigns."""
     first_site: int
+    """The serial number of the first object that the iteration may create."""
     outer_path: Term
+    """The condition under which the loop is reached."""
     bound: tuple[Term, ...]
+    """The SMT variables that stand for the item of the iteration."""
     additions: Additions = field(default_factory=dict)
     writers: dict[str, Callable[[Value], None]] = field(default_factory=dict)
     """For each variable or slot, a function that gives it a new value."""
@@ -61,38 +73,42 @@ class AppendingLoops(Extension):
 
     def __init__(self) -> None:
         self._recording: _Recording | None = None
+        """Set while the body of a loop is being executed and recorded."""
 
     def on_execute_loop(self, proceed: Proceed[Flow], node: ast.For, items: Value, source: LoopSource) -> Flow:
-        """Execute a loop over a list of messages by its additions, if that is possible."""
+        """Execute a loop over a queue by its additions if that is possible, and otherwise as usual."""
         has_exit = any(isinstance(n, ast.Break | ast.Return) for n in walk_scope(node.body))
         is_queue = isinstance(items, SymCollection) and items.ordered
-        if is_queue and not (has_exit or self._recording or self.evaluator.depth or self.evaluator.loop_variables):
-            variables, obligations, writes = (
-                dict(self.evaluator.scope.variables),
-                len(self.evaluator.obligations),
-                len(self.evaluator.heap.writes),
-            )
-            try:
-                for branch in sym.branches(items):
-                    self._append_for_all(node, branch)
-                if not disturbs_source(
-                    self.evaluator, node, source, {one.slot for one in self.evaluator.heap.writes[writes:]}
-                ):
-                    return FALLS_THROUGH
-            except (_NotIndependent, Unsupported):
-                pass
-            self.evaluator.scope.variables = variables
-            del self.evaluator.obligations[obligations:], self.evaluator.heap.writes[writes:]
+        is_inner_loop = self._recording or self.evaluator.depth or self.evaluator.loop_variables
+        if is_queue and not has_exit and not is_inner_loop and self._try_by_additions(node, items, source):
+            return FALLS_THROUGH
         before = self._copy_additions()
         flow = proceed(node, items, source)
+        # If this loop is inside a recorded one, it must add nothing unless it is unrolled (a SymTuple has a known
+        # length). Otherwise its body is executed on trial, and those additions are not the real ones.
         if not isinstance(items, SymTuple) and self._copy_additions() != before:
-            raise _NotIndependent  # an inner loop is summarised by trial executions, whose additions are not real
+            raise _NotIndependent
         return flow
+
+    def _try_by_additions(self, node: ast.For, queue: Value, source: LoopSource) -> bool:
+        """Execute the loop by its additions. If that fails, undo it and return False."""
+        evaluator, heap = self.evaluator, self.evaluator.heap
+        variables = dict(evaluator.scope.variables)
+        first_obligation, first_write = len(evaluator.obligations), len(heap.writes)
+        with suppress(_NotIndependent, Unsupported):
+            for branch in sym.branches(queue):
+                self._append_for_all(node, branch)
+            # The loop must not have changed the collection over which it iterates.
+            if not disturbs_source(evaluator, node, source, {one.slot for one in heap.writes[first_write:]}):
+                return True
+        evaluator.scope.variables = variables
+        del evaluator.obligations[first_obligation:], heap.writes[first_write:]
+        return False
 
     def on_find_raised(
         self, proceed: Proceed[list[Raised]], statement: ast.stmt, handlers: list[ast.ExceptHandler]
     ) -> list[Raised]:
-        """Make the trial execution of a statement in a `try`, and undo what it has recorded."""
+        """Find the errors of a statement in a `try`. That executes it on trial, so undo what it has recorded."""
         before = self._copy_additions()
         found = proceed(statement, handlers)
         if self._recording:
@@ -127,6 +143,7 @@ class AppendingLoops(Extension):
             if not branch.ahead or not self._are_same(first.additions, second.additions):
                 raise _NotIndependent
         self._add(first, lambda added: Branch(branch.bound, added.test, added.item, branch.ahead).freshen())
+        # The other variables that the body assigns hold an error from now on, which reading them raises.
         self.evaluator.scope.variables |= {
             n: order_error(self.evaluator, n) for n in rebound_names(self.evaluator, node) if n not in first.names
         }
@@ -136,6 +153,7 @@ class AppendingLoops(Extension):
         for name, added in recording.additions.items():
             old = self.evaluator.read(name)
             is_ordered = old.kind not in sym.SETS and (sym.is_ordered(old) or is_ordered_dict(old))
+            # Unless it is a set, the result must have a known order. That needs at most one addition in each iteration.
             if old.kind not in sym.SETS and (len(added) > 1 or not is_ordered):
                 raise _NotIndependent
             branches = (*sym.branches(old), *map(for_items, added))
@@ -176,6 +194,7 @@ class AppendingLoops(Extension):
         """Change an object, and record that if it is older than an iteration that is being recorded."""
         recording, origins = self._recording, sym.origins_of(target)
         if recording and any(one.site and one.site.serial < recording.first_site for one in origins):
+            # The target must be one definite object, and not one of a family such as the rows of a matrix.
             (test, site, indexes), *others = origins
             if others or test is not smt.TRUE or indexes != () or part >= len(site.initial):
                 raise _NotIndependent
@@ -191,6 +210,7 @@ class AppendingLoops(Extension):
         _NotIndependent for any other change, such as a removal or a reordering.
         """
         old, outer = self.evaluator.read(name), smt.conjuncts(recording.outer_path)
+        # Counters, defaultdicts (`default`), mutable items and changes within an inner loop are not supported.
         is_plain = sym.is_a(old, tuple, list, dict, *sym.SETS) and sym.is_a(new, old.kind)
         if (
             not is_plain
@@ -206,6 +226,7 @@ class AppendingLoops(Extension):
             raise _NotIndependent
         if any(one.bound for one in added):
             raise _NotIndependent
+        # The condition of the addition is the part of the current path condition that has arisen within the loop.
         path = smt.and_(*(part for part in smt.conjuncts(self.evaluator.path) if part not in outer))
         recording.additions.setdefault(name, []).extend(one._replace(test=smt.and_(path, one.test)) for one in added)
         recording.writers[name] = writer
@@ -220,7 +241,7 @@ class AppendingLoops(Extension):
 
 
 def _canonical(branch: Branch) -> Branch:
-    """Return the branch with standard names for its variables."""
+    """Return the branch with standard names for its variables, so that `==` can compare two branches."""
     names = {x: smt.variable(f"item{i}", x.sort) for i, x in enumerate(branch.bound)}
     item = sym.substitute(branch.item, names)
     return Branch(tuple(names.values()), smt.substitute(branch.test, names), item, branch.ahead)

@@ -6,14 +6,21 @@
 
 `summarise_loop` works in two phases:
 
-1. It executes the body with an empty accumulator, and an unknown value for each loop-carried variable. Which variables
-   these are, and their *shapes* (inferred types), shows only when the body runs. So it repeats that in *rounds*, until
-   nothing new appears.
+1. It executes the body symbolically, with an empty accumulator, and an unknown value for each loop-carried variable.
+   Which variables these are, and their *shapes* (inferred types), shows only when the body runs. So it repeats that in
+   *rounds*, until nothing new appears.
 2. `LoopSummary` derives the effect of all iterations from the last round, and has Z3 confirm that their order is
-   irrelevant. `_apply_summary` gives the variables these final values.
+   irrelevant. `_apply_summary` gives the variables these final values. A variable without such a summary gets an error
+   as its value, so code that reads it is refused. That keeps the prover's formulas exact.
 
-A *slot* is a hidden variable with the contents of a mutable object, and a *site* is where objects are created (see
-`values.heap`). A *cell* defines one SMT function of a value (see `encoding.cells`).
+The items are given by a `Branch`, a comprehension `item for bound if test` over SMT variables. A loop-carried value is
+encoded by uninterpreted SMT functions, such as V(p), and a *cell* is the definition of one of them. An *obligation* is
+a side condition for the proof, such as "the dict has the key".
+
+Mutable objects are managed by `evaluator.heap`. A *slot* is a hidden variable with the contents of one, and is treated
+like any other variable. A *site* is the identity of an object, with a serial number in the order of creation.
+`heap.writes` logs each change with `how` it was made, such as "append". `renew` assigns a value whose objects get new
+sites, and a `Sharing` says which of them may be aliases of each other or of older ones.
 """
 
 from __future__ import annotations
@@ -48,6 +55,7 @@ from .loop_sources import CHANGES_SOURCE, SOURCE_ADVICE, disturbs_source, evalua
 from .loop_summary import LoopSummary
 
 SEVERAL_COLLECTIONS = "the loop goes through several collections in a row", "write one loop for each, or make a set"
+"""The two texts of an error: what was found, and what to write instead."""
 MAX_ROUNDS = 12
 """How often a loop body is executed to find all that it changes. Each round finds one more level of nesting."""
 
@@ -61,6 +69,7 @@ class _LoopEffects:
     shapes: dict[str, shapes.Shape | None] = field(default_factory=dict)
     """The shape of each loop-carried variable or slot; None if it has none, and so cannot be read."""
     sharing: Sharing = field(default_factory=Sharing)
+    """The possible aliases among the objects in the loop-carried values."""
 
     def copy(self) -> _LoopEffects:
         """Return what is known now, to compare with it after another execution of the body."""
@@ -73,39 +82,41 @@ class _Loop:
 
     node: ast.For
     items: SymCollection
-    source: LoopSource
+    source: LoopSource  # the expression after `in`, and the slots on which its items depend (`watched`)
     only_appends: bool  # whether it is one of several branches of a loop, which may only add to accumulators
     prefix: str  # begins the names of the functions that stand for its variables
-    variables: Variables
-    write_only: set[str]
-    first_obligation: int
+    variables: Variables  # all variables and slots before the loop
+    write_only: set[str]  # the slots that are accumulators of enclosing loops, and so cannot be read
+    first_obligation: int  # the number of obligations before the loop
     first_site: int  # objects with this serial number or a higher one are created in the loop
-    first_write: int
+    first_write: int  # the length of `heap.writes` before the loop
     effects: _LoopEffects = field(default_factory=_LoopEffects)
 
 
 class _Round(NamedTuple):
     """One execution of a loop body, for an arbitrary item and arbitrary values of the loop-carried variables."""
 
-    iteration: Branch
+    iteration: Branch  # the arbitrary item, with its variables and their condition
     appended: Variables  # the accumulators, with their values before the loop
     carried: Variables  # the same for the loop-carried variables and slots
     start: Variables  # the arbitrary values with which the latter begin the iteration
     after: Variables  # the values of both at its end; an accumulator has just the added items
     unreadable: Variables  # an error for each changed variable or slot, for the case that it cannot be summarised
     own_sites: range  # the serial numbers of the objects in `start`
-    sharing: Sharing
-    changes_source: bool
-    falls_through: Term
-    breaks: Term
-    returns: list[Exit]
+    sharing: Sharing  # the possible aliases in `after`, also with objects that the iteration has created
+    changes_source: bool  # whether the body may change the collection over which the loop iterates
+    falls_through: Term  # the condition that the iteration does not return
+    breaks: Term  # the condition that it ends with `break`
+    returns: list[Exit]  # its `return` statements, each with its condition (`test`) and its result (`value`)
 
 
 def summarise_loop(
     evaluator: Evaluator, node: ast.For, items: SymCollection, source: LoopSource, only_appends: bool = False
 ) -> Flow:
-    """Execute a loop of unknown length for an arbitrary item, and apply its summary to the variables. Accumulators
-    are only added to; the other changed variables and slots are loop-carried, and start with arbitrary values."""
+    """Execute a loop of unknown length, and give the variables their values after it. Raises Unsupported.
+
+    With `only_appends`, the body may change nothing but accumulators.
+    """
     if not items.branches:
         return FALLS_THROUGH
     heap = evaluator.heap
@@ -132,23 +143,27 @@ def summarise_loop(
 def _execute_round(evaluator: Evaluator, loop: _Loop) -> tuple[_Round, bool]:
     """Execute the body afresh, with the effects known so far. Also return whether it has shown no new effect."""
     scope, heap, effects = evaluator.scope, evaluator.heap, loop.effects
+    # Undo the previous round, and set up the start of an arbitrary iteration.
     del evaluator.obligations[loop.first_obligation :]
     scope.variables, heap.write_only = dict(loop.variables), set(loop.write_only)
     appended, carried = _classify(evaluator, loop.node, effects)
     known = effects.copy()
     start, unreadable = _enter_iteration(evaluator, loop, appended, carried)
     own_sites = range(loop.first_site, heap.count)
+    # If the body changes the source, take the items from its arbitrary contents in this iteration.
     if changes_source := disturbs_source(evaluator, loop.node, loop.source, set(effects.written)):
         loop.items = evaluate_source_again(evaluator, loop.source)
     if not isinstance(loop.items, SymCollection) or (loop.only_appends and (carried or changes_source)):
         raise Unsupported(*((CHANGES_SOURCE, SOURCE_ADVICE) if changes_source else SEVERAL_COLLECTIONS))
 
+    # Execute the body.
     iteration, first_write = _one_branch(loop.items), len(heap.writes)
     with evaluator.assuming(iteration.test, iteration.bound):
         flow = execute_iteration(evaluator, loop.node, iteration.item)
         breaks = smt.or_(*(one.test for one in flow.exits if one.kind is ast.Break))
         falls_through, returns = join_jumps(evaluator, flow, ast.Break)
 
+    # Add what it has changed to the known effects. RENEWED marks the summary of an inner loop, which is no method.
     for write in heap.written_since(first_write, loop.first_site):
         effects.written.setdefault(write.slot, set()).update({write.how} - {RENEWED})
     after = {n: evaluator.resolve(scope.variables.get(n, unreadable[n])) for n in (*carried, *appended)}
@@ -163,19 +178,25 @@ def _execute_round(evaluator: Evaluator, loop: _Loop) -> tuple[_Round, bool]:
 
 
 def _classify(evaluator: Evaluator, node: ast.For, effects: _LoopEffects) -> tuple[Variables, Variables]:
-    """Return the accumulators and the loop-carried variables and slots, with their values before the loop. A slot
-    is left out if its object is part of another value that is carried."""
+    """Return the accumulators, and the loop-carried variables and slots, each with its value before the loop.
+
+    A slot is left out if its object is a part of another value that is carried.
+    """
     variables, targets = evaluator.scope.variables, assigned_names([node.target])
+    # The candidates are all that the body assigns or changes, and that can be read. LOST marks a slot that has become
+    # unreadable because an alias was changed.
     names = [*rebound_names(evaluator, node), *(slot for slot, how in effects.written.items() if LOST not in how)]
-    first = {n: evaluator.read(n) for n in names if not isinstance(variables.get(n, Unsupported("")), Unsupported)}
-    appended = {n: x for n, x in first.items() if _is_accumulator(evaluator, n, x, node, effects.written.get(n, set()))}
-    carried = {n: x for n, x in first.items() if n not in (*appended, *targets)}
+    initial = {n: evaluator.read(n) for n in names if not isinstance(variables.get(n, Unsupported("")), Unsupported)}
+    appended = {
+        n: x for n, x in initial.items() if _is_accumulator(evaluator, n, x, node, effects.written.get(n, set()))
+    }
+    carried = {n: x for n, x in initial.items() if n not in (*appended, *targets)}
     effects.shapes |= {n: _widen_shape(None, x) for n, x in carried.items() if n not in effects.shapes}
     carried = {n: x for n, x in carried.items() if effects.shapes[n]}
     # The loop gives these values new objects. The slots of the objects that are now inside them are left out.
     renewed = carried | {n: x for n, x in appended.items() if n not in evaluator.heap.sites}
     known = Sharing(effects.sharing.ancestors).widen(renewed, smt.FALSE)
-    inside = {n for n in first if n in evaluator.heap.sites and known.covers(evaluator.heap.sites[n])}
+    inside = {n for n in initial if n in evaluator.heap.sites and known.covers(evaluator.heap.sites[n])}
     effects.sharing = effects.sharing.widen({n: x for n, x in renewed.items() if n not in inside}, evaluator.path)
     appended = {n: x for n, x in appended.items() if n not in inside}
     carried = {n: x for n, x in carried.items() if n not in inside}
@@ -186,10 +207,13 @@ def _is_accumulator(evaluator: Evaluator, name: str, value: Value, node: ast.For
     """Return whether the loop only adds to this variable or slot, so that it need not be read."""
     if (site := evaluator.heap.sites.get(name)) is None:
         return sym.is_a(value, tuple, list, *sym.SETS) and only_grows(name, node, evaluator.scope)
+    # A slot must hold a single collection, and neither the field of an object nor all rows of a matrix.
     if site.record or _own_indexes(evaluator, name) or not methods <= set(APPENDING_METHODS):
         return False
     holders = (n for n, x in evaluator.scope.variables.items() if [one.site for one in sym.origins_of(x)] == [site])
     is_unread = name in evaluator.heap.write_only or any(only_grows(n, node, evaluator.scope) for n in holders)
+    # A list that is read after all is refused when that happens. A set can be loop-carried instead, so it counts as an
+    # accumulator only if the syntax shows that the loop never reads it.
     return sym.is_a(value, list, deque) or (sym.is_a(value, set) and is_unread)
 
 
@@ -202,7 +226,11 @@ def _own_indexes(evaluator: Evaluator, name: str) -> tuple[Term, ...]:
 def _enter_iteration(
     evaluator: Evaluator, loop: _Loop, appended: Variables, carried: Variables
 ) -> tuple[Variables, Variables]:
-    """Give the variables their values at the start of an arbitrary iteration; return `start` and `unreadable`."""
+    """Give the variables their values at the start of an arbitrary iteration. Return `start` and `unreadable`.
+
+    These are as in `_Round`. All that the loop changes is first made unreadable. Then the loop-carried variables get
+    arbitrary values, and the accumulators become empty.
+    """
     scope, heap, effects = evaluator.scope, evaluator.heap, loop.effects
     start = {
         n: shapes.arbitrary_value(cast(shapes.Shape, effects.shapes[n]), loop.prefix + n, _own_indexes(evaluator, n))
@@ -239,6 +267,7 @@ def _widen_shape(known: shapes.Shape | None, value: Value) -> shapes.Shape | Non
 def _apply_summary(evaluator: Evaluator, loop: _Loop, body: _Round) -> Flow:
     """Give the variables their values after all iterations, given the last execution of the body."""
     scope, at_end = evaluator.scope, evaluator.scope.variables
+    # Refuse the cases in which it matters which iteration stops the loop. YIELDED has the items of a generator.
     has_break = body.breaks is not smt.FALSE
     if (has_break and body.appended) or (body.returns and (has_break or YIELDED in body.appended)):
         advice = f"choose the item with a comprehension, and handle it outside the loop; for a buffer, {BUFFER_LOOP}"
@@ -248,14 +277,17 @@ def _apply_summary(evaluator: Evaluator, loop: _Loop, body: _Round) -> Flow:
         if site.serial in body.own_sites or (site.serial >= loop.first_site and body.sharing.covers(site)):
             raise Unsupported("the loop both keeps and collects one object", COPY_ADVICE)
     summary = _build_summary(evaluator, loop, body)
-    # This also checks that no iteration changes the item of another.
+    # `in_iteration` restates a term over the values before the loop, and refuses it if another iteration may affect it.
+    # So this also checks that no iteration changes the item of another.
     test, _ = sym.map_terms(sym.tuple_of(body.iteration.test, body.iteration.item), summary.in_iteration).items
 
+    # Whatever the loop changes is unreadable, unless it gets a final value below.
     scope.variables = loop.variables | body.unreadable
     exits = [_summarise_returns(evaluator, body.returns, test, summary, loop.first_site)] if body.returns else []
     for name in body.carried:
         if name in summary.summarised:
             renew(evaluator, name, sym.map_terms(body.start[name], summary.at_end), body.sharing)
+    # Each accumulator gets what one iteration adds, for all items of the loop.
     for name, old in body.appended.items():
         if not sym.is_a(added[name], old.kind):
             raise Unsupported(f"the loop changes the type of {name}", "keep it as it is at first")
@@ -264,6 +296,7 @@ def _apply_summary(evaluator: Evaluator, loop: _Loop, body: _Round) -> Flow:
                 scope.variables[slot] = sym.map_terms(at_end[slot], summary.in_iteration)
         each = body.iteration._replace(test=test, item=sym.map_terms(added[name], summary.in_iteration))
         renew(evaluator, name, _add_items(evaluator, old, flatten(replace(loop.items, branches=(each,)))), body.sharing)
+    # Enclosing loops see one change of each slot by each method, in place of those of the rounds.
     writes = (Write(slot, evaluator.path, how) for slot, ways in loop.effects.written.items() for how in ways or [""])
     evaluator.heap.writes[loop.first_write :] = writes
     return Flow(smt.not_(smt.or_(*(one.test for one in exits))), exits)
@@ -313,6 +346,7 @@ def _summarise_returns(
     """
     bound = summary.iteration.bound
     result = sym.map_terms(sym.merge_cases([(one.test, one.value) for one in returns]), summary.in_iteration)
+    # The result may have objects from before the loop or new ones, but not both. New ones are made unchangeable.
     is_new = {site.serial >= first_site for site in find_sites(result) if site is not CONSTANT}
     if len(is_new) > 1 or any(x in term.free for term in sym.terms_of(result) for x in bound):
         advice = f"return None, True or False there; if the loop searches a buffer, {BUFFER_LOOP}"
@@ -323,7 +357,11 @@ def _summarise_returns(
 
 
 def _keeps_items(items: SymCollection, summary: LoopSummary, methods: list[set[str]]) -> bool:
-    """Return whether a loop that changes its source by these methods still goes through the same positions or keys."""
+    """Return whether a loop that changes its source by these methods still goes through the same positions or keys.
+
+    That holds for a list with one item for each process (`vector`), for items that mention no loop-carried function,
+    and if the loop only assigns to existing keys.
+    """
     symbols = {symbol for term in sym.terms_of(items) for symbol in term.symbols}
     if items.vector or not any(methods) or symbols.isdisjoint(summary.first):
         return True

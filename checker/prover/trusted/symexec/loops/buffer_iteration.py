@@ -1,20 +1,25 @@
-"""A loop strategy that executes one iteration of a buffer loop, along one path through its body.
+"""Executes one iteration of a buffer loop symbolically, along one path through its body.
 
-A *buffer loop* handles the *entries* (records, such as waiting packets) of a set or queue in the process's state:
+The prover makes each such path a step of its transition system. A *buffer loop* handles the *entries* (objects or
+tuples, such as waiting packets) of a collection in the process's state:
 
     while ready := [p for p in buffer if is_deliverable(p)]:
         buffer.remove(ready[0])
 
 Here `ready[0]` is an arbitrary ready entry: a fresh variable p, of which the path's `guard` says that it is in the
-buffer and deliverable. A proof then covers every order in which Python might take the entries. Only for a queue is the
-true first entry taken.
+buffer and deliverable. A proof then covers every order in which Python might take the entries. Only for a *queue*, a
+list whose order is tracked (`ordered`), is the true first entry taken.
 
 `BufferIteration` is an `Extension` of the symbolic evaluator: a method `on_x` takes over the operation x, and calls
 `proceed` for the usual behaviour. The `guard` is the condition under which this path is taken. An *obligation* is a
 side condition that the proof must show. Unsupported is raised for code that cannot be translated soundly.
 
+The base class `ExecutionPath` finds the paths by running the code once for each list of `decisions`. `next_decision`
+takes the next one, and `fork(test)` decides a test and adds it to the guard. `is_certain` says that the current code
+runs exactly once on the path: under no merged `if`, and in no loop of unknown length (`evaluator.depth`).
+
 A `Branch` is a comprehension `item for bound if test`. A *slot* is a hidden variable with the contents of a mutable
-object, and a *site* is where objects are created (see `values.heap`).
+object. A *site* is an object's identity, with a serial number in the order of creation. `heap.writes` logs all changes.
 """
 
 from __future__ import annotations
@@ -22,7 +27,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Collection, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, NamedTuple
 
 from ...smt import terms as smt
 from ...smt.solver import is_valid
@@ -48,8 +53,16 @@ from .paths import ExecutionPath
 ONE_ENTRY_ADVICE = f"handle one entry in each iteration: {BUFFER_LOOP}"
 
 
+class _Watch(NamedTuple):
+    """Collects the `conditions` under which the body of an inner loop assigns the variables `names` of `scope`."""
+
+    scope: Scope
+    names: set[str]
+    conditions: list[Term]
+
+
 class BufferIteration(ExecutionPath):
-    """Executes one path through the `body` of a buffer loop.
+    """Executes one path through the `body` of a buffer loop. `outer` is the path of the method that has reached it.
 
     The body may have an inner loop, as in `for p in ready: deliver(p)`. Handling one such `p` counts as a whole
     iteration of the buffer loop. That is sound if it leaves the other entries of `ready` as they are.
@@ -63,22 +76,28 @@ class BufferIteration(ExecutionPath):
         self.evaluator.scope, self.evaluator.heap = outer.evaluator.scope, outer.evaluator.heap
         self.evaluator.iterators, self.evaluator.is_nested = list(outer.evaluator.iterators), True
         self.body, self.continues = body, False
+        """`continues` says, after `execute_body`, whether the loop goes on with another iteration."""
         self.lasting = lasting
         """The variables that outlive an iteration: they go into the state or the step's results."""
         self._loop_scopes = [outer.evaluator.scope]
+        """The scope of the function with the buffer loop, and that of each inner loop over entries."""
         self._first_site, self._first_write = outer.evaluator.heap.count, len(outer.evaluator.heap.writes)
+        """The numbers of sites and of logged changes when the iteration begins."""
         self._inner_writes = range(0)
         """The positions in `heap.writes` of the changes that a repeated inner loop makes."""
         self.inner_entries: Branch | None = None
         """The entries of an inner loop that may handle more than one of them."""
         self.results: dict[Any, Value] = {}
-        """The value of each variable after the iteration, split into its leaf fields (`loop_variables.PartPath`)."""
+        """The value of each variable after the iteration, field by field: ("s", 1) names `s[1]`. The caller fills it.
+        """
         self._chosen_first_items: dict[int, tuple[Value, Value]] = {}
+        """By the `id` of a collection: that collection, and the entry that was chosen as its first."""
         self._is_trial = False
+        """Whether a statement in a `try` is being executed only to find its errors."""
         self._choices_exist: list[Obligation] = []
         """That each chosen item exists. The guard assumes it, so these obligations outlast a repeated execution."""
-        self._change_tracker: tuple[Scope, int, set[str], list[Term]] | None = None
-        """For `_find_effect`: a scope, a loop depth, variables, and the conditions under which these were changed."""
+        self._watch: _Watch | None = None
+        """Set while `_find_effect` runs."""
 
     def forks_here(self) -> bool:
         """Return whether an `if` forks here: only functions with a loop over the buffer are followed path by path."""
@@ -88,6 +107,7 @@ class BufferIteration(ExecutionPath):
         """Execute the body, and set `continues` to whether the loop goes on after it."""
         reached, exits = self.evaluator.execute_block(self.body)
         self.evaluator.obligations += [one for one in self._choices_exist if one not in self.evaluator.obligations]
+        # On one path, the body must end in one definite way: at its end, by `continue` or by `break`.
         if reached.op != "const" or any(one.kind is ast.Return or one.test is not smt.TRUE for one in exits):
             raise Unsupported("the loop returns in several ways", "leave it with `break`, and return after it")
         self.continues = all(one.kind is ast.Continue for one in exits)
@@ -169,34 +189,31 @@ class BufferIteration(ExecutionPath):
 
     def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
         """Execute one statement. An inner loop over entries takes an arbitrary entry."""
-        if self._change_tracker:  # `_find_effect` asks under which conditions a watched variable is assigned
-            scope, depth, names, paths = self._change_tracker
-            header = node.test if isinstance(node, ast.If) else node
-            is_split = isinstance(node, ast.Try | ast.With)  # its statements come here one by one
-            if (
-                self.evaluator.scope is scope
-                and self.evaluator.depth == depth
-                and not is_split
-                and names.intersection(rebound_names(self.evaluator, header))
-            ):
-                paths.append(self.evaluator.path)
-        if isinstance(node, ast.For) and self.is_certain:
+        if self._watch:
+            self._note_assignment(self._watch, node)
+        if not isinstance(node, ast.For):
+            return proceed(node)
+        if self.is_certain:
             with self.evaluator.read_only("in the head of a loop"):
                 items: Value = None if self._reads_iterator(node) else self.evaluator.evaluate(node.iter)
             has_exit = any(isinstance(n, ast.Break | ast.Return) for n in walk_scope(node.body))
-            if (
-                _are_entries(items)
-                and len(items.branches) == 1
-                and (has_exit or self._has_several_effects(node, items))
-            ):
+            # A loop without an exit that changes only one thing is left to the evaluator, which summarises it.
+            is_over_entries = _are_entries(items) and len(items.branches) == 1
+            if is_over_entries and (has_exit or self._has_several_effects(node, items)):
                 return self._execute_inner_loop(node, items)
-        if (
-            getattr(node, "is_search", False)
-            and isinstance(node, ast.For)
-            and any(sym.branches(self.evaluator.evaluate(node.iter)))
-        ):
+        if _is_rewritten_search(node) and any(sym.branches(self.evaluator.evaluate(node.iter))):
             raise Unsupported("the loop searches a queue that the state does not hold", BUFFER_LOOP)
         return proceed(node)
+
+    def _note_assignment(self, watch: _Watch, node: ast.stmt) -> None:
+        """If this statement of the inner loop assigns a watched variable, record under which condition it runs."""
+        # The statements within an `if`, a `try` or a `with` come here one by one. A deeper loop counts as a whole.
+        own_part = node.test if isinstance(node, ast.If) else node
+        is_in_inner_loop = self.evaluator.scope is watch.scope and self.evaluator.depth == 1
+        if not is_in_inner_loop or isinstance(node, ast.Try | ast.With):
+            return
+        if watch.names.intersection(rebound_names(self.evaluator, own_part)):
+            watch.conditions.append(self.evaluator.path)
 
     def _reads_iterator(self, node: ast.For) -> bool:
         """Return whether the loop takes its items from a variable with an iterator, which a trial would use up."""
@@ -210,16 +227,14 @@ class BufferIteration(ExecutionPath):
         """
         if self.evaluator.scope is not self._loop_scopes[0]:
             return False
-        scope, start, checkpoint = (
-            self.evaluator.scope,
-            len(self.evaluator.heap.writes),
-            len(self.evaluator.obligations),
-        )
+        scope, heap = self.evaluator.scope, self.evaluator.heap
+        first_write, first_obligation = len(heap.writes), len(self.evaluator.obligations)
         before, (entry,) = dict(scope.variables), sym.branches(iterate(self.evaluator, items))
         with suppress(Unsupported), self.evaluator.assuming(entry.test, entry.bound):
             execute_iteration(self.evaluator, node, entry.item)
-        slots = {one.slot for one in self.evaluator.heap.written_since(start, self._first_site)}
-        scope.variables, self.evaluator.obligations[checkpoint:], self.evaluator.heap.writes[start:] = before, [], []
+        slots = {one.slot for one in heap.written_since(first_write, self._first_site)}
+        scope.variables = before
+        del self.evaluator.obligations[first_obligation:], heap.writes[first_write:]
         return len(slots) + sum(name in self.lasting for name in rebound_names(self.evaluator, node)) > 1
 
     def _execute_inner_loop(self, node: ast.For, items: SymCollection) -> Flow:
@@ -238,10 +253,8 @@ class BufferIteration(ExecutionPath):
         scope, targets = self.evaluator.scope, assigned_names([node.target])
         # Assigning a variable that had a value before the loop counts as an effect. The others are temporary.
         live = {name for name, value in scope.variables.items() if not isinstance(value, Unsupported)}
-        watched, start = (
-            live.intersection(rebound_names(self.evaluator, node)).difference(targets),
-            len(self.evaluator.heap.writes),
-        )
+        watched = live.intersection(rebound_names(self.evaluator, node)).difference(targets)
+        first_write = len(self.evaluator.heap.writes)
         temporary = self._mark_unreadable([name for name in rebound_names(self.evaluator, node) if name not in watched])
         scope.variables |= temporary
         has_effect, continues, writes = self._find_effect(node, entry, watched)
@@ -252,7 +265,7 @@ class BufferIteration(ExecutionPath):
         self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not any_effect))
         # If the inner loop may go on after an effect, each further entry is handled by another iteration.
         if repeats := not is_valid(smt.not_(smt.and_(has_effect, continues))):
-            if getattr(node, "is_search", False):
+            if _is_rewritten_search(node):
                 raise Unsupported(
                     "skipping an entry changes something, and the search does not start again", BUFFER_LOOP
                 )
@@ -261,10 +274,12 @@ class BufferIteration(ExecutionPath):
             local = [name for name in rebound_names(self.evaluator, *self.body) if name not in self.lasting]
             scope.variables |= self._mark_unreadable(local)
             self._find_effect(node, entry, watched)  # raises if the body reads one of those variables
+
+        # Now really execute the body, for an entry that has an effect. An `if` in it forks the path.
         self.guard = smt.and_(self.guard, entry.test, has_effect)
         self._loop_scopes.append(scope)
         flow = execute_iteration(self.evaluator, node, entry.item)
-        self._inner_writes = range(start, len(self.evaluator.heap.writes)) if repeats else self._inner_writes
+        self._inner_writes = range(first_write, len(self.evaluator.heap.writes)) if repeats else self._inner_writes
         if flow.falls_through is smt.FALSE:
             return join_jumps(self.evaluator, flow, ast.Break)
         if flow.exits or not repeats:
@@ -289,22 +304,16 @@ class BufferIteration(ExecutionPath):
         - the condition under which the loop goes on to the next entry;
         - the changes of older objects.
         """
-        scope, paths, start, first_site = (
-            self.evaluator.scope,
-            list[Term](),
-            len(self.evaluator.heap.writes),
-            self.evaluator.heap.count,
-        )
-        before, self._change_tracker = dict(scope.variables), (scope, 1, watched, paths)
+        scope, heap = self.evaluator.scope, self.evaluator.heap
+        before, first_write, first_site = dict(scope.variables), len(heap.writes), heap.count
+        self._watch = watch = _Watch(scope, watched, [])
         with self.evaluator.assuming(entry.test, entry.bound):
             continues, exits = execute_iteration(self.evaluator, node, entry.item)
-        scope.variables, self._change_tracker, writes = (
-            before,
-            None,
-            self.evaluator.heap.written_since(start, first_site),
-        )
-        paths += [one.path for one in writes]
-        return smt.or_(*paths, *(smt.and_(entry.test, one.test) for one in exits)), continues, writes
+        scope.variables, self._watch = before, None
+        writes = heap.written_since(first_write, first_site)
+        changes_object = [one.path for one in writes]
+        leaves_loop = [smt.and_(entry.test, one.test) for one in exits]
+        return smt.or_(*watch.conditions, *changes_object, *leaves_loop), continues, writes
 
     def _require_independence(self, node: ast.For, items: SymCollection, written: set[str]) -> None:
         """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one.
@@ -317,17 +326,25 @@ class BufferIteration(ExecutionPath):
         if self.inner_entries or len(self._loop_scopes) > 1 or self.evaluator.scope is not self._loop_scopes[0]:
             raise Unsupported("an iteration has several loops over entries", ONE_ENTRY_ADVICE)
         changed = [name for name in self.lasting if in_outer.count(name) != in_inner.count(name)]
-        if changed := changed + sorted(
-            slot for slot in written if self.evaluator.heap.sites[slot].serial >= self._first_site
-        ):
+        changed += sorted(slot for slot in written if self.evaluator.heap.sites[slot].serial >= self._first_site)
+        if changed:
             raise Unsupported(f"{changed[0]} changes both in this loop and around it", ONE_ENTRY_ADVICE)
         if any(slot in written for one in items.origins for slot in one.site.initial):
             raise Unsupported(CHANGES_SOURCE, "iterate over list(...) or sorted(...) of it")
 
 
+def _is_rewritten_search(loop: ast.For) -> bool:
+    """Return whether `rewriting.buffer_idioms` has made this loop out of a `while` loop that searches a queue.
+
+    That rewriting is exact only if passing over an entry has no effect, which `_execute_inner_loop` must check.
+    """
+    return getattr(loop, "is_search", False)
+
+
 def _are_entries(items: Value) -> bool:
-    """Return whether these are records from a set or a queue of the state."""
+    """Return whether these are objects or tuples (SymTuples) that come from a collection of the state."""
     found = items.branches if isinstance(items, SymCollection) else ()
     names = (s.name for b in found if b.bound and isinstance(b.item, SymTuple) for s in b.test.symbols)
-    # A name with ".entry" belongs to a collection within an entry (see `shapes`).
+    # Their test then mentions a membership predicate such as "state.buffer". One such as "state.buffer.entry.dests"
+    # belongs to a collection within an entry.
     return any(name.startswith(STATE) and ".entry" not in name for name in names)

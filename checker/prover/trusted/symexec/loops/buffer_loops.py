@@ -1,16 +1,22 @@
-"""Translates a method that loops over its buffer. No single formula describes an unbounded number of iterations.
+"""Translates a model's method that loops over its buffer of undelivered packets into steps of a transition system.
 
     def receive(self, state, packet):
         clock, buffer, out = state.clock, {*state.buffer, packet}, []
         while ready := ...:  # advances clock, removes a packet from buffer, appends its message to out
         return Step(State(clock, frozenset(buffer)), (), tuple(out))
 
-So the method becomes several steps: one that skips the loop, and one for a single iteration, which may happen at any
-time. A real call is the first followed by some of the second, so an invariant of these steps holds of the model too.
+No single SMT formula describes an unbounded number of iterations. So the method becomes several steps: one that skips
+the loop, and one for a single iteration, which may happen at any time. A real call is the first followed by some of the
+second, so an invariant of these steps holds of the model too.
 
 This module follows each path through the method (see `paths`), and `loop_steps` translates the loop on each. The result
-is a `Handler` for the method and one for each loop; a `Move` is one of their steps. The *shapes* (inferred types) of
-the state and the objects that a loop changes are discovered on the way, and the translation then starts again.
+is a `Handler` for the method and one for each loop. A `Move` is one of their steps: its `guard`, the new state, the
+packets and the deliveries. Each handler comes with the evaluator that has executed it. That has its `obligations`, the
+side conditions for the proof, and its `choices`, the variables that stand for the first items of queues.
+
+The `protocol` collects what is known of the whole model. `protocol.state` is the *shape* (inferred type) of a process's
+state. That shape, and the objects that a loop changes, are discovered on the way, and the translation then starts
+again.
 """
 
 from __future__ import annotations
@@ -42,7 +48,10 @@ from .paths import Loop, MethodPath, PathExtender, explore_paths
 def translate_stepwise(
     model: Model, handler: Handler, protocol: SymbolicProtocol, extend: PathExtender | None = None
 ) -> Translated:
-    """Compute the handler's moves, and create a handler for each loop in its method. This is a `MethodTranslator`."""
+    """Compute the moves of the handler's method, and create a further handler for each loop in it.
+
+    `extend` may supply further extensions of the evaluator for each path.
+    """
     if handler.name == "start":
         return translate_method(model, handler, protocol)
     while True:
@@ -64,9 +73,12 @@ def _translate_paths(
         path.at_loop = at_loop or (lambda *_: None)
         if at_loop is None:  # the moves are the handler's own, so all paths share its choices of queue heads
             path.evaluator.choices = shared.choices
+        # For a loop, the SMT functions of the state at the call are named PRE_STATE, as STATE is that before an
+        # iteration.
         path.moves = list(execute_method(path.evaluator, model, handler, protocol, PRE_STATE if at_loop else STATE))
         return path
 
+    # Identify buffer entries by their messages, so that an iteration can update the other numbers in an entry.
     protocol.state = loop_variables.key_by_messages(protocol.state)
     paths, handlers = list(explore_paths(follow)), [(handler, shared)]
     shape = protocol.state
@@ -77,10 +89,12 @@ def _translate_paths(
             with locate_errors(path.loop_location):
                 translator = LoopTranslator(protocol, path.loop_location)
                 handlers.append(translator.translate(partial(follow, path.decisions)))
+                # The variables must enter the loop with values that the state can hold.
                 translator.require_no_duplicates(path, path.carried.parts)
                 if shape == protocol.state:
                     translator.require_storable_start(path)
         shared.obligations += path.evaluator.obligations
+        # The moves of this path are possible under its guard, and continue with its loop.
         latest_handler, _ = handlers[-1]
         next_loop = latest_handler if path.loop_location else None
         for move in path.moves:
@@ -94,10 +108,14 @@ def translate_with_loops(
     translate: MethodTranslator = translate_stepwise,
     traffic: Traffic = SINGLE_COPIES,
 ) -> SymbolicProtocol:
-    """Like `translate_protocol`, but each iteration of a loop over a buffer is a step. Raises Unsupported."""
-    protocol, distinct = translate_protocol(model, load, translate, traffic), dict[object, Handler]()
+    """Translate all methods of a model, with each iteration of a loop over a buffer as a step. Raises Unsupported.
+
+    `load` is "unicast", "multicast" or "broadcast". `translate` translates one method. `traffic` says whether a message
+    may reach a process in several packets.
+    """
+    protocol, by_formulas = translate_protocol(model, load, translate, traffic), dict[object, Handler]()
     # Of loops with the same formulas, only the first is kept.
-    representative = {loop: distinct.setdefault(_canonical_form(loop), loop) for loop in protocol.loops}
+    representative = {loop: by_formulas.setdefault(_canonical_form(loop), loop) for loop in protocol.loops}
     protocol.handlers = [one for one in protocol.handlers if representative.get(one, one) is one]
     for move in (move for handler in protocol.handlers for move in handler.moves):
         move.next_loop = move.next_loop and representative[move.next_loop]
@@ -118,6 +136,8 @@ def _canonical_form(loop: Handler) -> object:
             formulas += ["delivery", *one.bound, one.test, *one.item.items]
     terms = (term for term in formulas if isinstance(term, smt.Term))
     free = dict.fromkeys(x for term in terms for x in term.free if x not in OUTER_VARIABLES.values())
-    # Number the variables by first occurrence. ME and the parameters of functions ("axis0", ...) have fixed names.
+    # Number the variables by first occurrence. `data` is the name of a variable. Fixed names are kept: that of the
+    # running process, ME, those of function parameters ("axis0", ...), and those of the enclosing call
+    # (OUTER_VARIABLES).
     names = {x: smt.variable(f"name{i}", x.sort) for i, x in enumerate(free) if x is not ME and x.data[:4] != "axis"}
     return tuple(smt.substitute(x, names) if isinstance(x, smt.Term) else x for x in formulas)

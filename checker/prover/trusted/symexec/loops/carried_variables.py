@@ -4,9 +4,14 @@
         buffer.remove(ready[0])            # the contents of `buffer` are carried
         clock = advance(clock, ready[0])   # and so is the variable `clock`
 
-To execute an arbitrary iteration, a loop strategy replaces their values by unknown ones. It does so *part* by part: a
-part is a variable, or an innermost field of it if it is a record, and a `PartPath` names it. A *slot* is a hidden
-variable with the contents of a mutable object, and a *site* is where objects are created (see `values.heap`).
+The prover cannot unroll such a loop. It executes one arbitrary iteration symbolically, for which it replaces these
+values by unknown ones. It does so *part* by part. A part is a variable, or an innermost field of it if it is an object
+or a tuple, and a `PartPath` names it: ("s", 1) is `s[1]`.
+
+Mutable objects are managed by `evaluator.heap`. A *slot* is a hidden variable with the contents of one, and a *site* is
+its identity, with a serial number in the order of creation. `renew` assigns a value whose objects get new sites.
+`Sharing().widen(values)` analyses aliasing: `shared` has the places in the values whose object may occur twice, and
+`ancestors` has, for each place, the sites whose objects may be there.
 """
 
 from __future__ import annotations
@@ -31,7 +36,8 @@ class Carried:
     """The variables and slots that pass from one iteration of a loop to the next.
 
     `values` has their values before the loop, and `parts` the same values split into parts. `names` also lists the
-    variables that first get a value in the loop. `written` are the slots that the loop is known to change.
+    variables that first get a value in the loop. The argument `written` has the slots that an earlier execution of the
+    loop `node` has changed.
 
     The translation replaces all objects inside these values by new ones, so other references to the old objects become
     unreadable: `inside` has their slots. That is exact only if no iteration makes two of the values share an object, or
@@ -40,7 +46,9 @@ class Carried:
 
     def __init__(self, evaluator: Evaluator, node: ast.stmt, written: Collection[str]) -> None:
         variables, sites = evaluator.scope.variables, evaluator.heap.sites
-        self.evaluator, self.first_site, self.first_write = evaluator, evaluator.heap.count, len(evaluator.heap.writes)
+        self.evaluator = evaluator
+        self.first_site, self.first_write = evaluator.heap.count, len(evaluator.heap.writes)
+        """The numbers of sites and of logged changes of objects before the loop."""
         # The loop changes the collections that its text mutates, and the slots that an earlier attempt has `written`.
         mutated = [
             x for x in map(evaluator.scope.find, mutated_names(node)) if sym.is_a(x, list, set, dict) or sym.is_array(x)
@@ -57,16 +65,19 @@ class Carried:
         self.values: Variables = {n: x for n, x in values.items() if n not in self.inside}
         self.names = list(dict.fromkeys([*rebound_names(evaluator, node), *self.values]))
         self.sharing = Sharing().widen(self.values, evaluator.path, overlaps=False)
+        """The aliases within the values before the loop. The unknown values get the same."""
         self.parts = {at: x for name, value in self.values.items() for at, x in split_parts(value, (name,))}
 
     def set_parts(self, new: dict[PartPath, Value]) -> None:
-        """Replace parts of the variables and slots."""
+        """Give these parts of the variables and slots new values, and make the slots `inside` unreadable."""
         evaluator = self.evaluator
         for name in dict.fromkeys(str(part_path[0]) for part_path in new):
             value = loop_variables.with_parts(evaluator.resolve(evaluator.scope.variables.get(name)), new, (name,))
             if name in self.names:
                 renew(evaluator, name, forget_origins(value), self.sharing)
-            else:  # a change of an object in it counts as a change of this slot
+            else:
+                # The loop is taken only to read this one. Its new objects become aliases of the slot's own object, so
+                # that a change of them is noticed as a change of the slot.
                 site = evaluator.heap.sites.get(name)
                 places = [place for place, _ in find_objects(evaluator.track(value, name=name), name)] if site else []
                 renew(evaluator, name, value, Sharing(dict.fromkeys(places, site.ancestors) if site else {}))
@@ -75,12 +86,20 @@ class Carried:
             renew(evaluator, slot, error.at(evaluator.location), self.sharing)
 
     def find_other_slots(self) -> set[str]:
-        """Return the further slots that the executed iterations have changed."""
+        """Return the slots that the executed iterations have changed, and that are not carried yet.
+
+        The assignments by `set_parts` are logged as RENEWED, and do not count.
+        """
         writes = self.evaluator.heap.written_since(self.first_write, self.first_site)
         return {one.slot for one in writes if one.how != RENEWED} - {*self.values, *self.inside}
 
     def require_separate(self, names: Iterable[str], given: Term, results: Collection[str] = ()) -> None:
-        """Raise Unsupported if an iteration has stored an object twice, or an older one. In `results` it may repeat."""
+        """Raise Unsupported if an iteration has stored one object twice in these variables, or one from before the
+        loop.
+
+        `given` is the condition under which the iteration runs. In the variables `results`, an object may occur twice.
+        Constants, whose site is CONSTANT, are always allowed, since they cannot be changed.
+        """
         values = {name: self.evaluator.read(name) for name in names}
         sharing = Sharing().widen(values, given)
         # Both lists have places in the values, such as "state.rows[...]".

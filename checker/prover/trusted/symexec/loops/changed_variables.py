@@ -5,8 +5,12 @@
         clock[k] = t           # mutates the object `clock`
         out.append(k)          # mutates `out`, which only grows: the loop never reads it
 
-A loop of unknown length is executed for one arbitrary item, so these variables need a special value before and after
-it. One that has none holds an `order_error`, which is raised if the code reads it.
+The prover cannot unroll a loop of unknown length. It executes the body symbolically for one arbitrary item, so it must
+know which variables other iterations may have changed. Each of them gets a value that covers all iterations, or else
+holds an `order_error`, which refuses the model if the code reads the variable.
+
+`rebound_names` must miss no variable. `mutated_names` is only a first guess, because the evaluator also logs each
+change of an object when it happens.
 """
 
 from __future__ import annotations
@@ -27,8 +31,10 @@ def rebound_names(evaluator: Evaluator, *code: ast.AST) -> list[str]:
     """Return the variables that the code may give another value. `L += [x]` changes the list, and not L."""
     names, nodes = assigned_names(code), list(walk_scope(code))
     augmented = [n.target.id for n in nodes if isinstance(n, ast.AugAssign) and isinstance(n.target, ast.Name)]
+    # A generator collects what it yields in the hidden variable YIELDED.
     names += [YIELDED for node in nodes if isinstance(node, ast.Yield | ast.YieldFrom)]
     in_place = {n for n in augmented if sym.is_a(evaluator.scope.variables.get(n), *sym.MUTABLE_COLLECTIONS)}
+    # A list or a set counts only if something other than `+=` and the like assigns its variable.
     return [n for n in dict.fromkeys(names) if n not in in_place or names.count(n) > augmented.count(n)]
 
 
@@ -42,13 +48,16 @@ def mutated_names(*code: ast.AST) -> list[str]:
             targets.append(node.value)
         if isinstance(node, ast.AugAssign):
             targets.append(node.target)
-        if queue := find_queue_of_removal(node):
+        if queue := find_queue_of_removal(node):  # what `del queue[i]` has been rewritten to
             targets.append(queue)
     return [name for name in map(root_name, targets) if name]
 
 
 def only_grows(name: str, loop: ast.For, scope: Scope) -> bool:
-    """Return whether the loop adds to this collection and never reads it."""
+    """Return whether the loop adds to this collection and never reads it.
+
+    Each mention must be as in `xs += ys`, `xs.append(y)` or `xs = xs + ys`, and no local function may capture it.
+    """
     additions = 0  # the mentions of the name that only add to it
     for node in walk_scope(loop.body):
         match node:

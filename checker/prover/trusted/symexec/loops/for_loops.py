@@ -1,4 +1,4 @@
-"""Executes `for` loops, by choosing among three methods.
+"""Executes `for` loops on symbolic values, to turn them into SMT formulas. It chooses among three methods.
 
     for x in (a, b): ...             a known length: the loop is unrolled
 
@@ -9,8 +9,12 @@
     for k in range(n):               any other loop: the body runs for one arbitrary item, and `arbitrary_iteration`
         V[k] = max(V[k], T[k])       derives the effect of all iterations, here V(p) := max(V(p), T(p))
 
-A collection of unknown size is a union of *branches*, each a comprehension `item for bound if test`. A *padded* vector
-has one item in front, and then one for each process. Loop strategies can take over a loop before it gets here.
+A collection of unknown size is a union of *branches*, each a comprehension `item for bound if test`. It is a *queue*
+(`ordered`) if its order is known, and *padded* if it has one item in front and then one for each process.
+
+Each function returns a `Flow`: the condition under which the code after the loop is reached, and the early exits. The
+items are computed before the loop, whereas Python reads them while it runs. So `disturbs_source` checks the log of
+changed objects, `heap.writes`, and a loop that may change its own items is refused.
 """
 
 from __future__ import annotations
@@ -51,6 +55,8 @@ def execute_loop(evaluator: Evaluator, node: ast.For, items: Value, source: Loop
     """Choose how to execute a loop: as a search in a queue, by a summary, or unrolled if its length is known."""
     if sym.is_padded(items) and not any(isinstance(n, ast.Break) for n in walk_scope(node.body)):
         return _execute_padded(evaluator, node, items, source)
+    # A search needs a name for the first item of a queue. `evaluator.choices` provides it in a model that stores
+    # queues, but not within another loop of unknown length (`depth`).
     is_queue = isinstance(items, SymCollection) and items.ordered and evaluator.choices and not evaluator.depth
     if is_queue and not source.is_lazy and (search := _split_search(node)):
         return _execute_search(evaluator, node, items, *search)
@@ -61,15 +67,20 @@ def execute_loop(evaluator: Evaluator, node: ast.For, items: Value, source: Loop
         return FALLS_THROUGH
     if isinstance(items, SymCollection):
         return summarise_loop(evaluator, node, items, source)
-    # The length is known, so unroll the loop. `reached` is the condition that no earlier iteration has left it.
-    reached, exits, start = smt.TRUE, [], len(evaluator.heap.writes)
-    for item in items.items:
+    return _execute_unrolled(evaluator, node, items.items, source)
+
+
+def _execute_unrolled(evaluator: Evaluator, node: ast.For, items: tuple[Value, ...], source: LoopSource) -> Flow:
+    """Execute the body once for each of a known number of items."""
+    # `reached` is the condition that no earlier iteration has left the loop.
+    reached, exits, first_write = smt.TRUE, [], len(evaluator.heap.writes)
+    for item in items:
         if reached is not smt.FALSE:
             with evaluator.assuming(reached):
                 falls_through, more = execute_iteration(evaluator, node, item)
             exits += guard_exits(reached, more)
             reached = smt.and_(reached, falls_through)
-    if disturbs_source(evaluator, node, source, {one.slot for one in evaluator.heap.writes[start:]}):
+    if disturbs_source(evaluator, node, source, {one.slot for one in evaluator.heap.writes[first_write:]}):
         raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
     return join_jumps(evaluator, Flow(reached, exits), ast.Break)
 
@@ -92,6 +103,7 @@ def _execute_search(
         with evaluator.assuming(has):
             evaluator.assign(node.target, evaluator.head(found))
         flow = evaluator.execute_if(has, body, [])
+    # The loop variable holds an error from now on, which reading it raises.
     evaluator.scope.variables |= {name: order_error(evaluator, name) for name in assigned_names([node.target])}
     return flow
 
@@ -106,6 +118,7 @@ def _split_search(node: ast.For) -> tuple[ast.expr, list[ast.stmt]] | None:
         case _:
             return None
     is_plain = not has_jump(body) and not assigned_names([test])
+    # A loop that returns a constant does not depend on which item is first, and gets an ordinary summary.
     return (test, body) if is_plain and result and not isinstance(result, ast.Constant) else None
 
 
@@ -117,6 +130,7 @@ def _execute_padded(evaluator: Evaluator, node: ast.For, items: SymCollection, s
             raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
         return sym.unpad(all_items).rest
 
+    # If the source has to be evaluated again, `select` drops its first item.
     source.select, start = rest, len(evaluator.heap.writes)
     reached, exits = execute_iteration(evaluator, node, sym.unpad(items).first)
     if reached is smt.FALSE:

@@ -1,17 +1,24 @@
 """Evaluates what a `for` loop iterates over, its *source*, and finds out whether the body changes it.
 
-The evaluator computes all items before the loop, whereas Python reads them one by one while it runs:
+The prover executes a model's code symbolically. It computes all items before the loop, whereas Python reads them one by
+one while the loop runs:
 
     for k in pending:
         pending.append(k + 1)    # Python would see the new item, and the formulas would not
 
-So a `LoopSource` lists the *slots* on which the items depend: the hidden variables with the contents of mutable objects
-(see `values.heap`). A loop that writes one of them is refused, unless its items provably stay the same.
+To stay sound, `evaluate_source` notes in a `LoopSource` everything on which the items may depend. After executing the
+body, the caller asks `disturbs_source`. If so, it refuses the loop, unless `evaluate_source_again` shows that the items
+stay the same.
+
+Objects are managed by `evaluator.heap`. Each mutable object has a `Site`, its identity, whose `serial` numbers the
+objects in the order of their creation; `heap.count` is the next number. Its contents are in *slots*: hidden variables,
+whose names are the keys of `site.initial`. `heap.sites` maps the name of each slot to its site.
 """
 
 from __future__ import annotations
 
 import ast
+from collections.abc import Sequence
 
 from .. import values as sym
 from ..errors import Unsupported
@@ -25,49 +32,73 @@ from ..values.scopes import OneShotIterator
 from .changed_variables import rebound_names
 
 CHANGES_SOURCE, SOURCE_ADVICE = "the loop changes what it iterates over", "iterate over list(...) of it"
+"""The two texts of the error for such a loop: what was found, and what to write instead."""
 
 
 def evaluate_source(evaluator: Evaluator, node: ast.For) -> tuple[Value, LoopSource]:
-    """Return the items of a loop, and what they depend on while it runs."""
-    inherited, first_site = evaluator.iterators[: evaluator.scope.iterators_before], evaluator.heap.count
-    values = [evaluator.scope.find(name) for name in mentioned_names(node.iter)]
-    # Iterators and local functions read variables that the head of the loop does not name.
-    hidden = [x for value in values for x in components(value) if isinstance(x, sym.Transient)]
-    if any(x not in inherited for x in hidden) and any(
-        n in evaluator.scope.variables for n in rebound_names(evaluator, node)
-    ):
+    """Return the items of a loop, and a record of what they depend on while it runs. Raises Unsupported."""
+    first_new_site = evaluator.heap.count
+    # The values of the variables that the expression after `in` mentions.
+    mentioned = [evaluator.scope.find(name) for name in mentioned_names(node.iter)]
+    # Among their parts, the iterators, lambdas and the like (`Transient`). These may read things that the expression
+    # does not mention, and do so only while the loop runs.
+    lazy_readers = [part for value in mentioned for part in components(value) if isinstance(part, sym.Transient)]
+    _require_variables_stay(evaluator, node, lazy_readers)
+
+    iterable = evaluator.unwrap(evaluator.evaluate(node.iter))  # the proof must show that it is not None
+    is_lazy = isinstance(iterable, OneShotIterator) or _is_user_object(iterable)
+    if is_lazy:
+        watched = _find_slots_read_lazily(evaluator, mentioned, lazy_readers, first_new_site)
+    else:  # a plain collection depends only on its own contents; its `origins` say which objects it may be
+        watched = {slot for origin in sym.origins_of(iterable) for slot in origin.site.initial}
+    return iterate(evaluator, iterable), LoopSource(node.iter, iterable, watched, is_lazy)
+
+
+def _require_variables_stay(evaluator: Evaluator, node: ast.For, lazy_readers: Sequence[Value]) -> None:
+    """Raise Unsupported if the loop assigns a variable that one of these iterators or lambdas might still read."""
+    scope = evaluator.scope
+    # An iterator that existed before the current function was called cannot see that function's variables.
+    older_iterators = evaluator.iterators[: scope.iterators_before]
+    may_read_variables = any(reader not in older_iterators for reader in lazy_readers)
+    if may_read_variables and any(name in scope.variables for name in rebound_names(evaluator, node)):
         raise Unsupported("the loop may change what its iterator still reads", "make a tuple of the items before")
-    iterable = evaluator.unwrap(evaluator.evaluate(node.iter))
-    # A plain collection depends on its own slots only. Lazy items may depend on each object that the expression after
-    # `in` reaches or creates. If it uses an iterator or a local function (`hidden`), they may also depend on each
-    # object that existed when that iterator or function was created.
-    if not (is_lazy := isinstance(iterable, OneShotIterator) or _is_object(iterable)):
-        watched = [slot for one in sym.origins_of(iterable) for slot in one.site.initial]
-    elif hidden:
-        limit = max(getattr(x, "sites_before", evaluator.heap.count) for x in hidden)
-        watched = [slot for slot, site in evaluator.heap.sites.items() if not limit <= site.serial < first_site]
-        watched += evaluator.heap.reachable_slots(values, evaluator.memory)
-    else:
-        watched = evaluator.heap.reachable_slots(values, evaluator.memory)
-        watched += [slot for slot, site in evaluator.heap.sites.items() if site.serial >= first_site]
-    return iterate(evaluator, iterable), LoopSource(node.iter, iterable, set(watched), is_lazy)
+
+
+def _find_slots_read_lazily(
+    evaluator: Evaluator, mentioned: Sequence[Value], lazy_readers: Sequence[Value], first_new_site: int
+) -> set[str]:
+    """Return the slots of all objects that Python may read when it computes the next item of a lazy source.
+
+    These are the objects within the `mentioned` values, those that evaluating the source has created (from the serial
+    number `first_new_site` on), and all that existed when one of the `lazy_readers` was created.
+    """
+    heap = evaluator.heap
+    # An iterator knows how many objects existed at its creation. Any other reader may reach all objects.
+    visible = max((getattr(reader, "sites_before", heap.count) for reader in lazy_readers), default=0)
+    slots = {slot for slot, site in heap.sites.items() if site.serial < visible or site.serial >= first_new_site}
+    return slots.union(heap.reachable_slots(mentioned, evaluator.memory))
 
 
 def disturbs_source(evaluator: Evaluator, node: ast.For, source: LoopSource, written: set[str]) -> bool:
-    """Return whether the loop, which changes these slots, may change its own items."""
-    rebinds = source.is_lazy and not set(rebound_names(evaluator, node)).isdisjoint(mentioned_names(source.node))
-    return rebinds or not source.watched.isdisjoint(written)
+    """Return whether the loop, whose body has changed the slots `written`, may change its own items."""
+    # A lazy source, such as `(x for x in xs if x > limit)`, also reads its variables again for each item.
+    if source.is_lazy and set(rebound_names(evaluator, node)).intersection(mentioned_names(source.node)):
+        return True
+    return not source.watched.isdisjoint(written)
 
 
 def evaluate_source_again(evaluator: Evaluator, source: LoopSource) -> Value:
-    """Return the items as Python would read them now. Objects that this creates cannot be changed."""
-    first_site = evaluator.heap.count
+    """Return the items that the source has now, in the middle of the loop."""
+    first_new_site = evaluator.heap.count
+    # Python evaluates the expression only once, so this second evaluation must change no object.
     with evaluator.read_only("in the head of a loop"):
         items = iterate(evaluator, evaluator.evaluate(source.node))
+    # The objects that it has created are only copies of Python's. Marking them as shared refuses any change of them.
     for site in find_sites(items):
-        site.is_shared |= site.serial >= first_site
-    return source.select(items)
+        site.is_shared |= site.serial >= first_new_site
+    return source.select(items)  # drops the items whose iterations the caller has executed separately
 
 
-def _is_object(value: Value) -> bool:
+def _is_user_object(value: Value) -> bool:
+    """Return whether this is an object with fields, and no tuple or list. Iterating it runs its own `__iter__`."""
     return isinstance(value, sym.SymTuple) and not sym.is_sequence(value)

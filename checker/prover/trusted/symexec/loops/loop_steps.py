@@ -1,12 +1,14 @@
-"""Turns the iterations of a buffer loop into steps from state to state, for `buffer_loops`.
+"""Turns the iterations of a loop over a buffer of packets into steps of the prover's transition system.
 
     clock, buffer, out = state.clock, {*state.buffer, packet}, []
     while ready := ...:  # advances clock, removes a packet from buffer, appends its message to out
     return Step(State(clock, frozenset(buffer)), (), tuple(out))
 
-Between two iterations, the state is the one that the method would return if the loop ended there. So a variable that
-the loop changes must either collect results (`out`), or end up in a field of the state, its *home* (`state.clock` for
-`clock`). Other numbers that an iteration reads, such as the sender of the packet, count as arbitrary.
+The number of iterations is unbounded, so `buffer_loops` proves the invariant for each iteration as a step of its own.
+Between two iterations, the process's state is the one that the method would return if the loop ended there. So a
+variable that the loop changes must either collect results (`out`), or end up in a field of the state, its *home*
+(`state.clock` for `clock`). Other numbers that an iteration reads, such as the sender of the packet, count as
+arbitrary.
 
 `LoopTranslator` runs the method twice, with other code in place of the loop:
 
@@ -18,9 +20,15 @@ In the example, the probes of `clock` and `buffer` come back in the two fields o
 The step for an iteration reads both from the state, writes their new values there, and delivers the message that it
 appends to `out`. An *obligation* is a side condition that the proof must show; `evaluator.require` records one.
 
-Records are treated field by field. Each innermost field is a *part*, and `at` is always the path of a part: the name of
-its variable, then field indexes. A *shape* is an inferred type, and a *slot* a hidden variable with the contents of a
-mutable object (see `values.heap`).
+Objects and tuples are treated field by field. Each innermost field is a *part*, and `at` is always the path of a part:
+the name of its variable, then field indexes. `call` is one path through the method (a `MethodPath`), and `call.carried`
+has the variables that its loop changes. A *slot* is a hidden variable with the contents of a mutable object.
+
+A *shape* is an inferred type, and `protocol.state` is that of the state. An unknown value of a shape consists of
+uninterpreted SMT functions, whose names begin with a prefix that tells where the value comes from: STATE, PRE_STATE,
+VARIABLE_PREFIX (a probe), RESULT_PREFIX (a list of results), CONTROL or SIGNAL (the received packet). `to_cells` gives
+the definitions under which those functions equal a given value, and passes the conditions for that to a callback. ME is
+the process that takes the step, and a `Branch` is a comprehension `item for bound if test`.
 """
 
 from __future__ import annotations
@@ -54,14 +62,17 @@ from ..values.heap import map_parts
 from ..values.item_order import HeadChoices
 from . import loop_variables
 from .buffer_iteration import ONE_ENTRY_ADVICE, BufferIteration
+from .carried_variables import Carried
 from .loop_variables import PartPath, recast, split_parts, symbols_in, with_parts
 from .paths import ExecutionPath, Loop, MethodPath, explore_paths
 from .result_lists import RESULT_PREFIX, VARIABLE_PREFIX, ResultLists, appended_items, opaque_sequence
 
 PRE_STATE = "before"  # prefix of the symbols of the state at the call; STATE is then the one before an iteration
 OUTER_VARIABLES = {x: smt.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
-"""The names by which an iteration refers to the variables of the call in which its loop runs."""
+"""The names by which an iteration refers to the variables of the call in which its loop runs: the sender and the number
+of the received message, and the process that has transmitted it."""
 OTHER_ENTRIES_STAY = "the other entries that the inner loop will handle stay as they are"
+"""The description of the obligation of `_require_others_stay`."""
 STATE_ADVICE = f"let the loop use only what the method stores in the state afterwards; for example, {BUFFER_LOOP}"
 _MAX_WIDENINGS = 8
 """How often a loop is translated with wider shapes, before a variable is taken to nest ever deeper."""
@@ -79,14 +90,22 @@ class LoopTranslator:
     """Translates the loop on one path. The method runs once to find the homes, and again for the iterations."""
 
     def __init__(self, protocol: SymbolicProtocol, location: tuple[str, int]) -> None:
-        self.protocol, self.handler = protocol, Handler(ITERATION, None, location)
+        self.protocol = protocol
+        self.handler = Handler(ITERATION, None, location)
+        """The result: it gets one move for each path through the loop's body."""
         self.evaluator = create_evaluator(protocol, location)
-        self.evaluator.choices, self.state = HeadChoices([ME]), shapes.arbitrary_value(protocol.state, STATE)
+        """Collects the obligations of all iterations, and their `choices`: variables for the first items of queues."""
+        self.evaluator.choices = HeadChoices([ME])
+        self.state = shapes.arbitrary_value(protocol.state, STATE)
+        """The arbitrary state before an iteration."""
+        self.fields = dict(split_parts(self.state))
+        """The parts of that state, by their paths."""
         self.probes: dict[PartPath, Value] = {}
         """An arbitrary value for each part that may have a home, to trace where the method stores it."""
         self.shapes: dict[PartPath, shapes.Shape] = {}
         """The shapes of the probes. They are widened until they cover the result of every iteration."""
         self.results = ResultLists()
+        """Follows the appended items through the code after the loop, into the Step that the method returns."""
         self.result_lists: dict[PartPath, SymCollection] = {}
         """Arbitrary earlier contents for each part that collects results."""
         self.homes: dict[PartPath, PartPath] = {}
@@ -94,6 +113,7 @@ class LoopTranslator:
         self.constants: dict[PartPath, Value] = {}
         """The parts that the loop only reads. `_find_homes` keeps those that the state stores, as their fields."""
         self.iterations: list[BufferIteration] = []
+        """One executed iteration for each path through the body."""
         self.fills_set = False
         """Whether an iteration adds to a set that was assumed to be always empty."""
 
@@ -103,7 +123,6 @@ class LoopTranslator:
         `call(at_loop)` executes the method along this path, with the function `at_loop` in place of the loop. Raises
         Unsupported, or ChangesMore if the caller must translate the method again.
         """
-        self.fields = dict(split_parts(self.state))
         for _ in range(_MAX_WIDENINGS):
             with suppress(_Widened):
                 return self._translate(call)
@@ -126,14 +145,7 @@ class LoopTranslator:
                 raise
         if shape != self.protocol.state:
             return self.handler, self.evaluator  # the caller starts again with the wider shape
-        # The steps keep only the state, so the outcome must not depend on anything else that the loop computes.
-        if self.fills_set:
-            raise Unsupported("the loop fills a set that is not in the state", STATE_ADVICE)
-        if any(s.name.startswith(RESULT_PREFIX) for s in symbols_in(result.state)):
-            raise Unsupported("the state after the loop depends on its list of results", "change the state in the loop")
-        for formula, text, location in last.evaluator.obligations:
-            if any(s.name.startswith((VARIABLE_PREFIX, RESULT_PREFIX)) for s in formula.symbols):
-                raise Unsupported(f"the code after a loop relies on this: {text}", "move it into the loop").at(location)
+        self._require_only_state_matters(last, result.state)
         # Divide the packets and deliveries of the returned Step among the paths through the body that add them.
         count = len(self.iterations)
         packets, delivered = (self.results.by_iteration(one, count) for one in (result.packets, result.delivered))
@@ -143,10 +155,21 @@ class LoopTranslator:
                 raise Unsupported("the loop reads a value that is not in the state", STATE_ADVICE)
         return self.handler, self.evaluator
 
+    def _require_only_state_matters(self, call: MethodPath, final_state: Value) -> None:
+        """Raise Unsupported if the outcome of the call depends on something of the loop that the steps do not keep."""
+        if self.fills_set:
+            raise Unsupported("the loop fills a set that is not in the state", STATE_ADVICE)
+        if any(s.name.startswith(RESULT_PREFIX) for s in symbols_in(final_state)):
+            raise Unsupported("the state after the loop depends on its list of results", "change the state in the loop")
+        for formula, text, location in call.evaluator.obligations:
+            if any(s.name.startswith((VARIABLE_PREFIX, RESULT_PREFIX)) for s in formula.symbols):
+                raise Unsupported(f"the code after a loop relies on this: {text}", "move it into the loop").at(location)
+
     def require_no_duplicates(self, path: ExecutionPath, values: dict[PartPath, Value]) -> None:
         """Require that a list whose home is a set has no duplicates; otherwise the state would not determine it."""
         for at, home in self.homes.items():
             if sym.is_a(self.fields[home], *sym.SETS) and sym.is_a(values[at], *sym.SEQUENCES):
+                # Encoding the list as a sorted tuple records exactly that obligation. The definitions are not needed.
                 bag = replace(values[at], kind=tuple, ascending=True)
                 list(to_cells(infer_shape(bag), bag, VARIABLE_PREFIX, path.evaluator.require))
 
@@ -155,6 +178,7 @@ class LoopTranslator:
 
         Only for such values is the code after the loop known to store them unchanged: it may drop repeated entries.
         """
+        # Collect the conditions for storing the state after the loop, which are required anyway, and those before it.
         stored, entering = list[tuple[smt.Term, str]](), list[tuple[smt.Term, str]]()
         list(to_cells(self.protocol.state, _only_move(call).state, STATE, lambda *need: stored.append(need)))
         initial = self._state_with(call, call.carried.parts)
@@ -181,6 +205,7 @@ class LoopTranslator:
     def _insert_probes(self, call: MethodPath, node: Loop) -> None:
         """In place of the loop, give each changed part a probe, and note the lists that collect results."""
         carried, sites = call.carried.parts, call.evaluator.heap.sites
+        # All that the loop does not change. PROCESS_CONSTANTS, such as the process's own number, need no home.
         self.constants = {
             at: x
             for name, value in call.evaluator.scope.variables.items()
@@ -262,32 +287,20 @@ class LoopTranslator:
                 if isinstance(node, ast.For):
                     iteration.evaluator.assign(node.target, dispatch.head(iteration.evaluator, queue))
                 iteration.execute_body()
-            names = [name for name in carried.values if name in live]
-            for name in names:
-                iteration.results |= loop_variables.split_like(
-                    iteration.evaluator.read(name), carried.values[name], (name,)
-                )
-            carried.require_separate(names, iteration.guard, [str(at[0]) for at in self.result_lists])
-            for at, value in iteration.results.items():
-                if at in self.probes and not loop_variables.has_type_of(value, start[at]):
-                    raise Unsupported(f"the loop changes the type or the order of {at[0]}", "keep it as it is at first")
+            self._record_results(iteration, carried, [name for name in carried.values if name in live], start)
             # The next iteration starts like this one. So a `while` loop must end if a flag has changed, and a `for`
             # loop must have removed exactly the head of its queue.
             if iteration.continues and isinstance(node, ast.While):
-                if not iteration.fork(smt.and_(*(smt.eq(iteration.results[at], x) for at, x in flags.items()))):
-                    ends = smt.not_(iteration.evaluator.evaluate_test(node.test))
-                    iteration.evaluator.require(ends, "the loop ends when its flag has changed")
-                    iteration.continues = False
-            elif iteration.continues and not _has_same_contents(
-                iteration.results[call.queue], iteration.evaluator.get_slice(queue, smt.ONE, None)
-            ):
-                what = "the result depends on where the loop stops"
-                raise Unsupported(what, "remove the head of the queue in each iteration")
+                _end_if_flag_changed(iteration, node.test, flags)
+            elif iteration.continues:
+                _require_head_removed(iteration, queue, iteration.results[call.queue])
             return iteration
 
         try:
             self.iterations = list(explore_paths(execute_path))
-        finally:  # an error may be due to a slot that was taken for a constant
+        finally:
+            # If the body has changed a slot that was taken for a constant, note it for this loop and start again. An
+            # error on the way may have had that cause.
             if more := carried.find_other_slots() - (known := self.protocol.written_slots[self.handler.location]):
                 known |= more
                 raise ChangesMore
@@ -296,6 +309,18 @@ class LoopTranslator:
         self._widen_probes()
         scope.variables = before
         call.carried.set_parts(self.probes | self._abstract_results(initial) | unreadable)
+
+    def _record_results(
+        self, iteration: BufferIteration, carried: Carried, names: list[str], start: dict[PartPath, Value]
+    ) -> None:
+        """Store the values of these variables after the iteration. They must keep the types of `start`."""
+        for name in names:
+            after = iteration.evaluator.read(name)
+            iteration.results |= loop_variables.split_like(after, carried.values[name], (name,))
+        carried.require_separate(names, iteration.guard, [str(at[0]) for at in self.result_lists])  # no new aliases
+        for at, value in iteration.results.items():
+            if at in self.probes and not loop_variables.has_type_of(value, start[at]):
+                raise Unsupported(f"the loop changes the type or the order of {at[0]}", "keep it as it is at first")
 
     def _widen_probes(self) -> None:
         """Widen the shape of each probe to cover its value after every iteration. Raises _Widened if a shape has grown.
@@ -344,11 +369,9 @@ class LoopTranslator:
         for one in iteration.evaluator.obligations:
             self.evaluator.obligations.append(one._replace(formula=_abstract_outer_values(one.formula)))
         # The move is possible for any values of its remaining variables, such as the key of the entry that it takes.
-        heads = (
-            [x for choice in iteration.evaluator.choices.made.values() for x in choice.names]
-            if iteration.evaluator.choices
-            else []
-        )
+        # Those that stand for the first items of queues are constrained separately.
+        choices = iteration.evaluator.choices
+        heads = [x for choice in choices.made.values() for x in choice.names] if choices else []
         bound = tuple(x for x in loop_variables.free_variables(effects) if x is not ME and x not in heads)
         return replace(Move(bound, *effects.items), next_loop=self.handler if iteration.continues else None)
 
@@ -373,6 +396,21 @@ class LoopTranslator:
         stays = smt.and_(in_next_state(other.test), is_same)
         with iteration.evaluator.assuming(smt.and_(other.test, smt.not_(smt.all_equal(other.bound, entries.bound)))):
             iteration.evaluator.require(stays, OTHER_ENTRIES_STAY)
+
+
+def _end_if_flag_changed(iteration: BufferIteration, test: ast.expr, flags: dict[PartPath, smt.Term]) -> None:
+    """Fork on whether the flags still have these initial values. If not, the loop's `test` must be proved false."""
+    if not iteration.fork(smt.and_(*(smt.eq(iteration.results[at], x) for at, x in flags.items()))):
+        ends = smt.not_(iteration.evaluator.evaluate_test(test))
+        iteration.evaluator.require(ends, "the loop ends when its flag has changed")
+        iteration.continues = False
+
+
+def _require_head_removed(iteration: BufferIteration, before: Value, after: Value) -> None:
+    """Raise Unsupported unless the queue `after` the iteration is `before[1:]`."""
+    if not _has_same_contents(after, iteration.evaluator.get_slice(before, smt.ONE, None)):
+        what = "the result depends on where the loop stops"
+        raise Unsupported(what, "remove the head of the queue in each iteration")
 
 
 def _as_plain_data(value: Value) -> Value:

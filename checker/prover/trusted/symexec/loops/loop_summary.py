@@ -1,16 +1,21 @@
 """Derives the effect of a whole `for` loop from one iteration for an arbitrary item, if their order is irrelevant.
 
-These kinds of loops are supported:
+The prover has executed the body symbolically, from unknown values of the variables that it changes. Z3 (`is_valid`)
+must confirm that a variable follows one of these patterns; reading any other one after the loop is refused.
+
 - Each iteration has its own indexes, as in `V[k] = max(V[k], T[k])`: no other iteration reads or writes them.
 - Iterations share indexes, and the one with the greatest number wins: `top[k] = max(top.get(k, 0), t)`.
 - Iterations only switch a Boolean in one direction, as in `if late: ready = False`.
 - Iterations add to a number, as in `if late: count += 1`.
 - Iterations add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
 
-A variable is encoded by SMT functions, such as V(i) for a vector; their parameters, here i, are its *axes*. A *cell*
-defines one such function (see `cells`). After one iteration of the first example, the cell of V is "max(V(k), T(k)) if
-i == k, else V(i)". Z3 shows that it changes only at i == k, so k is the *key* of the write, and putting i for k gives
-the value after the loop: max(V(i), T(i)). The iteration is a `Branch`: its loop variables are `bound`, and pass `test`.
+A variable is encoded by SMT functions, such as V(i) for a vector; their parameters, here i, are its *axes*. A `Cell`
+defines one such function, `symbol`, by a term `value`. It matters only where `present` holds, as a dict's value does
+only for a key that the dict has. `smt.expand` puts definitions into a term.
+
+The iteration is a `Branch`: its loop variables are `bound`, and pass `test`. After one iteration of the first example,
+the cell of V is "max(V(k), T(k)) if i == k, else V(i)". Z3 shows that it changes only at i == k, so k is the *key* of
+the write, and putting i for k gives the value after the loop: max(V(i), T(i)).
 """
 
 from __future__ import annotations
@@ -30,18 +35,25 @@ ORDER_ADVICE = (
 
 
 class LoopSummary:
-    """Derives the effect of all iterations from one. `first` has the cells before the loop, `last` each variable's
-    cells after one iteration, and `stops` is the condition of `break`. The `_summarise_*` methods try the kinds of
-    loops that the module lists; `summarised` names the variables for which one of them fits."""
+    """Derives the effect of all iterations from one. The `_summarise_*` methods try the patterns of the module.
+
+    The argument `first` has the cells before the loop. `last` has, by variable, the cells after one iteration, in terms
+    of the functions at its start. `stops` is the condition under which the iteration executes `break`.
+    """
 
     def __init__(self, iteration: Branch, first: list[Cell], last: dict[str, list[Cell]], stops: Term) -> None:
         self.iteration, self.stops = iteration, stops
         self.first = {cell.symbol: cell.value for cell in first}
+        """The definition of each function before the loop."""
         cells = [cell for own in last.values() for cell in own]
         self.changing = {cell.symbol: cell for cell in cells if not self._is_unchanged(cell, smt.TRUE)}
+        """The functions that an iteration may change, with their cells."""
         self.keys = {symbol: self._find_write_key(cell) for symbol, cell in self.changing.items()}
+        """For each of them, the key of its writes: the position of the axis for each loop variable."""
         self.final = dict(self.first)
+        """The definition of each function after the loop. It is meaningful only for the variables in `summarised`."""
         self.summarised = set()
+        """The variables for all of whose functions a pattern fits."""
         for name, own in last.items():
             written = [cell for cell in own if cell.symbol in self.changing]
             results = {
@@ -56,7 +68,7 @@ class LoopSummary:
                 self.final |= {symbol: smt.expand(term, self.first) for symbol, term in results.items() if term}
 
     def at_end(self, term: Term) -> Term:
-        """Return the value of a term over the cells after the loop."""
+        """Return the value after the loop of a term over the functions."""
         return smt.expand(term, self.final)
 
     def in_iteration(self, term: Term) -> Term:
@@ -86,8 +98,12 @@ class LoopSummary:
         return all(x in (axes := self.keys[read.data]) and read.args[axes[x]] is x for read in reads for x in key)
 
     def _summarise_keyed_write(self, cell: Cell, group: list[Cell]) -> Term | None:
-        """Return the cell's final value if iterations write their own indexes, or the greatest wins; else None."""
+        """Return the cell's final value if iterations write their own indexes, or the greatest wins; else None.
+
+        `group` has all changing cells of the same variable.
+        """
         axes, key, test = cell.symbol.axes, self.keys[cell.symbol], self.iteration.test
+        # What an iteration stores at its own key.
         value = smt.substitute(cell.value, {axes[i]: x for x, i in key.items()})
         if self.stops is not smt.FALSE or not self._reads_own_indexes(value, tuple(key)):
             return None
@@ -96,6 +112,8 @@ class LoopSummary:
             if len(extra) > 1 or extra[0].sort != smt.INT or not self._greatest_wins(extra[0], cell.symbol, group):
                 return None
             value, test = smt.substitute(value, {extra[0]: smt.greatest(extra[0], test)}), smt.exists(extra, test)
+        # Each index gets the value from the iteration with that key, if there is one, and otherwise keeps its old
+        # value.
         return smt.substitute(smt.ite(test, value, cell.symbol(*axes)), {x: axes[i] for x, i in key.items()})
 
     def _greatest_wins(self, number: Term, symbol: Symbol, group: list[Cell]) -> bool:
@@ -103,14 +121,17 @@ class LoopSummary:
 
         That holds for `top[k] = max(top[k], t)` with `number` t, but not for `top[k] = t`, where the last one wins.
         """
+        # `by_greater` and `by_smaller` define the functions after an iteration with `number`, and with a smaller one.
         smaller = {number: smt.fresh(smt.INT)}
         by_greater = {cell.symbol: cell.value for cell in group}
         by_smaller = {s: smt.substitute(value, smaller) for s, value in by_greater.items()}
         others = self.changing.keys() - by_greater.keys()
+        # All functions of the variable must have this key, and may read no other variable that changes.
         if any(self.keys[s].keys() != self.keys[symbol].keys() or by_greater[s].symbols & others for s in by_greater):
             return False
         test = self.iteration.test
         both = smt.and_(test, smt.substitute(test, smaller), smt.lt(smaller[number], number))
+        # Putting the definitions of one iteration into those of another gives the effect of both in a row.
         same = (
             smt.implies(cell.present, smt.eq(smt.expand(second[cell.symbol], earlier), cell.value))
             for cell in group

@@ -1,11 +1,17 @@
-"""Represents the variables that a loop changes, for `buffer_loops` and `queue_scans`.
+"""Splits the variables that a loop changes into their fields, and builds unknown values for them.
 
-A loop may change `s.clock` and leave `s.me` alone, so a variable is split into *parts*, the leaf fields of its records
-and tuples. A `prototype` is an earlier value of the variable, whose structure and types later ones follow.
+The prover executes one arbitrary iteration of a loop symbolically (in `buffer_loops` and `queue_scans`), so whatever
+the loop changes must start with an unknown value. A loop may change `s.clock` and leave `s.me` alone, so a variable is
+split into *parts*, the innermost fields of its *records* (objects with fixed fields) and tuples. A `prototype` is an
+earlier value of the variable, whose structure and types later ones follow.
 
-A loop may also collect results, as in `out.append(p.message)`. To check that each iteration can deliver its own
-results, the code after the loop runs on a list of unknown length and unknown items (`ResultLists`). It may map or
-filter these one by one, as in `tuple(m for m in out)`, but not reorder or combine them.
+Records and tuples of known length are `SymTuple`s. A `SymCollection` has an unknown size, and is a union of *branches*,
+each a comprehension `item for bound if test`. The `kind` of both is their Python class. The flags of a collection say
+what else is known: `vector` (one item for each process), `padded` (one more in front), `distinct` (no item twice),
+`ordered` (a *queue*, whose order the predicate `ahead` of each branch gives), `ascending` (sorted) and `is_heap`.
+
+A *shape* is the inferred type of a value: a `Scalar`, `Fields` (a record) or `Entries` (a set, dict or queue). The SMT
+encoding identifies an entry by its *key*, which consists of the scalars in it that have `is_key`.
 """
 
 from __future__ import annotations
@@ -34,8 +40,10 @@ def _has_parts(value: Value) -> bool:
 
 
 def split_parts(value: Value, path: PartPath = (), in_objects: bool = True) -> Iterator[tuple[PartPath, Value]]:
-    """Yield the fields of nested records and tuples with their paths. A tuple of messages or packets is one part.
-    Without `in_objects`, mutable objects are left out."""
+    """Yield the parts of a value with their paths. A tuple of messages or packets is one part, as its length may vary.
+
+    Without `in_objects`, mutable objects are left out.
+    """
     if not in_objects and sym.origins_of(value):
         return
     if _has_parts(value):
@@ -67,7 +75,7 @@ def with_parts(value: Value, new: Mapping[PartPath, Value], path: PartPath = ())
 
 
 def symbols_in(value: Value) -> frozenset[Symbol]:
-    """Return the functions that a value mentions."""
+    """Return the uninterpreted SMT functions that a value mentions."""
     return frozenset().union(*(term.symbols for term in sym.terms_of(value)))
 
 
@@ -79,6 +87,7 @@ def recast(value: Value, prototype: Value) -> Value:
         return sym.pad(*map(recast, sym.unpad(value), sym.unpad(prototype)))
     if not isinstance(value, SymCollection) or not isinstance(prototype, SymCollection):
         return value
+    # The result has the flags of the prototype, but a known order only if the value has one too.
     ordered, distinct = value.ordered and prototype.ordered, value.distinct or value.kind not in sym.SETS
     found = tuple(b if ordered else b._replace(ahead=None) for b in value.branches)
     distinct = distinct and len(found) == 1
@@ -95,7 +104,10 @@ def variable_shape(value: Value) -> shapes.Shape:
 
 
 def arbitrary_like(prototype: Value, name: str, shape: shapes.Shape | None = None) -> Value:
-    """Return an arbitrary value like `prototype`, or of a wider `shape`, without duplicates. Raises Unsupported."""
+    """Return an unknown value like `prototype`, or of a wider `shape`, without duplicates. Raises Unsupported.
+
+    The names of its SMT functions begin with `name`.
+    """
     return recast(shapes.arbitrary_value(shape or variable_shape(prototype), name), prototype)
 
 
@@ -110,7 +122,7 @@ def has_type_of(value: Value, prototype: Value) -> bool:
     if isinstance(prototype, SymCollection):
         fits = isinstance(value, SymCollection) and value.kind is prototype.kind
         fits = fits and (value.padded, value.default) == (prototype.padded, prototype.default)
-        fits = fits and value.is_heap >= prototype.is_heap
+        fits = fits and value.is_heap >= prototype.is_heap  # for Booleans, `a >= b` means that b implies a
         return fits and value.ordered >= prototype.ordered and value.ascending >= prototype.ascending
     return not isinstance(prototype, smt.Term) or (isinstance(value, smt.Term) and value.sort == prototype.sort)
 

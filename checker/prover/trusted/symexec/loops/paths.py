@@ -1,12 +1,16 @@
-"""A loop strategy that executes code path by path, instead of merging the two sides of each `if`.
+"""Executes code symbolically path by path, instead of merging the two sides of each `if`.
 
     if packet.sender == me:    # path 1 has the guard sender == me, and never reaches the loop
         return Step(state)
     while ready := ...:        # path 2 has the guard sender != me, and always reaches it
 
-`buffer_loops` needs that to cut a method at its loop. A path is found by running the code again from its beginning,
-with a list of *decisions*: the outcomes of its tests so far. `explore_paths` tries all such lists. A *slot* is a hidden
-variable with the contents of a mutable object (see `values.heap`).
+The prover makes each iteration of such a loop a step of its own. For that, `buffer_loops` must cut a method at its
+loop, which needs paths on which the loop is either certainly reached or not at all. The *guard* of a path is the SMT
+formula under which it is taken. A path is found by running the code again from its beginning, with a list of
+*decisions*: the outcomes of its tests so far. `explore_paths` tries all such lists, so the guards cover every case.
+
+A path is an `Extension` of its evaluator: a method `on_x` takes over the operation x, and calls `proceed` for the usual
+behaviour. A *proof obligation* is a side condition, such as "the dict has the key".
 """
 
 from __future__ import annotations
@@ -31,13 +35,14 @@ from .loop_variables import PartPath
 from .queue_scans import QueueScans
 
 MAX_PATHS = 40
-"""Paths multiply with each `if`, and each is executed from the beginning and becomes a move of its own."""
+"""Paths multiply with each `if`, and each is executed from the beginning and becomes a step of its own."""
 
 
 class ExecutionPath(Extension):
     """Executes one path. `decisions` has the outcome of each test that may go either way; `guard` conjoins them.
 
-    The path has an `evaluator` of its own. `extend` returns further extensions for it, which get each operation first.
+    `protocol` has what is known of the whole model, and `location` is the file and the line of the code. The path has
+    an `evaluator` of its own. `extend` returns further extensions for it, which get each operation first.
     """
 
     def __init__(
@@ -53,7 +58,7 @@ class ExecutionPath(Extension):
 
     @property
     def is_certain(self) -> bool:
-        """Whether the current code runs exactly once on this path."""
+        """Whether the current code runs exactly once on this path: in no merged `if`, and in no summarised loop."""
         return self.evaluator.path is smt.TRUE and not self.evaluator.depth
 
     def forks_here(self) -> bool:
@@ -113,11 +118,15 @@ class MethodPath(ExecutionPath):
     """Executes one path through a method. The callback `at_loop` runs instead of its loop."""
 
     at_loop: Callable[[MethodPath, Loop], None]
+    """Set by the caller before the execution."""
     moves: list[Move]
+    """The steps that the method returns on this path; set by the caller after the execution."""
     carried: Carried
+    """The variables and objects that the loop changes, with their values before it; set when the loop is reached."""
     loop_location: tuple[str, int] | None = None
+    """The file and the line of the loop; None unless the path has reached one."""
     queue: PartPath | None = None
-    """For a `for` loop, the variable that holds the entries which are still to come."""
+    """For a `for` loop, the variable, with any field indexes, that holds the entries which are still to come."""
 
     def forks_here(self) -> bool:
         """Return whether an `if` forks here, as each one before the loop does."""
@@ -131,21 +140,23 @@ class MethodPath(ExecutionPath):
         """Execute one statement. A `while`, or a `for` with `break` that changes its queue, goes to `at_loop`."""
         if not isinstance(node, Loop) or node.orelse or not self.forks_here():
             return proceed(node)
-        if isinstance(node, ast.For):
-            stops = any(isinstance(n, ast.Break) for n in walk_scope(node.body))
-            items = (
-                self.evaluator.evaluate(node.iter)
-                if stops and isinstance(node.iter, ast.Name | ast.Attribute)
-                else None
-            )
-            self.queue = next(
-                (at for at, part in Carried(self.evaluator, node, ()).parts.items() if part is items), None
-            )
-            if self.queue is None or not sym.is_a(items, tuple) or not sym.is_ordered(items):
-                return proceed(node)
+        if isinstance(node, ast.For) and not self._find_queue(node):
+            return proceed(node)
         self.loop_location = self.evaluator.location
-        self.carried = Carried(
-            self.evaluator, node, self.protocol.written_slots.setdefault(self.evaluator.location, set())
-        )
+        # The mutable objects that earlier attempts have seen this loop change.
+        known_changes = self.protocol.written_slots.setdefault(self.loop_location, set())
+        self.carried = Carried(self.evaluator, node, known_changes)
         self.at_loop(self, node)
         return FALLS_THROUGH
+
+    def _find_queue(self, loop: ast.For) -> bool:
+        """Return whether the loop has a `break`, and goes through a tuple of known order whose variable it assigns.
+
+        An example is `for p in waiting: if not ready(p): break; waiting = waiting[1:]`. This also sets `queue`.
+        """
+        has_break = any(isinstance(n, ast.Break) for n in walk_scope(loop.body))
+        is_named = isinstance(loop.iter, ast.Name | ast.Attribute)
+        items = self.evaluator.evaluate(loop.iter) if has_break and is_named else None
+        changed = Carried(self.evaluator, loop, ()).parts
+        self.queue = next((path for path, value in changed.items() if value is items), None)
+        return self.queue is not None and sym.is_a(items, tuple) and sym.is_ordered(items)

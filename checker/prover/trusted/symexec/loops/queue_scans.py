@@ -6,10 +6,10 @@
             out.append(p)
         blocked = blocked or p.is_urgent
 
-The queue has an unknown length. But `blocked` never goes back to False, so at the start of p's iteration it equals
-"some entry ahead of p is urgent". With that formula in place of the variable, the iterations are independent: `out`
-becomes the comprehension `p for p in queue if no entry ahead of p is urgent`. A loop that can be translated in this way
-is a *scan*. Its body may do the following:
+The prover turns such code into SMT formulas. A *queue* is a stored list of unknown length, whose order is known.
+`blocked` never goes back to False, so at the start of p's iteration it equals "some entry ahead of p is urgent". With
+that formula in place of the variable, the iterations are independent: `out` becomes the comprehension `p for p in queue
+if no entry ahead of p is urgent`. A loop that can be translated in this way is a *scan*. Its body may do the following:
 
 - change a *flag*: a Boolean that it only sets or only clears, or a set that only grows or only shrinks;
 - append to a list, or remove items from one;
@@ -24,10 +24,14 @@ From that effect it derives each flag at the start of an iteration, as above, an
 
 Terms from other modules:
 
-- A `Branch` is a comprehension `item for bound if test`, and a queue is a sequence of them (`values`).
-- A *slot* is a hidden variable with the contents of a mutable object. A *site* is where objects are created (`heap`).
-- A *part* is a variable, or an innermost field of it if it is a record. A `PartPath` names it (`loop_variables`).
-- A *shape* is an inferred type, and a *cell* defines one SMT function of a value of that type (`shapes`).
+- A `Branch` is a comprehension `item for bound if test`, and a queue (`ordered`) is a sequence of them. Its predicate
+  `ahead` says which of two of its items comes first.
+- A *slot* is a hidden variable with the contents of a mutable object. A *site* is the identity of an object, and
+  `heap.writes` is the log of all changes of slots.
+- A *part* is a variable, or an innermost field of it if it is a record. A `PartPath` names it. `Carried` has the parts
+  that the loop changes, and `set_parts` assigns them.
+- A *shape* is an inferred type, and a *cell* defines one SMT function of a value of that type. The function's
+  parameters are its `axes`, and `smt.expand` puts definitions into a formula.
 - An *obligation* is a side condition for the proof, such as "the dict has the key".
 """
 
@@ -63,7 +67,7 @@ from .result_lists import OPAQUE_ITEM, diff_sequence, opaque_sequence
 
 
 class QueueScans(Extension):
-    """The loop strategy that translates a `for` loop over a queue as a scan, if it is one."""
+    """Takes over the evaluator's operation `execute`, to translate a `for` loop over a queue as a scan if it is one."""
 
     def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
         """Execute one statement. Try a `for` over a queue as a scan; if that fails, as an ordinary loop."""
@@ -267,6 +271,8 @@ class _Scan:
         `first` is the list before the loop. One iteration turns the unknown list `start` into `after`.
         """
         (old_items,), entry = start.branches, self.entry
+        # `keep_test` says which of the old items the iteration keeps, and `added` has the branches that it appends.
+        # OPAQUE_ITEM stands for old items that the body cannot read.
         keep_test, added = diff_sequence(start, after)
         if not added and not any(sym.branches(first)):
             return first
@@ -301,6 +307,7 @@ class _Scan:
         The body was executed on a list of `unknown` items, and `kept` says that one iteration keeps such an item. An
         item of `branch` stays if `kept`, with that item in place of the unknown one, holds in every iteration.
         """
+        # The test of the unknown list is an application of a predicate, `data`, to the position of an item.
         entry, is_in_list = self.entry, unknown.test.data
         with self.evaluator.assuming(branch.test):
             shape, position = infer_shape(unknown.item), is_in_list.axes

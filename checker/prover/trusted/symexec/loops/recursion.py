@@ -1,11 +1,12 @@
-"""A loop strategy that translates a recursive function as a step that may repeat at any time.
+"""Translates a recursive function of a model into a step of the prover's transition system that may repeat.
 
     def receive(self, state, packet):
         ...
         last, signals = acknowledge(state.acknowledged, limit)  # recursive: one signal for each number up to limit
         return Step(State(last, limit), signals, ...)
 
-The depth of the recursion is unbounded, so no single formula describes `receive`. It is therefore cut into two steps:
+A *signal* is a control message of the algorithm. The depth of the recursion is unbounded, so no single formula
+describes `receive`. It is therefore cut into two steps:
 
 - `receive` as if the call had returned `state.acknowledged, ()` at once;
 - one *iteration*, the work of a call without its inner call: if `state.acknowledged != state.limit`, emit one signal
@@ -20,8 +21,15 @@ argument straight from a field, then that field serves, and the iterations come 
 2. The calling method goes on with unknown results.
 3. `RecursiveCalls.split` takes the call out of the step, and adds a handler for the iterations.
 
-A `Handler` is a translated method, and a `Move` one of its steps; the process ME takes it. A `dict[Symbol, Term]`
-gives the SMT functions that encode a value a definition, which `smt.expand` puts into a formula.
+A `Handler` is a translated method, and a `Move` one of its steps; the process ME takes it. A value is encoded by
+uninterpreted SMT functions (`Symbol`, with the parameters `axes`), as its *shape*, or inferred type, prescribes. A
+`dict[Symbol, Term]` gives such functions a definition, which `smt.expand` puts into a formula. The ARGUMENT functions
+stand for the changing arguments of the recursion.
+
+A `Recursion` has what is inferred of one call: `carried` has the shapes of its changing arguments, and `form` says
+which field of its result is which. A `CallSite` splits a move into the call and the rest: `called` is the condition of
+the call, and `without_call` gives a value as it is after no iteration. Each evaluator has `obligations`, the side
+conditions for the proof, and `choices`, the variables that stand for the first entries of stored queues.
 """
 
 from __future__ import annotations
@@ -88,6 +96,7 @@ def find_result_fields(site: CallSite, move: Move, after: dict[Symbol, Term]) ->
         # The field must have the type of the argument, and hold no other one.
         if stored.takes != argument.takes or stored.sort != argument.sort or stored in fields.values():
             return None
+        # The field must hold the result if the call is made, and may not depend on it otherwise.
         expected = smt.ite(site.called, result(site.alternative, *argument.axes), site.without_call(after[stored]))
         if not is_valid(smt.eq(after[stored], expected)):
             return None
@@ -103,6 +112,7 @@ def find_argument_fields(site: CallSite, move: Move, heads: list[Term], state: s
     the first entries of its queues (`heads`) may read these fields: the iterations before it change them.
     """
     given = site.recursion.define_arguments(site.args)
+    # An argument is a field if it is a function of the state (`data`), applied to exactly its own parameters.
     fields = {
         symbol: value.data for symbol, value in given.items() if value.data in state and value.args == symbol.axes
     }
@@ -122,7 +132,7 @@ class _RecursionDetected(Exception):
 
 
 class RecursiveCalls(Extension):
-    """The loop strategy for a method that may call recursive functions.
+    """Extends the evaluator of a method that may call recursive functions. A method `on_x` takes over the operation x.
 
     It has two uses. One instance serves the method. For each recursive call that it meets, `_analyse` creates further
     instances, which execute the function alone and have `_current_recursion` set.
@@ -143,11 +153,8 @@ class RecursiveCalls(Extension):
         if function in self._active:
             return self._call_inner(function, args, keywords)
         # Try an ordinary call first: the name may be that of an attribute, or in a branch that is not reached.
-        first_write, first_site, first_obligation = (
-            len(self.evaluator.heap.writes),
-            self.evaluator.heap.count,
-            len(self.evaluator.obligations),
-        )
+        heap = self.evaluator.heap  # it numbers the mutable objects, and logs their changes
+        first_write, first_site, first_obligation = len(heap.writes), heap.count, len(self.evaluator.obligations)
         chosen_heads = dict(self.evaluator.choices.made) if self.evaluator.choices else {}
         self._active.append(function)
         try:
@@ -158,7 +165,7 @@ class RecursiveCalls(Extension):
         finally:
             self._active.pop()
         # The function does call itself. Analyse it, and go on with an unknown result.
-        if self.evaluator.heap.written_since(first_write, first_site) or find_sites(*args):
+        if heap.written_since(first_write, first_site) or find_sites(*args):
             raise Unsupported("a recursive function gets or changes a mutable object", "pass tuples, or use a loop")
         del self.evaluator.obligations[first_obligation:]  # the attempt must leave no trace
         if self.evaluator.choices:
@@ -180,8 +187,11 @@ class RecursiveCalls(Extension):
         raise _RecursionDetected(function)
 
     def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
-        """Execute one statement. While the form of a result is unknown, an inner call ends its path, which leaves the
-        base cases."""
+        """Execute one statement.
+
+        While the form of a result is unknown, an inner call ends its path as if by an error. Only the base cases
+        return.
+        """
         try:
             return proceed(self._hoist_iterable(node) if isinstance(node, ast.For) else node)
         except _RecursionDetected as detected:
@@ -207,10 +217,8 @@ class RecursiveCalls(Extension):
             return loop
         # Keep the items in a hidden variable, and let a copy of the loop go through that.
         loop, name = copy(loop), f"<items {self.evaluator.translation.next_serial('recursion')}>"
-        scope.variables[name], scope.local_names = (
-            iterate(self.evaluator, self.evaluator.evaluate(call)),
-            scope.local_names | {name},
-        )
+        scope.variables[name] = iterate(self.evaluator, self.evaluator.evaluate(call))
+        scope.local_names |= {name}
         loop.iter = ast.copy_location(ast.Name(name, ast.Load()), call)
         return loop
 

@@ -6,13 +6,17 @@
         return last, (Signal(..., n), *signals)
 
 Here n is the changing argument, and the result has its final value and the signals (control messages). The iteration
-is: if n != limit, emit one signal and go on with n + 1. The module `recursion` makes that a step of the protocol.
+is: if n != limit, emit one signal and go on with n + 1. The prover cannot unroll a recursion of unknown depth, so the
+module `recursion` makes each iteration a step of its transition system.
 
 The inner call is not executed. It returns unknown values, and in place of its signals a *placeholder*: an item that
 records the call and its arguments. `CallSite` finds the placeholder again, and takes the call out of a result.
 
-A `Branch` is a comprehension `item for bound if test`. A value is encoded by SMT functions (`Symbol`), as its *shape*
-prescribes. A `dict[Symbol, Term]` gives such functions a definition, which `smt.expand` puts into a formula.
+That is sound only if nothing happens after the inner call but handing its result on, which `extract_iteration` checks.
+
+A `Branch` is a comprehension `item for bound if test`, and a `SymTuple` a symbolic tuple with its class (`kind`) and
+its `items`. A value is encoded by SMT functions (`Symbol`), as its *shape*, or inferred type, prescribes. A
+`dict[Symbol, Term]` gives such functions a definition, which `smt.expand` puts into a formula.
 """
 
 from __future__ import annotations
@@ -35,7 +39,7 @@ from ..values import Branch, SymCollection, SymTuple, Value
 from .loop_variables import symbols_in
 
 ARGUMENT, RESULT = "recursion argument", "recursion result"
-"""The roles (`Symbol.role`) of the functions that stand for the changing arguments of a call, and for its results."""
+"""How the names of the functions begin that stand for the changing arguments of a call, and for its results."""
 FORM_ADVICE = (
     "return the changed arguments and a tuple of signals, with those of the inner call last; or write a `while` loop"
 )
@@ -46,9 +50,11 @@ class ResultForm(NamedTuple):
     """What a recursive function returns. For the example above it is `ResultForm(tuple, [0, None], tuple)`."""
 
     kind: type
+    """The class of the result."""
     arguments: list[int | None]
     """For each field, the position of the argument whose final value it is; None for the field with the signals."""
     signals_kind: type
+    """The class of the field with the signals: tuple or list."""
 
 
 class Iteration(NamedTuple):
@@ -72,6 +78,7 @@ class Recursion:
 
     function: FunctionType
     args: list[Value]
+    """The symbolic arguments of the outermost call."""
     serial: int
     """Tells the functions of this call from those of other calls."""
     carried: dict[int, shapes.Shape] = field(default_factory=dict)
@@ -80,6 +87,7 @@ class Recursion:
     """None until `infer_form` has seen the base cases."""
     is_generator: bool = False
     iterations: list[Iteration] = field(default_factory=list)
+    """One for each way through the function that emits a signal or changes an argument."""
 
     def path(self, role: str) -> str:
         """Return how the names of this call's functions with the role ARGUMENT or RESULT begin."""
@@ -146,7 +154,7 @@ def result_symbols(*values: Value) -> set[Symbol]:
 
 
 def _is_placeholder(branch: Branch) -> bool:
-    """Return whether the branch stands for the signals of a call (see `Recursion.arbitrary_results`)."""
+    """Return whether the branch stands for the signals of a call. Only a placeholder has the kind `object`."""
     return sym.is_a(branch.item, object)
 
 

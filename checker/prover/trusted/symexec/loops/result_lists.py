@@ -5,11 +5,14 @@
         out.append(ready[0].message)
     return Step(state, (), out)
 
-`buffer_loops` makes each iteration a step of its own, so it must know what one iteration adds to the Step. The body
-runs on an `opaque_sequence`, whose earlier items it cannot use, and `appended_items` finds what it has added. Then
+A `Step` is the result of a model's method: the new state, the packets to transmit, and the messages to deliver. The
+prover makes each iteration of such a loop a step of its own, so it must know what one iteration adds to the Step. The
+body runs on an `opaque_sequence`, whose earlier items it cannot use, and `appended_items` finds what it has added. Then
 `ResultLists` checks that the code after the loop passes these items on one by one, and in their order.
 
-A list is a sequence of *branches*, each a comprehension `item for bound if test`.
+A list is a sequence of *branches*, each a comprehension `item for bound if test` over SMT variables. The predicate
+`ahead` of a branch says which of two of its items comes first, and is None once their order is unknown. A `Symbol` is
+an uninterpreted SMT function, and a `Signal` is a control message.
 """
 
 from __future__ import annotations
@@ -36,8 +39,11 @@ _BEFORE_LOOP, _ORDER_LOST = -1, -2
 
 
 def repeat_with_marker(branch: Branch, name: str) -> Branch:
-    """Repeat each item of the branch any number of times. A new predicate `name`, the *marker*, says at which positions
-    there is a repetition; finding it in a later value shows that its items came from here."""
+    """Return a branch that repeats the items of this one any number of times, at positions that are a new variable.
+
+    A new predicate `name`, the *marker*, says at which positions there is a repetition. Finding it in a later value
+    shows that the items of that value came from here.
+    """
     bound = (smt.fresh(smt.INT), *branch.bound)
     ahead = Symbol(f"{name}.ahead", tuple(x.sort for x in bound) * 2, smt.BOOL)
     return Branch(bound, smt.and_(Symbol(name, (smt.INT,), smt.BOOL)(bound[0]), branch.test), branch.item, ahead)
@@ -100,9 +106,13 @@ class ResultLists:
 
     def __init__(self) -> None:
         self._definitions: dict[Symbol, Term] = {}
+        """For each function that `abstract` has introduced, the term that it hides."""
 
     def abstract(self, added: Branch, path: int) -> Branch:
-        """Return the items that any number of iterations append, if each takes this path through the loop's body."""
+        """Return the items that any number of iterations append, if each takes this path through the loop's body.
+
+        `added` is what one iteration appends, and `path` is the number of its path.
+        """
         free = free_variables(SymCollection(object, (added,)))
         repeated = repeat_with_marker(added._replace(test=smt.TRUE), f"{RESULT_PREFIX}{path}")
 
@@ -110,6 +120,7 @@ class ResultLists:
         def hide(term: Term) -> Term:
             """Replace a term that may differ between iterations by a new function of the position."""
             varies = any(symbol.name.startswith((STATE, VARIABLE_PREFIX, RESULT_PREFIX)) for symbol in term.symbols)
+            # The running process, and the variables that describe the received packet, are the same in all iterations.
             if not varies and term.free.keys() & free <= {ME, SENDER, NUMBER, FROM}:
                 return term
             if number := smt.as_process(term):  # it must stay recognisable as the number of a process
@@ -123,15 +134,20 @@ class ResultLists:
         return repeated._replace(test=smt.and_(repeated.test, hide(added.test)), item=item)
 
     def by_iteration(self, results: Value, paths: int) -> list[SymCollection]:
-        """Return the packets or the messages of the Step that each path through the body adds. Raises Unsupported."""
+        """Divide the packets or the messages of the Step, `results`, among the `paths` through the body.
+
+        Returns, for each path, what one iteration along it adds. Raises Unsupported if that is not well defined.
+        """
         # Each path was appended twice, so that a reordering shows; the second ones are numbered from `paths` on.
         found, order = [list[Branch]() for _ in range(2 * paths)], []
         for branch in sym.branches(results):
             parts = smt.conjuncts(branch.test)
-            # The name of a marker is RESULT_PREFIX and the number of its path.
+            # A marker is a conjunct that applies a function (`data`) whose name is RESULT_PREFIX and the number of its
+            # path.
             markers = (x for x in parts if x.op == "apply" and x.data.name.removeprefix(RESULT_PREFIX).isdigit())
             marker = next(markers, None)
             rest = sym.tuple_of(smt.and_(*(x for x in parts if x is not marker)), branch.item)
+            # An item may read the hidden functions only at its own position, the argument of its marker.
             hidden = [symbol for symbol in symbols_in(rest) if symbol.name.startswith((RESULT_PREFIX, VARIABLE_PREFIX))]
             for read in (read for term in sym.terms_of(rest) for read in smt.find_applications(term, hidden)):
                 if not marker or read.data not in self._definitions or read.args[:1] != marker.args:

@@ -1,14 +1,19 @@
-"""How NumPy arrays are represented, and how a function is applied to them item by item.
+"""How the prover represents NumPy arrays as SMT terms, and how it applies a function to them item by item.
 
-An array has items of int64 or bool, one for each process, or such rows. It is a vector (see `values`) whose `kind` is
-`numpy.ndarray`, and a matrix is a vector of such rows:
+An array has one int64 or bool for each of the n processes, or one such row. As n is unknown, it is a `SymCollection`: a
+union of *branches*, each a comprehension `item for bound if test`. Its `kind`, the Python class, is `numpy.ndarray`.
 
-    np.array(V)                   the item of process p is V(p)
-    elementwise(max, V, W)        the item of process p is max(V(p), W(p))
-    elementwise(max, V, 0)        the item of process p is max(V(p), 0)
+    np.array(V)                   V(p) for p             the flag `vector` says: one item for each process
+    np.zeros(n + 1)               0, and 0 for p         the flag `padded` says: one more item in front
+    V[mask]                       V(p) for p if mask(p)  a *selection*, which has neither flag
+    elementwise(max, V, W)        max(V(p), W(p)) for p
+    elementwise(max, V, 0)        max(V(p), 0) for p
 
-A selection such as `V[mask]` has only the items that pass a test. The numbers are unbounded, so a proof about a model
-with arrays has the hypothesis `NO_OVERFLOW`.
+The items of a matrix are such vectors. RANK(p) is the number of the process p, from 1.
+
+SMT integers are unbounded, so a proof about a model with arrays states the hypothesis that none overflows. NumPy's
+scalars are represented like Python's. Once a model uses arrays (`translation.uses_arrays`), any Boolean may be NumPy's,
+so the functions at the end refuse the operations in which the two differ.
 """
 
 from __future__ import annotations
@@ -38,6 +43,7 @@ class Span(sym.Opaque):
 
 
 WHOLE = Span()
+"""The index `:`."""
 
 
 def array_dimensions(value: Value) -> int:
@@ -46,7 +52,7 @@ def array_dimensions(value: Value) -> int:
 
 
 def item_sort(value: Value) -> str:
-    """Return whether an array, or a single value, has integers or Booleans."""
+    """Return the SMT sort, INT or BOOL, of the items of an array, or of a single value."""
     if is_array(value):
         return item_sort(value.branches[-1].item) if value.branches else smt.INT
     return value.sort if isinstance(value, Term) else sym.to_int(value).sort
@@ -92,6 +98,7 @@ def as_array(evaluator: Evaluator, value: Value) -> Value:
         what = f"{sym.describe(value)} is used as an array"
         raise Unsupported(what, "give an array one number for each process, or one such row for each process")
     found = tuple(b._replace(item=as_array(evaluator, b.item)) for b in value.branches)
+    # The first item of a padded sequence must be like the others.
     if len({(array_dimensions(b.item), item_sort(b.item), sym.is_padded(b.item)) for b in found}) > 1:
         raise Unsupported("the items of an array differ in type", "give them one type")
     return SymCollection(np.ndarray, found, vector=value.vector, padded=value.padded)
@@ -108,25 +115,27 @@ def elementwise(evaluator: Evaluator, function: Callable[..., Value], *operands:
     """Apply a function to the items at each position of the operands.
 
     An operand with fewer dimensions is repeated, as in NumPy's broadcasting: a number for each item, and a vector for
-    each row. The first operand with the most dimensions, `form`, gives the positions of the result.
+    each row. The first operand with the most dimensions, `template`, gives the positions of the result.
     """
     dimensions = max(map(array_dimensions, operands))
     if not dimensions:
         return function(*operands)
-    form, found = next(x for x in operands if array_dimensions(x) == dimensions), []
-    for i, branch in enumerate(one.freshen() for one in form.branches):
-        items = [item_like(evaluator, x, form, i, branch) if array_dimensions(x) == dimensions else x for x in operands]
+    template, found = next(x for x in operands if array_dimensions(x) == dimensions), []
+    for i, branch in enumerate(one.freshen() for one in template.branches):
+        items = [
+            item_like(evaluator, x, template, i, branch) if array_dimensions(x) == dimensions else x for x in operands
+        ]
         found.append(branch._replace(item=elementwise(evaluator, function, *items)))
-    return replace(form, branches=tuple(found))
+    return replace(template, branches=tuple(found))
 
 
-def item_like(evaluator: Evaluator, array: SymCollection, form: SymCollection, i: int, branch: sym.Branch) -> Value:
-    """Return the item of an array at the position of `branch`, the branch number i of the array `form`.
+def item_like(evaluator: Evaluator, array: SymCollection, template: SymCollection, i: int, branch: sym.Branch) -> Value:
+    """Return the item of `array` at the position of `branch`, which is branch number i of the array `template`.
 
-    A *branch* is a comprehension `item for bound if test`. Z3 must confirm that both arrays have the same test, and so
-    select the same processes; only then do their positions correspond. Raises Unsupported otherwise.
+    Z3 must confirm that both arrays have the same test wherever this code runs (`evaluator.path`), and so select the
+    same processes. Only then do their positions correspond. Raises Unsupported otherwise.
     """
-    if len(array.branches) == len(form.branches):
+    if len(array.branches) == len(template.branches):
         bound, test, item, _ = array.branches[i]
         if [x.sort for x in bound] == [x.sort for x in branch.bound]:
             names = dict(zip(bound, branch.bound, strict=True))
@@ -151,7 +160,9 @@ def to_index(evaluator: Evaluator, value: Value, use: str) -> Term:
 def require_no_boolean_arithmetic(evaluator: Evaluator, op: type[ast.operator], a: Value, b: Value) -> None:
     """Refuse `a op b` for two Booleans, and `-b` for one, in a model with arrays: for NumPy, True + True is True."""
     is_bool = [isinstance(x, Term) and x.sort == smt.BOOL for x in (a, b)]
-    untracked = [x for x in (a, b) if isinstance(x, sym.Untracked)]  # such a number may be a Boolean too
+    # An Untracked number is one that the formulas leave out, and may be a Boolean too. Its `error()` makes the
+    # translation start again with that number included. `-b` arrives here as `0 - b`.
+    untracked = [x for x in (a, b) if isinstance(x, sym.Untracked)]
     may_fail = op is ast.Sub and len(untracked) + sum(is_bool) + (a is smt.ZERO) == 2
     if evaluator.translation.uses_arrays and untracked and may_fail:
         raise untracked[-1].error()

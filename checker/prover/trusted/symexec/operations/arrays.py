@@ -1,11 +1,19 @@
-"""Indexing, assignment, operators and methods of NumPy arrays. `array_values` says how an array is represented.
+"""Indexing, assignment, operators and methods of NumPy arrays, for the prover's symbolic execution of a model.
+
+An array has one SMT term for each of the n processes, or one such row; a `padded` one has a further item in front. It
+is stored as *branches*, each a comprehension `item for p if test`, where the test selects some of the processes:
 
     V <= W          the array whose item for process p is V(p) <= W(p)
     V[mask]         the items V(p) for which mask(p) holds
     V[mask] = 0     the contents of V become `0 if mask(p) else V(p)`
 
-Each row of a matrix is an object of its own (see `values.heap`), so `M[i]` is the row itself, as NumPy's view is. Any
-other view, such as a column, cannot be changed, and becomes unreadable when its array changes.
+`map_array` applies a function to each number of an array, and `elementwise` to those of several, with broadcasting. A
+`Span` is a slice within an index, and WHOLE is `:`.
+
+A mutable value has `origins`, which name its *site*: the identity under which the evaluator keeps its current contents.
+`forget_origins` thus makes a copy. Each row of a matrix is an object of its own, so `M[i]` is the row itself, and
+changes through it are seen in M, as with NumPy's view. Other views, such as a column, are only snapshots. To stay
+sound, changing one is refused, and so is reading it after its array has changed.
 """
 
 from __future__ import annotations
@@ -55,12 +63,14 @@ def array_item(evaluator: Evaluator, value: SymCollection, index: Value) -> Valu
         return evaluator.get_slice(value, index.start, index.stop)
     if is_array(index) and item_sort(index) == smt.BOOL:
         return select_items(evaluator, value, index)
+    # `M[i, j]` is `M[i][j]`, and `M[a:b, j]` is a slice of column j.
     if _is_pair(value, index):
         row, column = index.items
         if isinstance(row, Term):
             return evaluator.item(evaluator.item(value, row), column)
         if isinstance(row, Span) and isinstance(column, Term):
             return evaluator.item(_view(evaluator, value, _column(evaluator, value, column)), row)
+    # A list of indexes, whose order must be known: by process (`vector`) or ascending as in a range (`by_variables`).
     is_list = sym.is_a(index, list, range) and isinstance(index, SymCollection) and array_dimensions(value) == 1
     if is_list and (index.vector or index.by_variables) and _are_integers(index):
         return SymCollection(np.ndarray, map_items(evaluator, index, partial(evaluator.item, value)).branches)
@@ -123,6 +133,8 @@ def _view(evaluator: Evaluator, owner: Value, contents: Value) -> Value:
     """Return the contents as objects that cannot be changed, and become unreadable when the owner changes."""
     places = ("a view of an array", "a view of an array[...]")
     ancestors = frozenset(ancestor for site in find_sites(owner) for ancestor in site.ancestors)
+    # The view and its rows get new sites. Marking them as shared forbids changing them. Giving them the `ancestors` of
+    # the owner declares them its aliases, so a change of the owner invalidates them.
     sharing = Sharing(dict.fromkeys(places, ancestors), frozenset(places))
     view = evaluator.track(forget_origins(contents), sharing, places[0])
     for site in find_sites(view):
@@ -170,6 +182,7 @@ def set_array_item(evaluator: Evaluator, owner: Value, key: Value, value: Value)
     value = map_array(as_array(evaluator, value), lambda x: cast_item(x, item_sort(owner)))
     if array_dimensions(owner) == 1:
         return set_contents(evaluator, owner, _with_items(evaluator, owner, key, value), SET_ITEM)
+    # A matrix: assign within one row, or else the same columns of every row.
     row, column = key.items if _is_pair(owner, key) else (key, WHOLE)
     if isinstance(row, Term):
         return evaluator.set_item(evaluator.item(owner, row), column, value)
@@ -178,6 +191,7 @@ def set_array_item(evaluator: Evaluator, owner: Value, key: Value, value: Value)
     selected = owner if column is WHOLE else _column(evaluator, owner, column)
     if array_dimensions(value) > array_dimensions(selected):
         raise Unsupported("a matrix is assigned to a column", "assign a vector")
+    # Broadcast the value to the selected part.
     rows = elementwise(evaluator, lambda _, new: new, selected, value)
     evaluator.call(_set_rows, [owner, column, forget_origins(rows)], {})
     return None
@@ -196,6 +210,7 @@ def _with_items(evaluator: Evaluator, array: SymCollection, key: Value, value: V
         positions = evaluator.item(indexes, key)
     if array_dimensions(value) > (0 if sym.is_a(key, list, range) else array_dimensions(positions)):
         raise Unsupported("an array is assigned to single items of another", "assign a number to each item")
+    # One position; a number for several positions; a whole array; or an array for some positions.
     if isinstance(positions, Term):
         return elementwise(evaluator, lambda i, old: smt.ite(smt.eq(i, positions), value, old), indexes, array)
     if isinstance(value, Term):
@@ -233,6 +248,7 @@ def augment_items(evaluator: Evaluator, array: Value, key: Value, op: type[ast.o
 
 
 REDUCTIONS = ("all", "any", "sum", "max", "min")
+"""The methods that do the same as NumPy's functions of these names."""
 
 
 def call_array_method(

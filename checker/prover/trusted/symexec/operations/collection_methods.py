@@ -7,8 +7,13 @@ has after a method that changes it; the module `mutation` stores them.
     S.add(x)         the new contents S | {x}
     S.remove(x)      the new contents S - {x}, with the proof obligation `x in S`
 
-Where Python could raise an error, `evaluator.require` records a proof obligation, and `evaluator.raise_unless` tells an
-enclosing `try` of it.
+The prover uses these to turn a model's code into SMT formulas. A `SymCollection` has an unknown size. It is a union of
+*branches*, each a comprehension `item for bound if test`, and its `kind` is its Python class. The items of a dict are
+pairs (key, value). A list is `ordered` if the order of its items is known. A `StarArgument` is `*args` of unknown
+length. `replace(value)` without changes gives a new object with the same contents.
+
+Where Python could raise an error, `evaluator.require` records a *proof obligation*, a side condition for the proof, and
+`evaluator.raise_unless` tells an enclosing `try` of it. A use that has no exact formula raises Unsupported.
 """
 
 from __future__ import annotations
@@ -39,6 +44,7 @@ from .sizes import sum_items
 
 SET_METHODS = {"union": ast.BitOr, "intersection": ast.BitAnd, "difference": ast.Sub}
 APPENDING_METHODS = ("append", "extend", "add", "update")
+"""The methods that only add items, and so need not know the present ones."""
 MUTATING_METHODS = (
     *APPENDING_METHODS, "setdefault", "discard", "remove", "pop", "popleft", "clear", "difference_update",
     "intersection_update", "subtract",
@@ -64,6 +70,7 @@ def call_reading_method(
             return sum_items(evaluator, evaluator.call_method(value, "values", [], {}))
         case "get", [key, default] if is_defaultdict(value) and default == value.default.value:
             return get_or_default(value, key, default)  # the keys that were only read make no difference then
+    # Reading a defaultdict adds keys, which is not recorded. The other methods must allow for any such keys.
     contents = with_all_keys(evaluator, value)
     if contents.kind in SETS:
         return _call_set_method(evaluator, contents, name, args)
@@ -88,7 +95,11 @@ def _call_set_method(evaluator: Evaluator, value: SymCollection, name: str, args
 def _call_dict_method(
     evaluator: Evaluator, owner: Value, entries: SymCollection, name: str, args: list[Value]
 ) -> Value:
-    """Evaluate `owner.name(*args)`, where `entries` is the dict `with_all_keys`."""
+    """Evaluate `owner.name(*args)` for a dict with these `entries`.
+
+    `view_of` gives a snapshot that may not be read once the owner has changed. The kind `object` marks a collection
+    that can only be searched and iterated.
+    """
     match name, args:
         case "get", [key]:
             return get_or_default(entries, key, None)
@@ -114,6 +125,7 @@ def _set_operation(evaluator: Evaluator, op: type[ast.operator], value: SymColle
     sets = map_items(evaluator, other.items, partial(to_set, evaluator))
     if op is ast.BitAnd:
         for branch in sets.branches:
+            # Python may keep the item of any of the sets, which matters if they are equal like 1 and True.
             require_one_type(value, branch.item)
         # An item is in the intersection unless one of the sets lacks it.
         common = sym.drop_branches(value, lambda x: sym.any_item(sets, lambda s: smt.not_(sym.contains(s, x))))
@@ -162,9 +174,9 @@ def make_deque(evaluator: Evaluator, iterable: Value = EMPTY_TUPLE, /, maxlen: V
         raise Unsupported("maxlen is a number that may be NumPy's", "write deque(maxlen=int(...))")
     # The formulas cannot express dropping the oldest item. So the result is an Untracked value: code may add to it, but
     # no step may depend on it.
-    if maxlen is not None:  # such a deque can only be bookkeeping
+    if maxlen is not None:
         evaluator.require(smt.le(smt.ZERO, sym.to_int(maxlen)), "the length is not negative")
-        require_within(evaluator, maxlen, magnitudes.LENGTH)
+        require_within(evaluator, maxlen, magnitudes.LENGTH)  # it must fit into a machine word
         if any(sym.branches(items)):
             raise Unsupported("a deque with a maxlen starts with items", "leave out maxlen")
         return sym.Untracked(deque, frozenset())

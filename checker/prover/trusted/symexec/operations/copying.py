@@ -1,10 +1,13 @@
-"""`copy.copy` and `copy.deepcopy` of collections and records.
+"""`copy.copy` and `copy.deepcopy` for the symbolic values on which the prover runs a model's code.
 
-A mutable symbolic value has `origins`, which say which object it is (see `values.heap`). A copy has the same contents
-without these origins, and so is a new object:
+A symbolic value is an immutable description of contents. If it stands for a mutable object, it also has `origins`,
+which name that object's *site*: the identity under which the evaluator records its changes. A copy has the same
+contents without these origins, and so is a new object:
 
     copy.copy(M)        a new list, whose rows are still those of M
     copy.deepcopy(M)    a new list with new rows
+
+A copy for which that would not be exact raises Unsupported, so that the model is not proved.
 """
 
 from __future__ import annotations
@@ -23,12 +26,16 @@ from .untracked import require_shallow
 def shallow_copy(evaluator: Evaluator, value: Value, /) -> Value:
     """Evaluate `copy.copy(value)`."""
     if sym.is_array(value):
+        # NumPy copies the rows of a matrix too.
         return map_array(value, lambda x: x)
     value = evaluator.unwrap(value)
     require_data(value, "copied")
+    # These two classes mark the views of a dict, which Python cannot copy.
     if sym.is_a(value, object, sym.Keys):
         raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
-    if is_defaultdict(value) and sym.is_mutable(default_value(value.default)):  # reading may have added to it
+    # Merely reading a key adds a value, such as an empty list, that the formulas do not record. The copy would share
+    # it.
+    if is_defaultdict(value) and sym.is_mutable(default_value(value.default)):
         raise Unsupported("a shallow copy of a defaultdict shares its values", "use copy.deepcopy")
     return sym.with_origins(value, ())
 
@@ -38,7 +45,9 @@ def deep_copy(evaluator: Evaluator, value: Value, /) -> Value:
     if sym.is_array(value):  # the copy of a view is an array of its own
         return shallow_copy(evaluator, value)
     require_data(value, "copied")
+    # `deepcopy` is recursive, so a field that the formulas leave out must not nest deeper with each step.
     require_shallow(evaluator.translation, value)
+    # Look for the view of a dict anywhere in the value. Unlike the view of an array, it has immutable contents.
     if any(site.is_view and not sym.is_mutable(*site.initial.values()) for site in find_sites(value)):
         raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
     _, line = evaluator.location

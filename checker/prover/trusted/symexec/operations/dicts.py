@@ -1,4 +1,4 @@
-"""Building dicts and looking up their keys, also for `Counter` and `defaultdict`.
+"""Building dicts and looking up their keys, also for `Counter` and `defaultdict`, as SMT formulas for the prover.
 
 A dict is a collection of pairs (key, value), given by *branches*: comprehensions `item for bound if test`. For
 `d = {p: V[p] for p in processes if ready[p]}`:
@@ -7,7 +7,12 @@ A dict is a collection of pairs (key, value), given by *branches*: comprehension
     d.get(k, 0)    V(k) if ready(k) else 0
     d[k] = x       the pair (k, x), and the old pairs whose key is not k
 
-A dict whose keys are fixed strings is a record (`SymTuple`) instead, so that its values can have different types.
+A *proof obligation* is a side condition that `evaluator.require` leaves to the proof. The attribute `default` of such a
+`SymCollection` is set for a Counter or a defaultdict: it has that class as its `kind`, and describes the `value` of a
+missing key. `replace(d)` drops it, and so gives a plain dict. `deduplicate` rewrites the branches so that each key
+occurs once, with the obligation that two pairs with one key are equal.
+
+A dict whose keys are fixed strings is a `SymTuple` of its values instead, so that these can have different types.
 """
 
 from __future__ import annotations
@@ -47,7 +52,7 @@ def is_defaultdict(value: Value) -> bool:
 
 
 def default_value(default: sym.Default) -> Value:
-    """Return a new value for a missing key."""
+    """Return a new value for a missing key: a list with a 0 for each process, 0, False, or an empty collection."""
     if isinstance(default.value, sym.PerProcess):
         zeros = sym.vector(default.value.kind, lambda p: smt.ZERO)
         return sym.pad(smt.ZERO, zeros) if default.value.is_padded else zeros
@@ -79,15 +84,19 @@ def to_dict(evaluator: Evaluator, value: Value) -> SymCollection:
         raise Unsupported(what, "pass a plain tuple")
     pairs = tuple(_key_and_value(evaluator, branch) for branch in sym.unordered_branches(found))
     if isinstance(found, SymCollection):
+        # `{flag: f(flag) for flag in ...}`: the key is the only variable, so no key repeats. The values may then be of
+        # a type that `deduplicate` cannot handle, such as the results of a model's method.
         if len(pairs) == 1 and pairs[0].bound == pairs[0].item.items[:1] and pairs[0].bound[0].sort == smt.BOOL:
             # There is a value for False and one for True, and these may be steps.
             return SymCollection(dict, pairs, distinct=True)
-        # Two pairs with one key must usually be equal. Not so if they are sorted by the key and then by the last
-        # variable: Python keeps the last pair, and `deduplicate` the one with the greatest number.
+        # Two pairs with one key must usually be equal, since it is not known which comes last. That is not needed if
+        # the pairs are sorted by a numeric key and then by one more variable, as in `dict(sorted(pairs))`. Python then
+        # keeps the pair with the greatest value of that variable, and so does `deduplicate`.
         keys = [b._replace(bound=b.bound[:-1], item=sym.key_of(b.item)) for b in pairs]
         numeric = all(isinstance(x, Term) for b in keys for x in leaves(b.item))
-        last_wins = numeric and found.by_variables and begins_with_variables(keys)  # as in `deduplicate`
+        last_wins = numeric and found.by_variables and begins_with_variables(keys)
         return deduplicate(SymCollection(dict, pairs), (lambda *_: None) if last_wins else evaluator.require)
+    # A known number of pairs: add them one by one, so that the last one with a key wins.
     result = SymCollection(dict, ())
     for one in pairs:
         result = merge_dicts(evaluator, result, SymCollection(dict, (one,)))
@@ -95,6 +104,7 @@ def to_dict(evaluator: Evaluator, value: Value) -> SymCollection:
 
 
 def _key_and_value(evaluator: Evaluator, branch: Branch) -> Branch:
+    """Return the branch with its item unpacked into a pair, whose key must be hashable."""
     with evaluator.assuming(branch.test):
         key, value = unpack(evaluator, branch.item, 2)
     require_hashable(key)
@@ -107,6 +117,7 @@ def merge_dicts(evaluator: Evaluator, old: SymCollection, new: SymCollection) ->
     The result has the pairs of `new`, and those pairs of `old` whose key is not in `new`.
     """
     old, new = replace(old), replace(new)  # as plain dicts
+    # Python keeps the old key object, which matters if two keys are equal like 1 and True.
     require_one_type(to_set(evaluator, old), to_set(evaluator, new))
     added = tuple(sym.branches(new))
     union = SymCollection(dict, added + sym.drop_branches(old, lambda item: sym.contains(new, sym.key_of(item))))
@@ -130,7 +141,8 @@ def with_all_keys(evaluator: Evaluator, value: Value, is_kept: bool = False) -> 
     keys = tuple(b._replace(item=sym.key_of(b.item)) for b in value.branches)
     shape = infer_shape(to_set(evaluator, SymCollection(object, keys)))
     assert isinstance(shape, Entries)
-    # An unknown set stands for the keys that reading has added. Those that are not stored have the default.
+    # An arbitrary set, with items of the same type (`shape`) as the stored keys, stands for the keys that reading has
+    # added. In a loop it is another set in each iteration. Those of its keys that are not stored have the default.
     (extra,) = arbitrary_value(
         shape, f"{UNKNOWN_KEYS} {evaluator.translation.next_serial(UNKNOWN_KEYS)}", evaluator.loop_variables
     ).branches
@@ -138,6 +150,7 @@ def with_all_keys(evaluator: Evaluator, value: Value, is_kept: bool = False) -> 
     default = as_constant(default_value(value.default)) if is_kept else missing_item(evaluator, value)
     entries = SymCollection(dict, (*value.branches, Branch(extra.bound, test, sym.tuple_of(extra.item, default))))
     found = sym.with_default(deduplicate(entries, evaluator.require), value.default)
+    # Remember the result under the identity of this dict and its aliases, in case that a loop now goes through it.
     evaluator.all_keys |= dict.fromkeys(find_ancestors(value), found)
     return found
 
@@ -155,6 +168,7 @@ def _item_or_default(evaluator: Evaluator, mapping: SymCollection, key: Value) -
             evaluator.require(
                 sym.contains(evaluator.iterated_dicts[site], key), "reading adds no key to the dict of the loop"
             )
+        # A key that is certainly there gives the stored object itself, which code may then change.
         is_mutable = sym.is_mutable(default_value(mapping.default))
         if is_mutable and mapping.branches and is_valid(smt.implies(evaluator.path, sym.contains(mapping, key))):
             return sym.merge_cases(lookup_key(mapping, key))
@@ -162,7 +176,11 @@ def _item_or_default(evaluator: Evaluator, mapping: SymCollection, key: Value) -
 
 
 def missing_item(evaluator: Evaluator, mapping: SymCollection) -> Value:
-    """Return the value of a missing key. If mutable, it is not stored, and so can be read only for now."""
+    """Return the value of a missing key.
+
+    Python would store a mutable default in the dict, which is not recorded. So `view_of` refuses any change of it, and
+    any use after the dict has changed.
+    """
     assert mapping.default
     value = default_value(mapping.default)
     return view_of(evaluator, mapping, value) if sym.is_mutable(value) else value

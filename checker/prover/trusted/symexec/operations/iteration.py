@@ -1,11 +1,24 @@
-"""Going through the items of a collection: iterators, conversion to a tuple or a set, unpacking, and the first item.
+"""Going through the items of a collection of unknown size: iterators, conversions, unpacking, and the first item.
 
-A collection of unknown size is a union of *branches*, each a comprehension `item for bound if test`. Nothing is
-enumerated: `map_items` runs a function once for each branch, on an item that stands for all of its items.
+The prover runs a model's Python code for any number of processes, so it cannot list the items of a collection. It has
+two representations, whose `kind` is the Python class:
+
+- `SymTuple`: a known number of `items`.
+- `SymCollection`: a union of *branches*. A branch is a comprehension `item for bound if test`, where `bound` are SMT
+  variables and `test` is a formula. The items of a dict are pairs (key, value).
+
+So `map_items` runs a function once for each branch, on an item that stands for all of its items:
 
     items                 V(p) for p if ready(p)
     x + 1 for each x      V(p) + 1 for p if ready(p)
     (x,) = items          that item, with the proof obligation that exactly one process is ready
+
+A *proof obligation* is a side condition that `evaluator.require` leaves to the proof. `evaluator.members(value)` gives
+the items of any iterable: it calls a user's `__iter__`, if there is one, and then `builtin_members` below.
+
+Branches do not say in which order the items come. A collection is `ordered`, and is called a *queue*, if that is known:
+its branches follow each other, and a branch with several items has a predicate `ahead` that says which of two comes
+first. Code that depends on anything unknown raises Unsupported, so that the model is not proved.
 """
 
 from __future__ import annotations
@@ -28,20 +41,29 @@ from ..values.scopes import OneShotIterator, Slice
 
 
 def make_iterator(evaluator: Evaluator, items: Value) -> OneShotIterator:
-    """Create an iterator over these items."""
-    require_eager(items)
-    evaluator.iterators.append(OneShotIterator(items, evaluator.depth, evaluator.heap.count))
-    return evaluator.iterators[-1]
+    """Create an iterator whose items are computed already, although Python would compute them on demand.
+
+    The evaluator lists it, and marks it as `spent`, which refuses its use, once something changes that it may read.
+    """
+    require_eager(items)  # the items must not be lambdas or iterators, which would read variables later still
+    # `depth` counts the enclosing loops of unknown length, and `heap.count` the mutable objects that exist by now.
+    iterator = OneShotIterator(items, depth=evaluator.depth, sites_before=evaluator.heap.count)
+    evaluator.iterators.append(iterator)
+    return iterator
 
 
 def iterate(evaluator: Evaluator, value: Value, kind: Any = tuple) -> Value:
-    """Return the result of iterating as a collection of type `kind`, each item as often as Python yields it."""
+    """Evaluate `tuple(value)`, or the same for the sequence class `kind`: each item as often as Python yields it."""
     found = evaluator.members(value)
-    if found.kind is sym.Mixed and found.iterates_as_set:
-        found = SymCollection(frozenset, found.branches)
+    # The kind Mixed means that the class depends on a condition, as for `sets.get(key, ())`. Whether equal items count
+    # once or twice is then known only if each case is a set or is empty.
     if found.kind is sym.Mixed:
-        raise Unsupported("a collection of varying type is iterated", "give it the same type in all cases")
-    return replace(deduplicate(found, evaluator.require) if found.kind in SETS else found, kind=kind)
+        if not found.iterates_as_set:
+            raise Unsupported("a collection of varying type is iterated", "give it the same type in all cases")
+        found = SymCollection(frozenset, found.branches)
+    if found.kind in SETS:  # the branches of `S | T` yield a common item twice, and Python yields it once
+        found = deduplicate(found, evaluator.require)
+    return replace(found, kind=kind)
 
 
 def to_set(evaluator: Evaluator, value: Value, kind: Any = frozenset) -> SymCollection:
@@ -53,51 +75,65 @@ def to_set(evaluator: Evaluator, value: Value, kind: Any = frozenset) -> SymColl
 
 
 def map_items(evaluator: Evaluator, items: Value, change: Callable[[Value], Value]) -> Value:
-    """Return the collection with `change` applied to each item.
+    """Return the tuple of `change(item)` for each item.
 
-    `change` runs once for each branch, while Python would run it once for each item. It therefore must not change an
-    existing object.
+    `change` runs once for each branch, while Python would run it once for each item. That gives the same only if it
+    changes no existing object, which `read_only` enforces.
     """
     changed = []
     for branch in sym.branches(items):
+        # `change` may assume the test. `track` gives the mutable objects that it creates an identity for each item.
         with evaluator.assuming(branch.test, branch.bound), evaluator.read_only("in a comprehension"):
             changed.append(branch._replace(item=evaluator.track(change(branch.item))))
     if isinstance(items, SymTuple):
-        return sym.tuple_of(*(b.item for b in changed))
-    ordered, by_variables = items.ordered, items.by_variables
+        return sym.tuple_of(*(branch.item for branch in changed))
+    # What is known about positions still holds. What is known about the values, such as being sorted, is dropped.
     return SymCollection(
-        tuple, tuple(changed), items.vector, ordered=ordered, by_variables=by_variables, padded=items.padded
+        tuple,
+        tuple(changed),
+        vector=items.vector,  # one item for each process, in their order
+        padded=items.padded,  # likewise, with one more item in front
+        ordered=items.ordered,
+        by_variables=items.by_variables,  # in the ascending order of the bound variables, as in a range
     )
 
 
 ONLY_ONE = "only one item can come first"
+"""The description of the obligation that a collection has at most one item, so that its order does not matter."""
 
 
 def take_head(evaluator: Evaluator, items: Value, alone: bool = False) -> Value:
-    """Return the first item of a sequence. It must be the only one if `alone` is set or the order is unknown."""
-    found = list(sym.branches(items))
-    if not found:
+    """Return the first item of a sequence.
+
+    The proof must show that there is one. If `alone` is set or the order is unknown, it must also be the only one.
+    """
+    branches = list(sym.branches(items))
+    if not branches:  # the collection has only been seen empty, so not even the type of an item is known
         raise MissingShape(f"the first item of {sym.describe(items)} is taken", "use a loop or a comprehension")
     evaluator.require(sym.to_bool(items), "there is a first item")
     if alone or not sym.is_ordered(items):
-        evaluator.require(smt.not_(sym.has_several(found)), ONLY_ONE)
-    # In a model with queues, fresh variables stand for the first item (see `values.item_order.HeadChoices`).
+        evaluator.require(smt.not_(sym.has_several(branches)), ONLY_ONE)
+
+    # In a model that stores queues, `evaluator.choices` names the first item by fresh variables, with the constraint
+    # that it is ahead of all others. It refuses a queue that differs between the iterations of an enclosing loop.
     if evaluator.choices:
         with suppress(Unsupported):
-            return evaluator.choices.head(found)
-    # Without a queue, each branch has at most one item here, so its last item is its first.
-    if any(b.ahead for b in found):
+            return evaluator.choices.head(branches)
+    if any(branch.ahead for branch in branches):
         raise Unsupported("a loop takes the first item of a queue that varies", "take it before the loop")
-    return sym.merge_cases([(smt.exists(b.bound, b.test), last_item(b)) for b in found])
+
+    # Each branch has at most one item here, so its last item is its first. Take the first branch that is not empty.
+    return sym.merge_cases([(smt.exists(branch.bound, branch.test), last_item(branch)) for branch in branches])
 
 
 def unpack(evaluator: Evaluator, value: Value, count: int, star: int | None = None) -> tuple[Value, ...]:
-    """Return the values that `a, b = value` assigns; `star` is the index of a target such as `*rest`."""
+    """Return the values that `a, b = value` assigns to its `count` targets; `star` is the position of a `*rest`."""
     row = evaluator.members(value)
-    # The starred target takes the items from `star` to `end`: all that the other `count - 1` targets leave.
-    if star is not None and isinstance(row, SymTuple) and (end := star + len(row.items) - count + 1) >= star:
+    if star is not None and isinstance(row, SymTuple) and len(row.items) >= count - 1:
+        targets_after_star = count - 1 - star
+        end = len(row.items) - targets_after_star
         return (*row.items[:star], SymTuple(list, row.items[star:end]), *row.items[end:])
-    if count == 1 and star is None and isinstance(row, SymCollection):
+    if count == 1 and star is None and isinstance(row, SymCollection):  # `(x,) = items`
         return (evaluator.head(iterate(evaluator, row), alone=True),)
     if not isinstance(row, SymTuple) or len(row.items) != count:
         raise Unsupported(f"{sym.describe(row)} is unpacked into {count} values")
@@ -108,7 +144,7 @@ EMPTY_TUPLE = SymTuple(tuple, ())
 
 
 def empty_collection(kind: Any) -> Value:
-    """Return a new empty collection of this class, or a Counter or a defaultdict with this `Default`."""
+    """Return a new empty collection. `kind` is its class, or the `Default` of a Counter or a defaultdict."""
     if isinstance(kind, sym.Default):
         return sym.with_default(SymCollection(dict, ()), kind)
     return SymTuple(kind, ()) if kind in (tuple, list) else SymCollection(kind, (), ordered=kind is deque)
@@ -116,14 +152,15 @@ def empty_collection(kind: Any) -> Value:
 
 def builtin_members(evaluator: Evaluator, value: Value) -> Value:
     """Return the items of a built-in collection or an iterator. An item of a set may occur twice in the result."""
-    if isinstance(value, Slice):
+    if isinstance(value, Slice):  # `V[a:b]` of a sequence with one item for each process
         return value.items()
     if isinstance(value, OneShotIterator):
+        # In a deeper loop than the one that has created it, Python would use the iterator once in each iteration.
         if value.spent or value.depth != evaluator.depth:
             raise Unsupported("an iterator is used twice, or after a variable changed", "put tuple(...) around it")
         value.spent = True
         return value.items
-    if sym.is_a(value, dict):
+    if sym.is_a(value, dict):  # its keys; the kind `object` marks a collection that can only be searched and iterated
         return SymCollection(object, tuple(b._replace(item=sym.key_of(b.item)) for b in sym.branches(value)))
     if not (sym.is_sequence(value) or isinstance(value, SymCollection)):
         raise Unsupported(f"{sym.describe(value)} is iterated", "iterate over a whole tuple or set, with an `if`")

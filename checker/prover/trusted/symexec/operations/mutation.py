@@ -4,8 +4,13 @@
     clock[k] = t    the contents of `clock` become "t at index k, and the old item elsewhere"
     out += more     as `out.extend(more)`
 
-Each function computes the new contents, and `set_contents` stores them where every name of the object sees them (see
-`objects`). An `Unreadable` is a value whose contents are not known, such as a list while a loop appends to it.
+The prover runs a model's code on symbolic values, which are immutable. So each function here computes the new contents,
+and `set_contents` stores them where every name of the object sees them. Its last argument names the change, such as
+"extend", by which the analysis of loops recognises a collection that only grows.
+
+The `kind` of a value is its Python class. A *dict record* is a dict whose keys are fixed strings, represented like an
+object with these fields. An `Unreadable` is a value whose contents are not known, such as a list while a loop appends
+to it; `write_only_contents` then gives just the items that the current iteration has added.
 """
 
 from __future__ import annotations
@@ -50,7 +55,7 @@ def call_collection_method(
 
 
 class ReadsTarget(Unsupported):
-    """A method such as `extend` gets an iterator that reads the collection."""
+    """A method such as `extend` gets an iterator that reads the same collection. The caller may retry with a loop."""
 
 
 def _call_mutating_method(evaluator: Evaluator, value: Value, name: str, args: list[Value]) -> Value:
@@ -74,6 +79,7 @@ def _call_mutating_method(evaluator: Evaluator, value: Value, name: str, args: l
             return get_or_default(before, key, default)
         except Unsupported as error:  # as for `pop(key, None)`, whose result is seldom used
             return Unreadable(error)
+    # `pop(key)`, `pop(0)` and `popleft()` return the item that they have removed.
     return evaluator.item(replace(before), args[0] if args else smt.ZERO) if name.startswith("pop") else None
 
 
@@ -105,7 +111,7 @@ def store_item(evaluator: Evaluator, owner: Value, key: Value, value: Value) -> 
 
 
 def delete_item(evaluator: Evaluator, owner: Value, key: Value) -> None:
-    """Execute `del owner[key]`."""
+    """Execute `del owner[key]`. A Counter ignores a missing key."""
     evaluator.call_method(owner, "pop", [key, None] if is_counter(owner) else [key], {})
 
 
@@ -144,7 +150,10 @@ def insert_default(evaluator: Evaluator, mapping: Value, key: Value) -> None:
 
 
 def _require_independent(target: Value, *operands: Value) -> None:
-    """Raise Unsupported if an operand is an iterator that reads the target: Python changes that after each item."""
+    """Raise ReadsTarget if an operand is an iterator that reads the target, or an object that may be the target.
+
+    The items of an iterator are computed in advance here, whereas Python changes the target after each item.
+    """
     for operand in (x.value if isinstance(x, sym.Maybe) else x for x in operands):
         if isinstance(operand, OneShotIterator) and not operand.reads.isdisjoint(find_ancestors(target)):
             raise ReadsTarget("an iterator reads the collection that it changes", "write a `for` loop, or use a list")

@@ -1,11 +1,17 @@
-"""Stores changes of mutable objects, so that every name of an object sees them.
+"""Stores changes of mutable objects during symbolic execution, so that every name of an object sees them.
 
-A symbolic value never changes. The current contents of a mutable object are kept in a *slot*, a hidden variable, and
-each value has `origins` that say which object it is. A *site* is where objects are created (see `values.heap`).
+The prover runs a model's code on symbolic values, which never change. So `evaluator.heap` gives each mutable object an
+identity, its *site*, which a value names in its `origins`. The current contents are in *slots*: hidden variables in
+`evaluator.memory`, one for a collection, or one for each field of a *record* (an object with fixed fields).
 
     log = state.log    # two names, one slot
     log.add(x)         # `set_contents` stores `log | {x}` in the slot
     x in state.log     # true, because a value is read again from its slot before it is used
+
+Of a `Site`, `serial` is its number in the order of creation, and `initial` has its slots. `indexes` are the loop
+variables that tell its objects apart, such as the rows of a matrix, and `ancestors` are the sites that may have the
+same objects. A `Sharing` supplies the ancestors of new sites, and says which of them may not be changed because they
+have unknown aliases. Each change is logged as a `Write`, whose `how` names it for the analysis of loops.
 
 An `Unreadable` is a value whose contents are not known, such as a list while a loop appends to it.
 """
@@ -28,17 +34,19 @@ SET_ITEM, RENEWED = "__setitem__", "renewed"
 
 
 def write_slot(evaluator: Evaluator, target: Value, part: int, value: Value, how: str) -> None:
-    """Store a value in slot number `part` of the object `target`; `how` names the method for the log of writes."""
+    """Store a value as field number `part` of the object `target`, or as the contents of a collection (`part` is 0)."""
+    # An iterator or a lambda would read variables at a later time, when they may have changed.
     require_eager(sym.tuple_of(value))
     if isinstance(value, sym.Transient):
         raise Unsupported(f"{value.noun} is kept in an object", "keep numbers, lists, dicts and sets there")
+    # `change_guard` is the condition of the change within its statement, as `ready` is in `ready and queue.pop(0)`.
     evaluator.heap.write(target, part, value, how, evaluator.change_guard, evaluator.path, evaluator.memory)
     for origin in target.origins:
         _spend_iterators(evaluator, origin.site)
 
 
 def set_contents(evaluator: Evaluator, target: Value, contents: Value, how: str = "") -> None:
-    """Replace the contents of a collection. It keeps its class."""
+    """Replace the contents of a collection. It keeps its class, and new objects among the items get sites."""
     contents = sym.with_origins(contents, (), getattr(target, "default", None))
     evaluator.write(
         target, 0, evaluator.heap.track_parts(contents, evaluator.memory, "an item", evaluator.loop_variables), how
@@ -72,7 +80,7 @@ def _spend_iterators(evaluator: Evaluator, site: Site) -> None:
 
     Their items were computed from the old contents, whereas Python would read the new ones.
     """
-    for iterator in evaluator.iterators:  # it would read the new contents
+    for iterator in evaluator.iterators:
         iterator.spent |= any(x.serial < iterator.sites_before for x in site.ancestors)
 
 
@@ -91,7 +99,11 @@ def adopt_slots(evaluator: Evaluator, slots: Variables, written: Collection[str]
 
 
 def renew(evaluator: Evaluator, name: str, value: Value, sharing: Sharing) -> None:
-    """Give a variable or a slot the value that it has during or after a loop. `sharing` describes its objects."""
+    """Give a variable or a slot the value that it has in an arbitrary iteration of a loop, or after the loop.
+
+    The objects in that value get new sites, as `sharing` describes them. The value may also be an Unsupported error,
+    which makes the variable unreadable; for a slot that is logged as LOST.
+    """
     if (site := evaluator.heap.sites.get(name)) is None:
         evaluator.bind(name, evaluator.track(value, sharing, name))
         return

@@ -4,8 +4,10 @@
     S - T               the items of S, under the further condition that they are not in T
     (a, b) < (c, d)     the formula `b < d if a == c else a < c`
 
-A number or a Boolean is an SMT `Term`. A collection of unknown size is a union of *branches*, each a comprehension
-`item for bound if test`. An operator that has no exact formula, such as `/`, raises Unsupported.
+The prover uses them to turn a model's code into SMT formulas. A number or a Boolean is a `Term`; a constant one has the
+`op` "const", and its value in `data`. A `SymTuple` has a known number of `items`. A collection of unknown size, a
+`SymCollection`, is a union of *branches*, each a comprehension `item for bound if test`. The `kind` of a value is its
+Python class, which `sym.is_a` tests. An operator that has no exact formula, such as `/`, raises Unsupported.
 """
 
 from __future__ import annotations
@@ -28,7 +30,9 @@ from .iteration import iterate, to_set
 from .sequences import add_sequences, repeat_sequence
 
 ARITHMETIC = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "div", ast.Mod: "mod"}
+"""The SMT operator for each Python operator on integers."""
 COUNTER_OPERATORS = {ast.Add: "+", ast.Sub: "-", ast.BitOr: "max", ast.BitAnd: "min"}
+"""What each operator on two Counters does with the two counts of a key."""
 MAX_BASE, MAX_EXPONENT = 2**16, 128
 """The largest constant power that is computed. It covers the moduli of all machine words, and stays quick."""
 
@@ -64,7 +68,8 @@ def _combine_scalars(op: type[ast.operator], a: Term, b: Term) -> Term | None:
         return smt.and_(a, b) if op is ast.BitAnd else smt.or_(a, b)
     if op is ast.Pow and a.op == b.op == "const" and 0 <= b.data <= MAX_EXPONENT and abs(a.data) <= MAX_BASE:
         return smt.constant(int(a.data**b.data))
-    # A neighbour on a ring, as in `(me - 2) % processes`. The number is from -1 to n, so it wraps around at most once.
+    # A neighbour on a ring, as in `(me - 2) % processes`. `as_process` recognises "the number of a process, from 1 to
+    # n, plus an offset". With these offsets the result is from -1 to n, so it wraps around at most once.
     if op is ast.Mod and b is smt.PROCESS_COUNT and (number := smt.as_process(a)) and -2 <= number.offset <= 0:
         return smt.ite(smt.lt(a, smt.ZERO), smt.arithmetic("+", a, b), smt.ite(smt.eq(a, b), smt.ZERO, a))
     # Python's `//` and `%` agree with SMT's `div` and `mod` for a positive divisor, which also cannot raise.
@@ -97,6 +102,7 @@ def _combine_dicts(evaluator: Evaluator, op: type[ast.operator], a: SymCollectio
     if op in COUNTER_OPERATORS and is_counter(a) and is_counter(b):
         return _combine_counters(evaluator, COUNTER_OPERATORS[op], a, b)
     if op is ast.BitOr:
+        # The result is a defaultdict if either operand is one.
         default = next((x.default for x in (a, b) if is_defaultdict(x)), None)
         return sym.with_default(merge_dicts(evaluator, to_dict(evaluator, a), to_dict(evaluator, b)), default)
     return None
@@ -113,38 +119,58 @@ def _combine_counters(evaluator: Evaluator, op: str, a: SymCollection, b: SymCol
 
 
 def builtin_compare(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Value) -> Term:
-    """Evaluate the comparison `a op b`."""
-    # Reduce the ten operators to five: ==, in, is, < and <=.
+    """Return the formula for the comparison `a op b`."""
+    # Reduce the ten operators to five: is, in, ==, < and <=.
     opposite: dict[Any, Any] = {ast.NotEq: ast.Eq, ast.NotIn: ast.In, ast.IsNot: ast.Is}
     if op in opposite:
         return smt.not_(evaluator.compare(opposite[op], a, b))
     if op in (ast.Gt, ast.GtE):
         return evaluator.compare(ast.Lt if op is ast.Gt else ast.LtE, b, a)
-    if op is not ast.Is:
-        require_data(sym.tuple_of(a, None if op is ast.In else b), "compared")
-    # A search in a set or a dict hashes the item, which raises for a list. Such code is refused.
+    if op is ast.Is:
+        return _compare_identity(a, b)
+    require_data(sym.tuple_of(a, None if op is ast.In else b), "compared")  # refuses functions, iterators and the like
     if op is ast.In:
-        if sym.is_array(b):
-            raise Unsupported("`in` searches an array", "write (array == value).any()")
-        if sym.is_a(b := evaluator.unwrap(b), dict, sym.Keys, sym.Mixed, *SETS):
-            require_hashable(to_set(evaluator, a) if sym.is_a(a, set) and b.kind in SETS else a)
-        elif isinstance(b, SymTuple) and is_dict_record(b.kind):
-            require_hashable(a)
-        elif sym.is_a(b, object) and sym.is_sequence(a) and len(a.items) == 2:  # dict.items() looks the key up
-            require_hashable(a.items[0])
-        return smt.constant(a in b) if type(a) is type(b) is str else sym.contains(evaluator.members(b), a)
-    if op is ast.Eq and any(isinstance(x, sym.Maybe) and sym.is_array(x.value) for x in (a, b)):
-        raise Unsupported("== is applied to an array or None", "test `is None` first, and then use np.array_equal")
-    if op is ast.Is and not any(x is None or isinstance(x, EnumWord) for x in (a, b)):
-        raise Unsupported("`is` compares with something other than None or a member of an Enum", "write ==")
-    if op is ast.Is and (a is None or b is None):
-        return smt.not_(sym.split_optional(b if a is None else a)[0])
-    if op in (ast.Is, ast.Eq):
+        return _test_membership(evaluator, a, b)
+    if op is ast.Eq:
+        if any(isinstance(x, sym.Maybe) and sym.is_array(x.value) for x in (a, b)):
+            raise Unsupported("== is applied to an array or None", "test `is None` first, and then use np.array_equal")
         return sym.equal(a, b)
-    a, b = evaluator.unwrap(a), evaluator.unwrap(b)
+    return _compare_order(evaluator, op, evaluator.unwrap(a), evaluator.unwrap(b))
+
+
+def _compare_identity(a: Value, b: Value) -> Term:
+    """Return the formula `a is b`. One side must be None or a member of an Enum (an EnumWord), which are singletons."""
+    if a is None or b is None:
+        is_not_none, _ = sym.split_optional(b if a is None else a)
+        return smt.not_(is_not_none)
+    if not any(isinstance(x, EnumWord) for x in (a, b)):
+        raise Unsupported("`is` compares with something other than None or a member of an Enum", "write ==")
+    return sym.equal(a, b)
+
+
+def _test_membership(evaluator: Evaluator, item: Value, container: Value) -> Term:
+    """Return the formula `item in container`."""
+    if sym.is_array(container):
+        raise Unsupported("`in` searches an array", "write (array == value).any()")
+    container = evaluator.unwrap(container)
+    # A search in a set or a dict hashes the item, which raises an error for a list. Such code is refused.
+    if sym.is_a(container, dict, sym.Keys, sym.Mixed, *SETS):  # `Mixed`: its class varies, so it may be a set
+        is_set_in_set = sym.is_a(item, set) and container.kind in SETS  # Python looks for the equal frozenset
+        require_hashable(to_set(evaluator, item) if is_set_in_set else item)
+    elif isinstance(container, SymTuple) and is_dict_record(container.kind):  # a dict whose keys are fixed strings
+        require_hashable(item)
+    elif sym.is_a(container, object) and sym.is_sequence(item) and len(item.items) == 2:
+        require_hashable(item.items[0])  # the kind `object` includes `d.items()`, which looks the key up
+    if type(item) is type(container) is str:
+        return smt.constant(item in container)
+    return sym.contains(evaluator.members(container), item)
+
+
+def _compare_order(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Value) -> Term:
+    """Return the formula `a < b` or `a <= b`, for sets, sequences of known length, ordered dataclasses or numbers."""
     if sym.is_a(a, *SETS) and sym.is_a(b, *SETS):
         return smt.and_(sym.subset(a, b), smt.not_(sym.subset(b, a)) if op is ast.Lt else smt.TRUE)
-    if isinstance(a, SymTuple) and sym.is_a(b, a.kind):
+    if isinstance(a, SymTuple) and sym.is_a(b, a.kind):  # a dataclass compares the tuple of its fields
         a, b = order_key(a), order_key(b)
     # Lexicographic order: the first unequal items decide; if one side runs out, the lengths do.
     if sym.is_sequence(a) and sym.is_sequence(b) and (a.kind is list) == (b.kind is list):

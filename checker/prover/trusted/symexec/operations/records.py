@@ -1,4 +1,4 @@
-"""Creates records, and changed copies of them.
+"""Creates records, and changed copies of them, while the prover runs a model's code on symbolic values.
 
 A *record* is an object with fixed fields: a named tuple, or an instance of a dataclass, an attrs class or a plain
 class. It is a `SymTuple` of its fields, whose `kind` is its class:
@@ -6,7 +6,11 @@ class. It is a `SymTuple` of its fields, whose `kind` is its class:
     Packet(me, to, message, clock)    SymTuple(Packet, (me, to, message, clock))
     state._replace(sent=0)            the same SymTuple with one other item
 
-A constructor that the user has written, and `__post_init__`, are executed like any other function.
+A constructor that the user has written, and `__post_init__`, are executed like any other function (`user_method` finds
+them). One that a library has generated is imitated. `to_symbolic` converts a concrete default to a symbolic value.
+
+`Step` is the record that a model's methods return: the new state, the packets, the deliveries, and last of all a name
+that is shown in traces.
 """
 
 from __future__ import annotations
@@ -26,6 +30,7 @@ from ..values.preconditions import is_string
 from ..values.scopes import StarArgument
 
 STEP_NAME = sym.Opaque("the name of a Step")
+"""Stands for the name of every Step, so that steps with different names can be merged."""
 
 
 def construct_record(evaluator: Evaluator, kind: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
@@ -38,10 +43,14 @@ def construct_record(evaluator: Evaluator, kind: Any, args: list[Value], keyword
         given = _generated_fields(evaluator, kind, args, keywords)
         hook = "__attrs_post_init__" if is_attrs_class(kind) else "__post_init__"
         initialise, args, keywords = user_method(kind, hook) if declares_fields(kind) else None, [], {}
+    # A field without a value holds an error, which reading it raises.
     unset = (Unsupported(f"{kind.__name__}.{n} may have no value", "set it in __init__") for n in field_names(kind))
     parts = (given.get(n, sym.Unreadable(error)) for n, error in zip(field_names(kind), unset, strict=True))
     record = _make_record(kind, tuple(parts))
     if initialise:
+        # The constructor assigns to the fields, so the object needs an identity, a `site`, first. The object exists
+        # only under the current condition, `evaluator.path`. Noting that in the site lets these assignments be
+        # unconditional.
         record = evaluator.track(record)
         sites = [one.site for one in sym.origins_of(record)]
         try:
@@ -76,7 +85,10 @@ def _generated_fields(
 
 
 def _field_default(evaluator: Evaluator, kind: Any, field: DeclaredField) -> Value:
-    """Return the value of a field that gets no argument: its default, or the result of its default factory."""
+    """Return the value of a field that gets no argument: its default, or the result of its default factory.
+
+    `field.argument` is the name of its parameter in the constructor, or None if it has `init=False`.
+    """
     if field.factory is NO_DEFAULT:
         return to_symbolic(
             inspect.signature(kind).parameters[field.argument].default if field.argument else field.default
@@ -109,7 +121,7 @@ def replace_tuple_fields(record: Value, /, **changes: Value) -> SymTuple:
 
 
 def make_keyed_record(fields: dict[str, Value], real: type = dict) -> SymTuple:
-    """Build a dict whose keys are fixed strings, or a SimpleNamespace."""
+    """Build a dict whose keys are fixed strings, or a SimpleNamespace, as a record. `real` is its class in Python."""
     require_ordinary_fields("a SimpleNamespace", () if issubclass(real, dict) else fields)
     return SymTuple(keyed_record(names := tuple(sorted(fields)), real), tuple(fields[name] for name in names))
 

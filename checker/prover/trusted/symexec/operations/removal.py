@@ -1,4 +1,4 @@
-"""`list.remove`, which finds its item by `a is b or a == b`.
+"""Translates `list.remove` into SMT formulas for the prover. Python finds the item by `a is b or a == b`.
 
 For numbers and tuples that test is an exact formula. For objects that are compared by identity it is not, because the
 formulas know identities only in part. So the test is enclosed between two formulas, `surely` and `possibly`:
@@ -6,7 +6,9 @@ formulas know identities only in part. So the test is enclosed between two formu
     pending.remove(p)    proof obligation: some item surely equals p, and no two items possibly equal p
                          result: the items that do not possibly equal p
 
-Under that obligation exactly one item goes, whatever the order of the list.
+The obligation is a side condition that the proof must establish. Under it exactly one item goes, whatever the order of
+the list. The list is a union of comprehensions, its `branches`. An object or a tuple is a `SymTuple` with its class
+(`kind`) and its fields (`items`).
 """
 
 from __future__ import annotations
@@ -36,6 +38,7 @@ def remove_from_list(evaluator: Evaluator, value: SymCollection, wanted: Value) 
     twice = sym.has_several(sym.filter_branches(value, lambda item: bound_equality(item, wanted).possibly))
     evaluator.require(smt.and_(has_item, smt.not_(twice)), "the list has the item exactly once")
     rest = sym.drop_branches(value, lambda item: bound_equality(item, wanted).possibly)
+    # The list no longer has one item for each process (`vector`, `padded`), and is no longer a heap.
     return replace(value, branches=rest, vector=False, padded=False, is_heap=False)
 
 
@@ -57,28 +60,43 @@ def bound_equality(a: Value, b: Value) -> Equality:
         require_data(both := sym.tuple_of(a, b), "compared")
         if any(isinstance(x, SymTuple) and user_method(x.kind, "__eq__") for x in components(both)):
             raise
-    # They surely are one object if they come from one site (see `heap`) at equal indexes.
-    same = smt.or_(*(
-        smt.and_(x.test, y.test, smt.all_equal(x.indexes, y.indexes))
-        for x, y in itertools.product(sym.origins_of(a), sym.origins_of(b))
-        if x.site and x.site is y.site and not (x.site.is_shared or x.site.has_twins)
-        and x.indexes is not None and y.indexes is not None
-    ))  # fmt: skip
+    same_object = _surely_identical(a, b)
     if not (isinstance(a, SymTuple) and isinstance(b, SymTuple) and (a.kind, len(a.items)) == (b.kind, len(b.items))):
-        return Equality(same, smt.TRUE)
+        return Equality(same_object, smt.TRUE)
+
+    # Two objects of one class. Find out which of their fields `==` compares.
     if sym.compares_fields(a):
         compared = [True] * len(a.items)
-    elif has_generated_equality(a.kind):
+    elif has_generated_equality(a.kind):  # a dataclass with `field(compare=False)`
         compared = [one.in_equality for one in declared_fields(a.kind)]
-    else:  # `==` compares identities, and one object has one value in each field
+    else:  # `==` compares identities. They can be one object only if all their fields may be equal.
         parts = map(bound_equality, a.items, b.items) if a.kind.__eq__ is object.__eq__ else ()
-        return Equality(same, smt.and_(*(part.possibly for part in parts)))
+        return Equality(same_object, smt.and_(*(part.possibly for part in parts)))
+
     surely, possibly, is_after_array = smt.TRUE, smt.TRUE, False
     for x, y in itertools.compress(zip(a.items, b.items, strict=True), compared):
         part = bound_equality(x, y)
         surely = smt.and_(surely, part.surely)
-        # `==` raises at two arrays, so other items must differ in the fields before them.
+        # Python raises an error if it gets as far as comparing two NumPy arrays. So the later fields do not count: two
+        # items are known to differ only if they do so before the first array.
         possibly = possibly if is_after_array else smt.and_(possibly, part.possibly)
         is_after_array |= any(map(sym.is_array, components(x)))
-    # Only a tuple skips the comparison of an array with itself.
-    return Equality(same if is_after_array and not sym.is_sequence(a) else smt.or_(same, surely), possibly)
+    # A tuple does not compare an array with itself, but a dataclass may. Then only the identity of the whole is safe.
+    if is_after_array and not sym.is_sequence(a):
+        return Equality(same_object, possibly)
+    return Equality(smt.or_(same_object, surely), possibly)
+
+
+def _surely_identical(a: Value, b: Value) -> Term:
+    """Return a formula that implies `a is b`.
+
+    Each origin of a mutable value says: if `test` holds, it is the object that was created at `site`, for these values
+    (`indexes`) of the enclosing loop variables. Equal origins prove nothing if the indexes are unknown, or if the site
+    has aliases that are not tracked (`is_shared`) or NumPy views with the same origins (`has_twins`).
+    """
+    cases = []
+    for x, y in itertools.product(sym.origins_of(a), sym.origins_of(b)):
+        is_one_site = x.site and x.site is y.site and not (x.site.is_shared or x.site.has_twins)
+        if is_one_site and x.indexes is not None and y.indexes is not None:
+            cases.append(smt.and_(x.test, y.test, smt.all_equal(x.indexes, y.indexes)))
+    return smt.or_(*cases)

@@ -1,13 +1,21 @@
-"""Indexing, slicing and concatenation of tuples and lists.
+"""Indexing, slicing and concatenation of tuples and lists, as SMT formulas for an unknown number n of processes.
 
-A sequence has a known length (`SymTuple`), or is a *vector* with one item for each of the n processes, or is a queue.
-A *padded* vector has n + 1 items, so that the processes 1 to n are its indexes. `RANK(p)` is the number of process p.
+The prover knows these forms of a sequence. The `kind` of each is its Python class.
 
-    V[k - 1]                    the item of process k, with the proof obligation 1 <= k <= n
+- A `SymTuple` has a known number of `items`.
+- A *vector* has one item for each process. `V.at(p)` is that of p, a term of the sort PROCESS whose number is RANK(p).
+- A *padded* vector has one more item in front, so that the numbers 1 to n of the processes are its indexes.
+- A *queue* (`ordered`) has an unknown length and a known order. Only its first item can be taken or cut off.
+- A `Slice` is `vector[start:stop]`, followed by the single items `then`.
+
+For example:
+
+    V[k - 1]                    the item of process k, with the proof obligation (side condition) 1 <= k <= n
     V[:k - 1] + (x,) + V[k:]    the vector whose item for p is `x if p == k else V(p)`
     [0] * n                     the vector whose item for p is 0
 
-An operation that has no exact formula raises Unsupported.
+An operation that has no exact formula raises Unsupported. `replace(value)` gives a new object with the same contents.
+Of a `Term`, `data` is the value if it is a constant (`op` is "const"), and the function if it is an application.
 """
 
 from __future__ import annotations
@@ -29,6 +37,7 @@ SLICE_ADVICE = "replace the item of process k with (*V[: k - 1], item, *V[k:]), 
 
 def process_with_number(evaluator: Evaluator, number: Term, text: str) -> Term:
     """Return the process with this number, and require that it exists; `text` describes that obligation."""
+    # RANK(p) and 1 are always the number of a process.
     if number.data != smt.RANK and number is not smt.ONE:
         evaluator.require(smt.and_(smt.le(smt.ONE, number), smt.le(number, smt.PROCESS_COUNT)), text)
     return smt.process_of(number)
@@ -96,6 +105,7 @@ def slice_sequence(evaluator: Evaluator, value: Value, start: Term | None, stop:
         first, end = (limit.data if limit else None for limit in (start, stop))
         return SymTuple(list if value.kind is list else tuple, value.items[first:end])
     if sym.is_ordered(value) and isinstance(value, SymCollection) and evaluator.choices:
+        # `evaluator.choices` has the variables that stand for the first items of queues, in a model that stores any.
         return replace(evaluator.choices.get_slice(value, start or smt.ZERO, stop))
     raise Unsupported(f"a slice is taken of {sym.describe(value)}", SLICE_ADVICE)
 
@@ -132,6 +142,7 @@ def _splice(evaluator: Evaluator, head: Value, tail: Value) -> SymCollection:
     """Concatenate two slices. `V[:k] + (item,) + V[k + 1:]` stays a vector, with one item replaced."""
     if isinstance(head, Slice) and isinstance(tail, Slice) and not head.then:
         return SymCollection(tuple, head.items().branches + tail.items().branches)
+    # The only other form is `V[:i] + (item,) + W[i + 1:]`, where `head` has already collected the item.
     is_update = isinstance(head, Slice) and isinstance(tail, Slice) and len(head.then) == 1 and head.stop is not None
     is_update = is_update and head.start in (None, smt.ZERO) and not (tail.stop or tail.then)
     # In `V[:-1] + (item,) + V[0:]` the second slice is the whole vector, so the start 0 is refused.
@@ -169,6 +180,7 @@ def repeat_sequence(row: Value, times: Value) -> SymCollection:
 
 def sequence_item(evaluator: Evaluator, value: Value, index: Value) -> Value:
     """Evaluate `value[index]` for a vector, the head of a queue, or a constant index into a known length."""
+    # The kind `object` is that of a dict's views, which cannot be indexed.
     if sym.is_vector(value) and value.kind is not object:
         return value.at(process_at(evaluator, index))
     if sym.is_padded(value) and value.kind is not object:

@@ -1,4 +1,4 @@
-"""`sum` and `len` of a collection of unknown size, and comparisons of such sizes.
+"""`sum` and `len` of a collection of unknown size, and comparisons of such sizes, as SMT terms for the prover.
 
 Both become an SMT sum. Z3 reasons poorly about sums, so a comparison of a size is rephrased without one where possible.
 For `S = {p for p in processes if ready[p]}`:
@@ -6,6 +6,10 @@ For `S = {p for p in processes if ready[p]}`:
     len(S)          the sum over all p of `1 if ready(p) else 0`
     len(S) == 0     not exists p: ready(p)
     len(S) == n     not exists p: not ready(p)
+
+Here n is the number of processes, PROCESS_COUNT, and RANK(p) the number of the process p. A `SymCollection` is a union
+of *branches*, each a comprehension `item for bound if test`. It is a `vector` if it has one item for each process, and
+`padded` if it has one more. `evaluator.collection_by_size` maps each result of `len` back to its collection.
 """
 
 from __future__ import annotations
@@ -35,9 +39,11 @@ def sum_items(evaluator: Evaluator, iterable: Value, /, start: Value = smt.ZERO)
     """Evaluate `sum`, of numbers or of sequences."""
     items = map_items(evaluator, iterate(evaluator, iterable), evaluator.unwrap)
     if sym.is_a(start, tuple, list):
+        # Adding each item to an empty sequence refuses items of another class, for which Python raises an error.
         parts = map_items(evaluator, items, partial(evaluator.binary, ast.Add, SymTuple(start.kind, ())))
         found = concatenate(evaluator, start.kind, (start, flatten(parts)))
-        return sym.merge(sym.to_bool(items), found, start) if start.kind is list else found  # the same object
+        # Without items, Python returns `start` itself, which matters if it is a list that is changed later.
+        return sym.merge(sym.to_bool(items), found, start) if start.kind is list else found
     if not is_integer(start):
         raise Unsupported(f"a sum starts with {sym.describe(start)}", "start with a number, () or []")
     sums = (smt.sum_(b.bound, smt.ite(b.test, sym.to_int(b.item), smt.ZERO)) for b in sym.branches(items))
@@ -46,6 +52,7 @@ def sum_items(evaluator: Evaluator, iterable: Value, /, start: Value = smt.ZERO)
 
 def collection_length(evaluator: Evaluator, value: Value, /) -> Value:
     """Evaluate `len`. The collection behind each size is remembered, so that `compare_sizes` can avoid the sum."""
+    # A defaultdict also counts the keys that merely reading it may have added.
     value = with_all_keys(evaluator, evaluator.unwrap(value))
     if not isinstance(value, SymCollection):
         return smt.constant(len(list(sym.branches(value))))
@@ -59,12 +66,16 @@ def collection_length(evaluator: Evaluator, value: Value, /) -> Value:
 
 def compare_sizes(evaluator: Evaluator, op: type[ast.cmpop], a: Term, b: Term) -> Term:
     """Evaluate `a == b`, `a < b` or `a <= b` for two numbers, which may be the sizes of collections."""
-    found = builtin_compare(evaluator, op, simplify_size(evaluator, a, b), simplify_size(evaluator, b, a))
+    by_numbers = builtin_compare(evaluator, op, simplify_size(evaluator, a, b), simplify_size(evaluator, b, a))
     # If one set contains the other, their sizes compare as the sets do.
-    A, B = evaluator.collection_by_size.get(a), evaluator.collection_by_size.get(b)
-    if sym.is_process_set(A) and sym.is_process_set(B):
-        return smt.ite(smt.or_(sym.subset(A, B), sym.subset(B, A)), builtin_compare(evaluator, op, A, B), found)
-    return found
+    set_a, set_b = evaluator.collection_by_size.get(a), evaluator.collection_by_size.get(b)
+    if sym.is_process_set(set_a) and sym.is_process_set(set_b):
+        return smt.ite(
+            smt.or_(sym.subset(set_a, set_b), sym.subset(set_b, set_a)),
+            builtin_compare(evaluator, op, set_a, set_b),
+            by_numbers,
+        )
+    return by_numbers
 
 
 def simplify_size(evaluator: Evaluator, size: Term, other: Term) -> Term:

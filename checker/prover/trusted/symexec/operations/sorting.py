@@ -1,13 +1,18 @@
-"""`sorted`, `min` and `max` of a collection, and the first or last item of a sorted one.
+"""`sorted`, `min` and `max` of a collection of unknown size, and the first or last item of a sorted one.
 
-A collection of unknown size is a union of *branches*, each a comprehension `item for bound if test`. It is never
-actually sorted. `sorted` only sets a flag, and the least item is described by a formula when the code asks for it:
+The prover turns a model's code into SMT formulas. It represents such a collection, a `SymCollection`, as a union of
+*branches*, each a comprehension `item for bound if test`. That is never actually sorted. `sorted` only sets a flag, and
+the least item is described by a formula when the code asks for it:
 
     max(V[p] for p in S)    the greatest x for which there is a p in S with x == V(p)
     sorted(pairs)[0]        the pair with the least first number, and among those with the least second number
 
-The flags of `SymCollection` say what is known about the order: `vector` (by process), `ordered` (a queue), `ascending`
-(by value) and `by_variables` (by the bound variables, like a `range`). The argument `op` is "min" or "max".
+The flags say what is known about the order: `vector` (one item for each process, in their order), `ordered` (the order
+of insertion, given by each branch's predicate `ahead`), `ascending` (by value) and `by_variables` (by the bound
+variables, like a `range`). A `SymTuple` has a known length. The argument `op` is always "min" or "max".
+
+Where Python could raise an error, or where a tie would make the result depend on an unknown order, `evaluator.require`
+records a side condition that the proof must establish.
 """
 
 from __future__ import annotations
@@ -29,8 +34,11 @@ from .iteration import iterate, map_items, take_head
 from .sizes import is_integer, simplify_size
 
 MISSING = object()
+"""A sentinel for an argument that was not given, or for no result. None cannot serve, as it is a symbolic value."""
 COMPARABLE = "the items can be compared with <"
+"""The description of the side condition that sorting raises no TypeError."""
 LAST = smt.constant(-1)
+"""The index of the last item."""
 
 
 def apply_key(evaluator: Evaluator, item: Value, key: Value) -> Value:
@@ -54,6 +62,7 @@ def sort_items(
     if is_integer(reverse) and reverse not in (smt.ZERO, smt.ONE):  # Python converts it to a machine word
         raise Unsupported("the option reverse of a sort is a number", "pass True or False")
     is_forward = sym.to_int(reverse) is smt.ZERO
+    # If the keys begin with the bound variables, as `(p, clock[p]) for p` does, the result is in their order.
     by_variables = is_forward and begins_with_variables(list(sym.branches(keys)))
     ascending = not branches or (key is None and is_forward) or (by_variables and begins_with_variables(branches))
     return SymCollection(list, branches, ascending=ascending, by_variables=by_variables)
@@ -66,9 +75,10 @@ def find_min_or_max(
     if not args or (len(args) > 1 and default is not MISSING):
         raise Unsupported(f"{op} gets no argument, or several and a default", "pass one collection")
     # `min(1, len(xs))`, in either order, only asks whether there is an item.
-    for one, size in (args, args[::-1]) if op == "min" and len(args) == 2 and key is None else ():
-        if one is smt.ONE and isinstance(size, Term) and size in evaluator.collection_by_size:
-            return simplify_size(evaluator, size, smt.ZERO)
+    if op == "min" and len(args) == 2 and key is None:
+        for one, size in (args, args[::-1]):
+            if one is smt.ONE and isinstance(size, Term) and size in evaluator.collection_by_size:
+                return simplify_size(evaluator, size, smt.ZERO)
     items = evaluator.members(args[0]) if len(args) == 1 else sym.tuple_of(*args)
     if isinstance(items, SymTuple) and items.items:
         if len(items.items) == 1:
@@ -76,6 +86,8 @@ def find_min_or_max(
         return reduce(partial(_best_of_two, evaluator, op, key), map(evaluator.unwrap, items.items))
     if default is MISSING:
         evaluator.require(sym.to_bool(items), f"{op} has at least one item")
+    # Plain integers have a closed term. Processes go through `best_item` like all other items, so that the result is
+    # still known to be a process.
     is_process = sym.is_process_set(items) and sym.to_bool(items) is not smt.FALSE
     if key is None and not is_process and all(is_integer(b.item) for b in sym.branches(items)):
         best = _best_number(op, list(sym.branches(items)))
@@ -105,6 +117,7 @@ def find_best_item(evaluator: Evaluator, op: str, items: Value, key: Value) -> V
     evaluator.require(sortable_condition(map_items(evaluator, keyed, sym.key_of)), COMPARABLE)
     if len({_nesting(sym.key_of(b.item)) for b in sym.branches(keyed)}) > 1:
         raise Unsupported(f"{op} compares tuples of different lengths", "give them one length")
+    # Only the numbers with which a key begins are compared. If it has other parts, a tie in them has no known winner.
     found = _keep_best(op, list(sym.branches(keyed)), lambda b: leading_numbers(sym.key_of(b.item)))
     numeric_keys = all(isinstance(x, Term) for b in found for x in leaves(sym.key_of(b.item)))
     best = tuple(b._replace(item=sym.value_of(b.item)) for b in found)
@@ -119,6 +132,7 @@ def first_or_last(evaluator: Evaluator, op: str, items: SymCollection) -> Value:
     with evaluator.assuming(sym.to_bool(items)):
         if not (items.vector or items.by_variables):
             return evaluator.min_or_max(op, items)
+        # The order is that of the bound variables, so exactly one item has their least or greatest values.
         found = _keep_best(op, list(sym.branches(items)), lambda b: list(map(as_integer, b.bound)))
         return take_head(evaluator, SymCollection(tuple, tuple(b._replace(ahead=None) for b in found), ordered=True))
 

@@ -4,9 +4,14 @@
         def __le__(self, other):
             return all(a <= b for a, b in zip(self.v, other.v))
 
-For two such objects, `x <= y` executes that method, and gives the formula `forall p: x.v(p) <= y.v(p)`. A value without
-such a method gets the built-in operator. A *record* is an object with fixed fields, represented as a `SymTuple`. Except
-for `__setitem__`, these methods must change nothing (see `implicit_calls`).
+The prover runs a model's code on symbolic values. For two such objects, `x <= y` executes that method, and gives the
+formula `forall p: x.v(p) <= y.v(p)`. A value without such a method gets the built-in operator. A *record* is an object
+with fixed fields, represented as a `SymTuple` whose `kind` is its class. `user_method` finds a method that the user has
+written for it.
+
+Whether and how often Python calls such a method depends on details that the prover does not imitate. So, except for
+`__setitem__`, `call_implicitly` and `call_operator` refuse a method that changes any object. Its calls then do not
+matter. MISSING is a sentinel for "the value has no such method".
 """
 
 from __future__ import annotations
@@ -95,6 +100,7 @@ def iterator_of_record(evaluator: Evaluator, value: Value) -> Value:
     iterator = call_special(evaluator, value, "__iter__")
     if iterator is MISSING:
         return value
+    # `dict(value)` and `update` would take an object with `keys` for a mapping, and not call `__iter__`.
     has_keys = hasattr(value.kind, "keys") or "keys" in field_names(value.kind)
     if has_keys or not isinstance(iterator, OneShotIterator):
         raise Unsupported(f"{sym.describe(value)} has keys, or its __iter__ gives no iterator", "iterate over a field")
@@ -109,6 +115,8 @@ def length_of_record(evaluator: Evaluator, value: Value) -> Value:
     if size is not MISSING:
         size = to_index(evaluator, size, "a length")
         evaluator.require(smt.le(smt.ZERO, size), "the length is not negative")
+        # Python raises OverflowError above sys.maxsize. Numbers that grow quickly are refused, and for the others the
+        # proof reports the assumption that they stay below it.
         require_within(evaluator, size, magnitudes.LENGTH)
         evaluator.translation.hypotheses.add(hypotheses.SMALL_LENGTHS)
     return size

@@ -4,13 +4,17 @@
     state.history.append(("delivered", message))     # nothing happens
     if state.stats.delivered > 3: ...                # raises FieldIsUsed
 
-Nothing is known of an `Untracked` value but its class. So it accepts only operations that cannot fail, and whose result
-is untracked again. After any other use, the translation starts again with that field tracked (see
-`translation.bookkeeping`).
+Leaving them out keeps the SMT formulas of a model small. Nothing is known of an `Untracked` value but its class,
+`kind`, and the names of the `fields` from which it comes. So it accepts only operations that cannot fail, and whose
+result is untracked again. Any other use raises its `error()`, FieldIsUsed, and the translation starts again with that
+field *tracked*, that is, in the formulas. So a field that stays untracked cannot affect a run.
 
 Some operations cannot fail only under a *guarantee* about the contents. `counts.get(k, 0) + 1` needs that all values
 are numbers, and printing needs that no item has formatting code of its own. Printing and deep copies are recursive, so
 they need a bounded nesting. A field is tracked if some code needs a guarantee that other code breaks.
+
+`translation.bookkeeping` collects these facts for the whole model. `translation.magnitudes` bounds how large numbers
+can grow, because formatting a huge one raises an error; all untracked numbers share its entry UNTRACKED.
 """
 
 from __future__ import annotations
@@ -95,6 +99,7 @@ def _combine_numbers(translation: Translation, op: type[ast.operator], a: Value,
     """Return the sum, the difference or the product of two numbers, of which one at least is untracked."""
     result, terms = number_from(translation, a, b), [x for x in (a, b) if isinstance(x, Term)]
     if terms and op is not ast.Mult:
+        # Adding a tracked term lets the untracked numbers grow by at most that much.
         longer = smt.arithmetic("+", magnitudes.stored_at(magnitudes.UNTRACKED), sym.to_int(*terms))
         translation.magnitudes.note_stored(magnitudes.UNTRACKED, longer)
     else:  # only tracking shows how fast a product, or a sum of untracked numbers, grows
@@ -111,9 +116,11 @@ def _note_stored(translation: Translation, target: Untracked, item: Value) -> No
             require_data(part, "stored")
         if not is_printable(part):
             _note_guarantee(translation, target, breaks=_PRINTABLE)
+        # An object that already has an identity (`origins`) can be changed later through another reference.
         if sym.is_mutable(part) and sym.origins_of(part):
             _note_alias(translation, target)
-            if part.kind in translation.bookkeeping.hosts:  # it may join the state, and then store the next one
+            # An object of these classes has untracked fields itself, so a chain of them can grow with each step.
+            if part.kind in translation.bookkeeping.hosts:
                 _note_guarantee(translation, target, breaks=_SHALLOW)
 
 
@@ -151,7 +158,7 @@ def combine_untracked(translation: Translation, op: type[ast.operator], a: Value
 
 def write_untracked_field(translation: Translation, record: SymTuple, old: Untracked, new: Value) -> None:
     """Execute an assignment to a field of the record whose value `old` is untracked. The field stays untracked."""
-    # Under another name of the object, the field may be tracked.
+    # Refuse an object with unknown aliases: under another name of it, the same field may be tracked.
     if not record.origins or any(x.site.is_shared or x.indexes is None for x in record.origins):
         raise old.error()
     require_fit(translation, old, new)
@@ -179,6 +186,7 @@ def note_written(translation: Translation, target: Value, value: Value) -> None:
     bookkeeping = translation.bookkeeping
     if not bookkeeping.is_enabled:
         return
+    # The fields that are still untracked, and that hold an object which has another reference.
     holders = frozenset(bookkeeping.aliased - bookkeeping.used)
     if not all(map(is_printable, components(value))):
         bookkeeping.broken_by_writes.add(_PRINTABLE)

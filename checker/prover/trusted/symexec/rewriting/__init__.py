@@ -1,5 +1,8 @@
-"""Functions from syntax tree to syntax tree, which bring a model's code into forms that the evaluator knows.
+"""Functions from syntax tree to syntax tree, which simplify a model's code before the prover executes it symbolically.
 
-For example, `match` becomes `if`, and a `while` loop that counts becomes a `for` loop over a range. `desugaring` is
-applied to every function, and `while_rewriting` to loops whose iterations become steps.
+For example, `match` becomes `if`, and a `while` loop that counts becomes a `for` loop over a range. The evaluator then
+needs fewer cases. A rewriting must keep the meaning of the code; where that depends on values, it inserts a check.
+
+`desugaring` is applied to every function, and uses `match_statements`, `raise_rewriting` and `buffer_idioms`.
+`while_rewriting` is applied only to loops over a buffer whose iterations become steps of the transition system.
 """

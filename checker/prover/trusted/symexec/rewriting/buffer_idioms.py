@@ -9,8 +9,8 @@
             Q.append(p); skipped += 1                                         i += 1
 
 A hold-back queue has the packets (*entries*) that a process has received but cannot deliver yet. The loops above are,
-from left to right, a rotating search, a single pass, and a search by index. Symbolic execution can describe "some entry
-of Q" by a formula, but not these counters and rotations, so the rewriting removes them.
+from left to right, a rotating search, a single pass, and a search by index. The prover's symbolic execution can
+describe "some entry of Q" by a formula, but not these counters and rotations, so the rewriting removes them.
 
 The body is a tree of `if` statements, and a *leaf* is one of its innermost blocks. A leaf either *skips* the entry,
 which stays in the queue, or *handles* it. The `while` loops end once all entries were skipped in a row, so they become
@@ -25,8 +25,10 @@ That is exact only if skipping has no effect; `loops.buffer_iteration` checks th
 rotation changes the order of the queue, the formulas forget that order, and so cover every order.
 
 This module sees only syntax. For conditions on values it inserts calls of *intrinsics* (see `library.intrinsics`),
-checks that make symbolic execution refuse the model if they fail. The examples below leave these calls out. The
-variables that it introduces have spaces in their names, so that they cannot clash with those of the model.
+checks that make symbolic execution refuse the model if they fail. `enter_queue` checks the class of the queue, and
+forgets its order if its last argument is true. Between `hide_queue` and `show_queue`, any use of the queue is refused.
+The examples below leave these calls out. The variables that it introduces have spaces in their names, so that they
+cannot clash with those of the model.
 
 A function that handles one entry and then calls itself becomes the same loop. A loop over `enumerate(Q)` loses its
 index if that only serves to remove the entry.
@@ -139,7 +141,7 @@ def _rewrite_pass(queue: ast.expr, body: Block) -> Block:
     tree = _map_leaves(rest, lambda node: ast.unparse(node) == keep, leaf, _hide(queue))
     search = ast.For(ast.Name(entry, ast.Store()), _call(list, queue), [*_show_at_exits(tree), _show()], [])
     enter = _intrinsic("enter_queue", queue, _queue_class(body), has_break)
-    enter.forgets_order = has_break  # type: ignore[attr-defined]
+    enter.forgets_order = has_break  # type: ignore[attr-defined]  # a mark for `_rewrite_loop` at an enclosing `while`
     return [enter, search, _show()]
 
 
@@ -181,6 +183,7 @@ def _rewrite_recursion(function: ast.FunctionDef) -> Block:
     has_yield = any(isinstance(x, ast.Yield | ast.YieldFrom) for x in ast.walk(function))
     has_other_parameters = function.args.kwonlyargs or function.args.posonlyargs or function.args.vararg
     _require(not has_yield and not has_other_parameters and set(names).isdisjoint(_names(function, ast.Store)))
+    # The names of two new variables.
     found, results = "whether an entry was found", "the results so far"
     items: list[ast.expr]
     match body:
@@ -205,6 +208,7 @@ def _rewrite_recursion(function: ast.FunctionDef) -> Block:
     (choice,) = loop.body
     assert isinstance(call, ast.Call) and isinstance(choice, ast.If)
     collect = ast.AugAssign(ast.Name(results, ast.Store()), ast.Add(), ast.List(items, ast.Load()))
+    # The name of the function could also mean another one, such as an override in a subclass. This check refuses that.
     is_itself = _intrinsic("require_current_function", call.func, ast.unparse(call) == as_method)
     choice.body = [*steps, *([collect] if items else []), is_itself, _assign(found, ast.Constant(True)), ast.Break()]
     ends = ast.If(ast.Name(found, ast.Load()), [], [ast.Break()])
@@ -225,6 +229,8 @@ def _rewrite_search(queue: ast.expr, counter: str, body: Block) -> Block:
         no mark (only if rotating)                    drops it, for example as a duplicate
     """
     _require(not _has_exit(body))
+    # Statements are recognised by their text. `skip` has the marks of a leaf that skips its entry, `hide` the
+    # statements that hide the queue while the original has popped the entry, and `rest` the body without that pop.
     step, reset = f"{counter} += 1", f"{counter} = 0"
     try:
         entry, rest = _split_popped(queue, body)
@@ -232,6 +238,7 @@ def _rewrite_search(queue: ast.expr, counter: str, body: Block) -> Block:
     except _NoMatch:
         entry, rotates, skip, hide = f"the entry at {counter}", False, [step], []
         rest = _without_index(queue, counter, entry, body)
+    # `found` names a new variable, and `drops` collects the leaves that drop their entry.
     found, drops = f"whether an entry was found for {counter}", list[Block]()
 
     def is_mark(node: ast.stmt) -> bool:
@@ -375,7 +382,10 @@ def _starts_at_zero(counter: str, before: Block) -> bool:
 
 
 def _is_place(queue: ast.expr, loop: ast.stmt) -> bool:
-    """Return whether the expression only selects a part of a variable, which the loop does not assign."""
+    """Return whether the expression names the same queue throughout the loop, as `Q`, `state.Q` or `queues[k]` may.
+
+    It must only select a part of a variable, and the loop must assign none of its variables.
+    """
     is_plain = all(
         isinstance(x, ast.Name | ast.Attribute | ast.Subscript | ast.Constant | ast.Load) for x in ast.walk(queue)
     )

@@ -1,11 +1,18 @@
-"""Rewrites statements that the evaluator does not know into equivalent ones that it does. `desugar` is the entry point.
+"""Rewrites statements that the prover's symbolic evaluator does not know into equivalent ones that it does.
+
+`desugar`, the entry point, is applied to the syntax tree of a model's file. For example:
 
     while k < stop:           for k in range(k, stop):
         total += V[k]             total += V[k]
         k += 1
 
-A rewriting may insert an `assert`, or a second use of a value, only to make the evaluator refuse the cases in which the
-new code would differ from the old.
+The new code need only agree with the old where the evaluator accepts it. Here k has another final value, but the
+evaluator refuses code that reads the variable of such a loop afterwards. A rewriting may also insert an `assert`, which
+the proof must establish, or a second use of a value, which is refused for an iterator. Both only serve to exclude the
+cases in which the new code would differ.
+
+`build_call(f, ...)` puts the function object itself into the tree, so it does not matter what its name means in the
+model.
 """
 
 from __future__ import annotations
@@ -39,7 +46,7 @@ class _Rewriter(ast.NodeTransformer):
 
 def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
     """Yield the statements that replace one of the forms that `desugar` lists; nothing for any other node."""
-    # No variable of the model can have this name.
+    # The name of a new variable. With its spaces, it cannot clash with one of the model.
     name = f"a variable for line {getattr(node, 'lineno', 0)}"
     match node:
         case ast.Match():
@@ -56,7 +63,9 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             ast.Name(x) as target, items,
             [ast.If(ast.Compare(ast.Name(y), [ast.NotIn()], [owner]), [ast.Expr() as added], [])], [],
         ) if x == y and _is_place(owner, x) and ast.unparse(added) == f"{ast.unparse(owner)}.append({x})":  # fmt: skip
-            yield build_assignment(name, items)  # used twice, which refuses an iterator: it might read the list
+            # The empty loop leaves x as the original does. Using the items twice refuses an iterator, which might read
+            # the list while it grows.
+            yield build_assignment(name, items)
             yield ast.For(target, ast.Name(name, ast.Load()), [ast.Pass()], [])
             extend = ast.Attribute(owner, "extend", ast.Load())
             missing = build_call(_find_missing, owner, build_call(list, ast.Name(name, ast.Load())))
@@ -67,17 +76,20 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             [*body, ast.AugAssign(ast.Name(counted) as target, ast.Add(), ast.Constant(int(1)))], [],
         ) if k == counted and _is_counting_loop(k, stop, body):  # fmt: skip
             stop = ast.BinOp(stop, ast.Add(), ast.Constant(int(isinstance(op, ast.LtE))))
-            yield ast.Assert(
-                ast.UnaryOp(ast.Not(), build_call(isinstance, start, bool))
-            )  # `range` would make it an int
+            # The counter must not start as a Boolean, which `range` would make an int.
+            yield ast.Assert(ast.UnaryOp(ast.Not(), build_call(isinstance, start, bool)))
             yield build_assignment(name, build_call(range, start, stop))
             yield build_assignment(limit := f"the limit of {name}", stop)
-            is_same = ast.Assert(ast.Compare(stop, [ast.Eq()], [ast.Name(limit, ast.Load())]))  # a call may change it
+            # `while` evaluates its limit again after each iteration, so no call in the body may have changed it.
+            is_same = ast.Assert(ast.Compare(stop, [ast.Eq()], [ast.Name(limit, ast.Load())]))
             yield ast.For(target, ast.Name(name, ast.Load()), [*body, ast.copy_location(is_same, node)], [])
 
 
 def rewrite_as_loop(node: ast.expr) -> ast.FunctionDef | None:
-    """Return a function that does `A.update(x for ...)` or `A.extend(x for ...)` item by item; None for other code."""
+    """Rewrite `A.update(x for ...)` or `A.extend(x for ...)` as a loop that adds one item at a time, as Python does.
+
+    The loop is the body of a function without parameters, which keeps its variable local. Returns None for other code.
+    """
     match node:
         case ast.Call(ast.Attribute(owner, "update" | "extend") as method, [ast.GeneratorExp(item, [loop])], []):
             if all(_is_place(owner, x.id) for x in ast.walk(loop.target) if isinstance(x, ast.Name)):
@@ -91,7 +103,7 @@ def rewrite_as_loop(node: ast.expr) -> ast.FunctionDef | None:
 
 
 def _is_place(node: ast.expr, without: str) -> bool:
-    """Return whether the expression only selects a part of a variable, and does not mention the name `without`."""
+    """Return whether the expression only selects a part of a variable, like `s.log[k]`, and lacks `without`."""
     parts = list(ast.walk(node))
     is_plain = all(isinstance(n, ast.Name | ast.Attribute | ast.Subscript | ast.Constant | ast.Load) for n in parts)
     return is_plain and without not in (n.id for n in parts if isinstance(n, ast.Name))

@@ -5,6 +5,9 @@
             acknowledge(t)             t = subject[1]
                                        acknowledge(t)
 
+The prover's symbolic evaluator then needs no rules for `match`. The helper functions that the new code calls are
+executed symbolically too, and an `assert` in them becomes a side condition that the proof must establish.
+
 Patterns of values, names, sequences, mappings and classes are supported. A `match` with any other pattern stays as it
 is, and the evaluator then refuses it.
 """
@@ -17,6 +20,7 @@ from collections import deque
 from typing import Any
 
 _SEQUENCES = (tuple, list, range, deque)
+"""The classes of the evaluator's values that a sequence pattern matches."""
 MAX_GUARDS = 6
 """The limit on guarded cases, since each `case ... if` duplicates the cases after it."""
 
@@ -57,6 +61,7 @@ def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.st
         case ast.MatchAs(inner, name):
             bindings += [build_assignment(name, subject)] if name else []
             return _pattern_test(inner, subject, bindings) if inner else _constant(True)
+        # Alternatives are supported only if they bind no names.
         case ast.MatchOr(options) if not any(getattr(n, "name", None) for n in ast.walk(pattern)):
             return ast.BoolOp(ast.Or(), [_pattern_test(one, subject, bindings) for one in options])
         case ast.MatchSequence([*parts, ast.MatchStar(name)]):
@@ -74,9 +79,11 @@ def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.st
             length = ast.Compare(build_call(len, subject), [ast.Eq()], [_constant(len(parts))])
             items = [_pattern_test(part, _item(subject, i), bindings) for i, part in enumerate(parts)]
             return ast.BoolOp(ast.And(), [build_call(isinstance, subject, _SEQUENCES), length, *items])
+        # For these built-in classes, the one positional pattern matches the whole subject.
         case ast.MatchClass(ast.Name("int" | "tuple" | "list" | "dict") as kind, [whole], [], []):
             is_builtin = build_call(_is_builtin_instance, subject, kind, getattr(builtins, kind.id))
             return ast.BoolOp(ast.And(), [is_builtin, _pattern_test(whole, subject, bindings)])
+        # For other classes, `__match_args__` names the fields of the positional patterns.
         case ast.MatchClass(kind, parts, names, named):
             fields = [*(_item(build_call(getattr, kind, "__match_args__"), i) for i in range(len(parts))), *names]
             pairs = zip(fields, parts + named, strict=True)

@@ -1,4 +1,4 @@
-"""Moves a `raise` behind its `for` loop, where `exceptions` can follow it to a handler.
+"""Moves a `raise` out of its `for` loop, by rewriting the syntax tree of a model before the prover executes it.
 
     for k in stamp:                   raises = False
         if stamp[k] > clock[k]:       for k in stamp:
@@ -7,8 +7,13 @@
                                       if raises:
                                           raise NotYet
 
-A handler can only print the error, so `keep_in_error` stands for all that happens to its arguments. Only errors that
-an `except` or a `suppress` of the file names are moved, since `break` makes a loop harder to summarise.
+The prover summarises a loop of unknown length by one arbitrary iteration, and cannot follow an exception from there to
+its `except` clause. It can follow a flag and a `break`.
+
+The moved error loses its arguments. The prover lets a handler do nothing with an error but format it, so that changes
+no result. `keep_in_error` is a built-in check (an `Intrinsic`): it evaluates the arguments, and makes sure that
+formatting them is safe. Only errors that an `except` or a `suppress` of the file names are moved, since `break` makes a
+loop harder to summarise.
 """
 
 from __future__ import annotations
@@ -50,6 +55,7 @@ class _Mover(ast.NodeTransformer):
         self.caught = caught
 
     def visit_For(self, node: ast.For) -> ast.stmt | list[ast.stmt]:
+        """Return the loop with its flag and the moved `raise`; unchanged unless it raises exactly one caught class."""
         self.generic_visit(node)
         raises = [one for one in _find_raises(node.body) if one.name in self.caught]
         if len({one.name for one in raises}) != 1:

@@ -1,14 +1,16 @@
 """Rewrites `while` loops over a buffer (a process's undelivered packets) to the normal form that `buffer_loops` needs.
 
-That module makes each iteration a step, so an iteration must leave the buffer as the state would store it. Three
-rewritings of the syntax tree bring common ways to write such a loop into that form:
+That module of the prover makes each iteration a step of a transition system, so an iteration must leave the buffer as
+the state would store it. Three rewritings of the syntax tree bring common ways to write such a loop into that form:
 
 - An assignment that stands both before the loop and at the end of its body moves to the start of the body.
 - A `return` in `while True` becomes `break`, and the `return` follows the loop (`_hoist_return`).
 - An inner `for` removes each entry when it handles it, and not all of them before or after it (`_remove_eagerly`).
 
 A loop that fits no pattern stays as it is. Some conditions for a rewriting to be exact depend on values, not on syntax.
-For these, statements are inserted that make the evaluator raise Unsupported if the condition fails.
+For these, statements are inserted that make the symbolic evaluator refuse the model if the condition fails. For
+example, it refuses a second use of an iterator, and `ready + []` for anything but a list. An *entry* is an item of the
+buffer, and `scope` is that of the function with the loop. Most patterns are matched on the text of a statement.
 """
 
 from __future__ import annotations
@@ -100,12 +102,15 @@ def _remove_eagerly(body: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
     for i, node in enumerate(body):
         if isinstance(node, ast.For):
             after = ast.unparse(body[i + 1]) if i + 1 < len(body) else ""
+            # `rest = []` may be any earlier statement. The new loop replaces it, the `for`, and the statement after
+            # that.
             for j in range(i):
                 before = re.sub(r"^(\w+): .* = ", r"\1 = ", ast.unparse(body[j]))  # without its annotation
                 if other := _rewrite_rest_list(before, _with_else(deepcopy(node)), after, scope):
                     return [*body[:j], *body[j + 1 : i], other, *body[i + 2 :]]
             if others := _rewrite_set_difference(deepcopy(node), after, scope):
                 return [*body[:i], *others, *body[i + 2 :]]
+            # The statement that filters the buffer stands just before or just after the `for`.
             for j in (j for j in (i - 1, i + 1) if 0 <= j < len(body)):
                 if other := _rewrite_filtered_list(body[:j], body[j], deepcopy(node), scope):
                     return [other if x is node else x for x in body if x is not body[j]]
@@ -121,7 +126,11 @@ def _parse_statement(text: str, near: ast.stmt) -> Any:
 
 
 def _call_check(name: str, near: ast.stmt, *arguments: str) -> ast.stmt:
-    """Build the statement that calls one of the checks in `library.intrinsics`."""
+    """Build the statement that calls a built-in check of the evaluator, with the source line of `near`.
+
+    `hide_field(owner, name, is_hidden)` forbids or allows the use of a field. `require_one_name(value)` refuses an
+    object to which several variables may refer.
+    """
     statement = _parse_statement(f"check({', '.join(arguments)})", near)
     statement.value.func = ast.copy_location(ast.Constant(Intrinsic(name)), near)  # type: ignore[arg-type]
     return statement  # type: ignore[no-any-return]
@@ -175,6 +184,7 @@ def _rewrite_filtered_list(before: list[ast.stmt], removal: ast.stmt, loop: ast.
             ast.Assign([target], ast.ListComp(ast.Name(x), [ast.comprehension(ast.Name(y), buffer, [test])])),
             ast.For(ast.Name(p), ast.Name(ready), _, []),
         ) if x == y != ready and (text := ast.unparse(buffer)) == ast.unparse(target):
+            # Whether the removal keeps exactly the entries that are not in `ready`.
             is_complement = ast.unparse(test) == f"{x} not in {ready}"
             if isinstance(test, ast.UnaryOp) and isinstance(test.op, ast.Not):
                 choice = f"{ready} = [{x} for {x} in {text} if {ast.unparse(test.operand)}]"

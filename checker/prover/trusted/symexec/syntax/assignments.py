@@ -4,8 +4,15 @@
     clock[k] = t       changes the object `clock` in place
     count += 1         binds `count` to the term count + 1; for a list or a set, `+=` and `|=` change the object
 
-`evaluator.track` gives a new mutable object its identity. `evaluator.resolve` reads the current contents of an object
-again, which is needed whenever other code has run since the object was evaluated (see `values.heap`).
+The `evaluator` runs a model's code on symbolic values, in Python's order of evaluation. A value is a snapshot, so:
+
+- `evaluator.track` gives a new mutable object its identity, which `sym.origins_of` returns;
+- `evaluator.resolve` reads the current contents of an object again, whenever other code has run since it was evaluated;
+- `evaluator.unwrap` takes a value that may be None, and obliges the proof to show that it is not;
+- `evaluate_target` evaluates an object that is about to be changed. It may be `Unreadable`, that is, of unknown
+  contents, as a list is while a loop appends to it.
+
+The `kind` of a value is its Python class. An assignment that has no exact translation raises Unsupported.
 """
 
 from __future__ import annotations
@@ -48,6 +55,7 @@ def assign(evaluator: Evaluator, target: ast.expr, value: Value) -> None:
             star = next((i for i, part in enumerate(parts) if isinstance(part, ast.Starred)), None)
             for part, item in zip(parts, unpack(evaluator, evaluator.resolve(value), len(parts), star), strict=True):
                 evaluator.assign(part.value if isinstance(part, ast.Starred) else part, item)
+        # `owner[:] = value` replaces all contents. WHOLE is the index `:` of a NumPy array.
         case ast.Subscript(owner, ast.Slice(None, None, None)):
             container = evaluator.unwrap(evaluate_target(evaluator, owner))
             if sym.is_array(container):
@@ -56,6 +64,7 @@ def assign(evaluator: Evaluator, target: ast.expr, value: Value) -> None:
                 set_contents(evaluator, container, iterate(evaluator, evaluator.resolve(value), list))
             else:
                 raise Unsupported(f"a slice of {sym.describe(container)} is assigned", "use a list")
+        # A `:=` in the target is refused.
         case ast.Subscript(owner, index) if not assigned_names([owner, index]):
             container, key = evaluator.unwrap(evaluate_target(evaluator, owner)), evaluator.evaluate(index)
             set_subscript(evaluator, evaluator.resolve(container), key, evaluator.resolve(evaluator.track(value)))
@@ -71,7 +80,9 @@ def evaluate_assigned(evaluator: Evaluator, target: ast.expr, source: ast.expr) 
 
     In `row = M[k]`, a defaultdict M of mutable values gets the key k, because later code may change `row` in place.
     """
+    # Error messages call new objects by the name of their target.
     evaluator.target_name = ast.unparse(target) if isinstance(target, ast.Name | ast.Attribute) else ""
+    # `barrier` is set in code that may change no object, and so may not add the key either.
     if not isinstance(source, ast.Subscript) or evaluator.heap.barrier:
         return evaluator.evaluate(source)
     if isinstance(value := evaluate_target(evaluator, source), sym.Unreadable):
@@ -81,6 +92,7 @@ def evaluate_assigned(evaluator: Evaluator, target: ast.expr, source: ast.expr) 
 
 def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.operator], source: ast.expr) -> None:
     """Execute `target op= source`. A list, a set or a dict is changed in place."""
+    # First read the old value. The target's `owner` and `key` are evaluated once, and serve again for the store.
     owner = key = None
     if isinstance(target, ast.Subscript):
         owner, key = evaluator.unwrap(evaluate_target(evaluator, target.value)), evaluator.evaluate(target.slice)
@@ -102,8 +114,11 @@ def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.opera
         old = evaluator.attribute(owner := evaluator.unwrap(evaluate_target(evaluator, target.value)), target.attr)
     else:
         old = evaluate_target(evaluator, target)
+
+    # Then apply the operator: in place, by the class's own method such as `__iadd__`, or as `old op operand`.
     operand = evaluator.evaluate(source)
     old = evaluator.resolve(evaluator.unwrap(old))
+    # It is not known whether these change in place: an iterator, a slice, or a collection whose class varies.
     if isinstance(old, sym.Transient) or sym.is_a(old, sym.Mixed):
         raise Unsupported(f"{sym.describe(old)} is changed in place", "write the whole value in one expression")
     if in_place := sym.is_a(old, *sym.MUTABLE_COLLECTIONS) or isinstance(old, sym.Unreadable):
@@ -113,6 +128,7 @@ def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.opera
         new = evaluator.resolve(evaluator.track(evaluator.call(method, [old, operand], {})))
     else:
         new = evaluator.track(evaluator.binary(op, old, operand))
+
     # Python now assigns the result to the target, even after a change in place.
     if isinstance(target, ast.Name):
         if not in_place:
@@ -137,7 +153,8 @@ def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.opera
 def execute_delete(evaluator: Evaluator, target: ast.Name | ast.Subscript) -> None:
     """Execute `del target`."""
     if isinstance(target, ast.Name):
-        look_up_name(evaluator, target.id)
+        look_up_name(evaluator, target.id)  # raises if the variable may have no value
+        # The variable holds an error from now on, which reading it raises.
         evaluator.bind(target.id, Unsupported(f"{target.id} is read after `del`", "give it a new value"))
     else:
         container, index = evaluator.unwrap(evaluate_target(evaluator, target.value)), evaluator.evaluate(target.slice)

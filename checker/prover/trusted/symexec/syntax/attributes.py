@@ -1,11 +1,14 @@
-"""Looks up names and attributes, by Python's rules.
+"""Looks up names and attributes by Python's rules, while the prover runs a model's code on symbolic values.
 
     clock              a local variable; else one of an enclosing function, a global or a built-in
     state.clock        a field of a record (an object with fixed fields, represented as a `SymTuple`)
     self.is_ready      a `BoundMethod` of the model; a property is executed at once
 
-Globals and the fields of the model are concrete Python values, which `to_symbolic` converts. An attribute whose look-up
-could run unknown code, such as a descriptor, raises Unsupported.
+The `kind` of a symbolic value is its Python class. A `SymCollection` is a collection of unknown size, a `SymString` one
+of a few strings, and an `EnumWord` a member of an Enum. A variable that cannot be read holds an Unsupported error.
+
+The model is the user's algorithm object. Its fields and the globals are concrete Python values, which `to_symbolic`
+converts. An attribute whose look-up could run unknown code, such as a descriptor, raises Unsupported.
 """
 
 from __future__ import annotations
@@ -51,6 +54,7 @@ def look_up_name(evaluator: Evaluator, name: str) -> Value:
                 raise found
             return evaluator.resolve(found)
         scope = scope.outer
+    # It is no variable of the running code, so look in the real function's closure, its globals and the built-ins.
     function = evaluator.scope.function
     if name in function.__code__.co_freevars and function.__closure__:
         try:
@@ -68,6 +72,8 @@ def get_member(evaluator: Evaluator, owner: Value, name: str) -> Value:
     _require_unmangled(name)
     if (found := _library_attribute(evaluator, owner, name)) is not MISSING:
         return found
+    # Symbolic owners. A dict with fixed string keys is represented as a record, but has only the attributes of a dict.
+    # A built-in method is bound by its name, and translated when it is called.
     if isinstance(owner, SymTuple) and is_dict_record(owner.kind):
         if name in vars(dict):
             return BoundMethod(name, owner)
@@ -80,24 +86,28 @@ def get_member(evaluator: Evaluator, owner: Value, name: str) -> Value:
         if is_replace or owner.kind in (range, dict, *sym.SEQUENCES, *sym.SETS):
             return BoundMethod(name, owner)
         return _bind_member(evaluator, inspect.getattr_static(owner.kind, name), owner, owner.kind)
+    # Concrete owners: the model, a class or a module. `getattr_static` finds a member without running any code.
     is_model = isinstance(owner, Model) and type(owner).__getattribute__ is object.__getattribute__
     if is_model or type(owner) in (type, ABCMeta, type(Protocol), ModuleType):
-        # The classes Unsupported and SymTuple only serve as marks for a missing attribute. An attribute of the
-        # instance or module itself is a plain value; one of the class is bound as Python does.
-        member = inspect.getattr_static(owner, name, Unsupported)
-        if not isinstance(owner, type) and vars(owner).get(name, SymTuple) is member:
-            return to_symbolic(member)
-        if member is not Unsupported:
+        member = inspect.getattr_static(owner, name, MISSING)
+        if member is not MISSING:
+            # An attribute of the instance or module itself is a plain value. One of the class is bound as Python does.
+            if not isinstance(owner, type) and vars(owner).get(name, MISSING) is member:
+                return to_symbolic(member)
             return _bind_member(evaluator, member, owner if is_model else None, type(owner) if is_model else owner)
     raise unsupported_attribute(owner, name)
 
 
 def _library_attribute(evaluator: Evaluator, owner: Value, name: str) -> Value:
-    """Evaluate `owner.name` for an Enum, a string, a logger, an array or an untracked value; else MISSING."""
+    """Evaluate `owner.name` for an Enum, a string, a logger, a NumPy array, or a value that the proof leaves out.
+
+    Returns the sentinel MISSING for any other owner or name.
+    """
     if is_plain_enum(owner) and name in owner.__members__:
         return to_symbolic(owner[name])
     if isinstance(owner, EnumWord) and name in ("name", "value"):
         return to_symbolic(getattr(owner.member, name))
+    # The name of a member that varies can only be printed.
     if isinstance(owner, SymString) and name == "name" and all(isinstance(x, EnumWord) for x in owner.words):
         return sym.FormattedString()
     if sym.is_array(owner) and name in ("T", "shape"):
@@ -118,6 +128,7 @@ def _bind_member(evaluator: Evaluator, member: Any, instance: Value, kind: type)
         return member if instance is None else BoundMethod(member, instance)
     if type(member) is property and instance is not None:
         return call_implicitly(evaluator, member.fget, [instance], "a property")
+    # A method of a built-in class that is read through the class, as in `set.union`.
     if type(member) in (MethodDescriptorType, ClassMethodDescriptorType) and member.__objclass__ is kind:
         return member
     if type(member) is WrapperDescriptorType:
@@ -129,7 +140,7 @@ def _bind_member(evaluator: Evaluator, member: Any, instance: Value, kind: type)
 
 
 def super_attribute(evaluator: Evaluator, name: str) -> Value:
-    """Evaluate `super().name`."""
+    """Evaluate `super().name`: search the classes that follow the running method's class in the MRO of `self`."""
     code = evaluator.scope.function.__code__
     instance = look_up_name(evaluator, code.co_varnames[0]) if code.co_argcount else None
     kind = instance.kind if isinstance(instance, SymTuple) else type(instance)
@@ -148,9 +159,11 @@ def _do_nothing() -> None:
 
 
 def _has_member(kind: type, name: str) -> bool:
+    """Return whether the class or a base defines the name. A KeyedRecord, which stands in for a dict, has none."""
     return not issubclass(kind, sym.KeyedRecord) and any(name in vars(base) for base in kind.__mro__)
 
 
 def _require_unmangled(name: str) -> None:
+    """Refuse a private name such as `__x`. Python renames it in a class, and the syntax tree does not show that."""
     if name.startswith("__") and not name.endswith("__"):
         raise Unsupported(f"the name {name} begins with two underscores", "use one")

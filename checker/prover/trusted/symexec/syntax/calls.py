@@ -5,8 +5,14 @@
             return a
         return b          # the call gives one value, the merge of all its returns: ite(a > b, a, b)
 
-A function of a library goes to its handler in the package `library`. The contents of mutable objects are in *slots*,
-hidden variables (see `values.heap`). A call takes all slots along, and hands them back when it returns.
+The `evaluator` follows all paths through the body at once, and yields SMT terms. A function of a library is not
+inlined, but goes to its handler in the package `library`. A call that has no exact translation raises Unsupported.
+
+The contents of mutable objects are in *slots*, hidden variables of the scope that `evaluator.heap` manages. A call
+takes all slots along, and hands them back when it returns, so the caller sees what it has changed.
+
+A generator function is run at once, and collects its items in the hidden variable YIELDED. Python runs it later, which
+gives the same only if it changes no object. So its changes are refused, except in `list(generator())`.
 """
 
 from __future__ import annotations
@@ -32,7 +38,7 @@ from ..rewrite_advice import RECURSION_ADVICE, unsupported_declaration
 from ..values import Value, components
 from ..values.constants import to_symbolic
 from ..values.heap import Sharing, as_constant, find_sites
-from ..values.scopes import YIELDED, BoundMethod, Closure, Scope, StarArgument
+from ..values.scopes import YIELDED, BoundMethod, Closure, Exit, Scope, StarArgument
 from .control_flow import merge_branches
 
 MAX_CALL_DEPTH, MAX_RECURSIVE_CALLS = 20, 4
@@ -41,12 +47,15 @@ MAX_CALL_DEPTH, MAX_RECURSIVE_CALLS = 20, 4
 
 def call_function(evaluator: Evaluator, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
     """Evaluate `function(*args, **keywords)`. Raises Unsupported."""
+    # An Intrinsic is a check that the prover itself has inserted into the syntax tree.
     if isinstance(function, sym.Intrinsic):
         return INTRINSICS[function.__name__](evaluator, *args)
     if isinstance(function, BoundMethod):
+        # A method of a built-in value is given by its name.
         if isinstance(function.function, str):
             return evaluator.call_method(evaluator.resolve(function.receiver), function.function, args, keywords)
         return evaluator.call(function.function, [function.receiver, *args], keywords)
+    # A lambda or a local function, which sees the scope in which it was defined.
     if isinstance(function, Closure):
         parameters = _bind_parameters(function.node, function.defaults, args, keywords)
         return _execute_function(evaluator, function.node, function.scope.function, parameters, function.scope)
@@ -62,27 +71,29 @@ def call_function(evaluator: Evaluator, function: Value, args: list[Value], keyw
 def _execute_function(
     evaluator: Evaluator, node: Definition, function: FunctionType, parameters: dict[str, Value], outer: Scope | None
 ) -> Value:
-    """Execute a function body in a new scope, and merge the values of all its `return` statements into one."""
+    """Execute the body of the definition `node` in a new scope, and return the merge of all its results.
+
+    `function` supplies the globals. For a local function it is the enclosing one, and `outer` is that one's scope.
+    """
     body = node.body if isinstance(node.body, list) else [ast.copy_location(ast.Return(node.body), node)]
     all_nodes = [n for statement in body for n in ast.walk(statement)]
     _require_callable(evaluator, node, all_nodes, function.__code__.co_filename)
+    # There is no caller for the outermost call. (`is_nested`: another evaluator has begun the running call.)
     caller = evaluator.scope if evaluator.call_stack or evaluator.is_nested else None
-    if caller:
-        variables = {name: evaluator.track(value) for name, value in parameters.items()}
-        variables |= evaluator.heap.slots_in(caller.memory)
-    else:  # the outermost call may change only the arguments from `track_input`
-        variables = {
-            name: x if find_sites(x) else as_constant(x) for name, x in parameters.items()
-        } | evaluator.input_slots
+    variables = _initial_variables(evaluator, parameters, caller)
     scope = Scope(function, variables, frozenset([*parameters, *find_local_names(body), YIELDED]), outer)
     scope.captured = frozenset(mentioned_names(*(n for n in all_nodes if isinstance(n, Definition))))
     scope.iterators_before = len(evaluator.iterators)
+
     if is_generator := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in walk_scope(body)):
         scope.variables[YIELDED] = EMPTY_TUPLE
-    # Python runs a generator at a later time, unless its items are collected at once.
-    is_lazy, evaluator.consumed_function = is_generator and evaluator.consumed_function is not function, None
+    # `consumed_function` is this function if the call is the argument of `list` or `tuple`, which run it at once.
+    is_lazy = is_generator and evaluator.consumed_function is not function
+    evaluator.consumed_function = None
+
+    heap = evaluator.heap
+    yielded_before, writes_before, sites_before = set(heap.yielded), len(heap.writes), heap.count
     evaluator.call_stack.append(node)
-    yielded, first_write, first_site = set(evaluator.heap.yielded), len(evaluator.heap.writes), evaluator.heap.count
     try:
         with (
             evaluator.translation.activated(),
@@ -93,21 +104,39 @@ def _execute_function(
         ):
             # With a final `return None`, every path that does not raise ends in an exit.
             _, exits = evaluator.execute_block([*body, ast.copy_location(ast.Return(None), node)])
-            if not exits:
-                raise Unsupported("the function always raises an error", "let it return a value")
-            result = sym.merge_cases([(one.test, one.value) for one in exits])
-            is_ambiguous = len(exits) > 1 and isinstance(result, sym.Transient)
-            if any(isinstance(x, Closure) for x in components(result)) or is_ambiguous:
-                raise Unsupported(f"{sym.describe(result)} is returned", "return numbers, tuples and sets")
+            result = _merge_results(exits)
             # The local variables end here. Only the slots are merged, so that the caller sees the changed objects.
-            merge_branches(evaluator, [(one.test, evaluator.heap.slots_in(one.variables)) for one in exits if caller])
+            merge_branches(evaluator, [(one.test, heap.slots_in(one.variables)) for one in exits if caller])
             slots, scope.variables = scope.variables, {}  # a local function must not read them later
         if caller:
-            adopt_slots(evaluator, slots, {one.slot for one in evaluator.heap.written_since(first_write, first_site)})
+            changed_by_call = {one.slot for one in heap.written_since(writes_before, sites_before)}
+            adopt_slots(evaluator, slots, changed_by_call)
         return make_iterator(evaluator, result) if is_generator else result
     finally:
         evaluator.call_stack.pop()
-        evaluator.heap.yielded = yielded
+        heap.yielded = yielded_before  # the objects that a generator has yielded are protected only while it runs
+
+
+def _initial_variables(evaluator: Evaluator, parameters: dict[str, Value], caller: Scope | None) -> dict[str, Value]:
+    """Return the parameters and the slots with which a call begins. `track` gives new objects their slots."""
+    if caller:
+        variables = {name: evaluator.track(value) for name, value in parameters.items()}
+        return variables | evaluator.heap.slots_in(caller.memory)
+    # The outermost call may change only the arguments from `track_input`, which have an identity (a site) already.
+    variables = {name: value if find_sites(value) else as_constant(value) for name, value in parameters.items()}
+    return variables | evaluator.input_slots
+
+
+def _merge_results(exits: list[Exit]) -> Value:
+    """Return the result of a function: the `value` of the `return` whose condition, its `test`, holds."""
+    if not exits:
+        raise Unsupported("the function always raises an error", "let it return a value")
+    result = sym.merge_cases([(one.test, one.value) for one in exits])
+    # A local function would outlive its scope. A Transient, such as an iterator, cannot stand for several cases.
+    is_ambiguous = len(exits) > 1 and isinstance(result, sym.Transient)
+    if any(isinstance(x, Closure) for x in components(result)) or is_ambiguous:
+        raise Unsupported(f"{sym.describe(result)} is returned", "return numbers, tuples and sets")
+    return result
 
 
 def _require_callable(evaluator: Evaluator, definition: Definition, nodes: Sequence[ast.AST], file: str) -> None:
@@ -149,5 +178,8 @@ def is_library(function: FunctionType) -> bool:
 
 
 def track_input(evaluator: Evaluator, name: str, value: Value, sharing: Sharing) -> Value:
-    """Return a state or packet as an argument that the next call may change. Other arguments are read-only."""
+    """Prepare a process's state, or a received packet, as an argument that the outermost call may change.
+
+    `name` is for error messages, and `sharing` says which parts of the value may be one and the same object.
+    """
     return evaluator.heap.track(value, evaluator.input_slots, name, (), sharing)

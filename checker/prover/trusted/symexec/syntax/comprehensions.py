@@ -1,10 +1,14 @@
-"""Evaluates comprehensions and generator expressions.
+"""Evaluates comprehensions and generator expressions on the symbolic values with which the prover runs a model.
 
 A symbolic collection is itself a union of comprehensions `item for bound if test`, its *branches*. So the element and
 the conditions are evaluated once for each branch of the iterable, on an item that stands for all of its items:
 
     S                               p for p if member(p)
     [V[p] for p in S if p != me]    V(p) for p if member(p) and p != me
+
+A clause `for x in xs if test` maps each x to a tuple of one item, or of none if the test fails, and flattens the
+result. `map_items` refuses code that changes an object, so evaluating it once in place of once per item is exact.
+`evaluator.assuming(test)` lets the enclosed code rely on the test, as `d[k]` does on `k in d`.
 """
 
 from __future__ import annotations
@@ -53,7 +57,7 @@ def _comprehension(evaluator: Evaluator, loops: Sequence[ast.comprehension], ele
             return evaluate_conditional(evaluator, holds, lambda: passing(level, tests[1:]), lambda: EMPTY_TUPLE)
         if level + 1 < len(loops):
             return loop(level + 1, evaluator.evaluate(loops[level + 1].iter))
-        # `substitute` refuses lambdas and iterators, which read variables later.
+        # The empty substitution changes nothing, but refuses lambdas and iterators, which would read variables later.
         return sym.tuple_of(sym.substitute(element(), {}))
 
     def loop(level: int, iterable: Value) -> Value:
@@ -64,6 +68,7 @@ def _comprehension(evaluator: Evaluator, loops: Sequence[ast.comprehension], ele
             return passing(level, loops[level].ifs)
 
         before, items = dict(evaluator.scope.variables), iterate(evaluator, iterable)
+        # Reading a defaultdict adds keys, which must not happen to the one that is being iterated.
         with evaluator.iterating(iterable):
             found = flatten(map_items(evaluator, items, bind_and_filter))
         evaluator.scope.variables = before
@@ -71,18 +76,20 @@ def _comprehension(evaluator: Evaluator, loops: Sequence[ast.comprehension], ele
 
     if any(one.is_async for one in loops):
         raise Unsupported("a comprehension is asynchronous", "remove `async`")
+    # As in Python, the first iterable is evaluated in the enclosing scope.
     outermost, names = evaluator.evaluate(loops[0].iter), frozenset(assigned_names(one.target for one in loops))
+    # If an inner loop rebinds the variable of an outer one, a later test or iterable could see the value that an
+    # earlier item has left. Evaluating a single arbitrary item would miss that.
     read = set(mentioned_names(*(node for one in loops for node in (one.iter, *one.ifs))))
     for level, one in enumerate(loops):
         if read & set(assigned_names([one.target])) & set(assigned_names(other.target for other in loops[:level])):
             raise Unsupported("two loops of a comprehension have a variable of the same name", "rename one")
     scope = Scope(
         evaluator.scope.function,
-        {},
-        names,
-        evaluator.scope,
-        frozenset(),
-        len(evaluator.iterators),
+        variables={},
+        local_names=names,
+        outer=evaluator.scope,
+        iterators_before=len(evaluator.iterators),
         is_comprehension=True,
     )
     with evaluator.in_scope(scope):

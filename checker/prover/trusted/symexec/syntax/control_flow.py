@@ -1,12 +1,15 @@
-"""Executes blocks and branches. Both sides of an `if` run, and their variables are merged where the sides join.
+"""Executes blocks and branches on symbolic values. Both sides of an `if` run, and their variables are then merged.
 
     if t > last:
         last = t          # afterwards `last` is the term ite(t > last, t, last)
     if not ready:
         return None       # an `Exit` with the condition `not ready`; the rest runs under the condition `ready`
 
-Each statement returns a `Flow`: the condition under which the next one is reached, and the exits on the way. The
-*path condition*, `evaluator.path`, is the condition under which the current code runs. Mutable objects keep their
+Each statement returns a `Flow`, a pair of the SMT condition under which the next one is reached and the early exits. An
+`Exit` is a `return`, `break` or `continue` (its `kind`), with its condition (`test`) and a copy of the `variables`.
+
+The *path condition*, `evaluator.path`, is the condition under which the current code runs, and `evaluator.assuming`
+adds to it. `evaluator.require` records a formula that the proof must establish under it. Mutable objects keep their
 contents in hidden variables (see `values.heap`), so they are merged like any other variable.
 """
 
@@ -28,6 +31,7 @@ from ..values.heap import Variables
 from ..values.scopes import Exit, OneShotIterator
 
 ONE_ITERATION = "the `while` loop ends after one turn"
+"""The description of the proof obligation of `execute_while_once`."""
 
 
 def guard_exits(test: Term, exits: list[Exit]) -> list[Exit]:
@@ -48,7 +52,7 @@ def execute_block(evaluator: Evaluator, statements: Sequence[ast.stmt]) -> Flow:
 
 
 def evaluate_condition(evaluator: Evaluator, node: ast.expr) -> Term:
-    """Evaluate the test of an `if` or a `while`, in which `:=` is allowed."""
+    """Return the formula for the test of an `if` or a `while`. Setting `test_path` allows `:=` where it always runs."""
     evaluator.scope.test_path = evaluator.path
     test, evaluator.scope.test_path = evaluator.evaluate_test(node), None
     return test
@@ -56,8 +60,9 @@ def evaluate_condition(evaluator: Evaluator, node: ast.expr) -> Term:
 
 def execute_if(evaluator: Evaluator, test: Term, yes: Sequence[ast.stmt], no: Sequence[ast.stmt]) -> Flow:
     """Execute both branches, each on a copy of the variables, and merge those that reach their end."""
-    if test.op == "const":
+    if test.op == "const":  # the term is True or False, which `data` holds
         return evaluator.execute_block(yes if test.data else no)
+    # `ends` has the condition and the final variables of each side that can reach its end.
     scope, ends, exits, reaches_end = evaluator.scope, [], [], []
     before = scope.variables
     for case, body in ((test, yes), (smt.not_(test), no)):
@@ -81,6 +86,7 @@ def execute_while_once(evaluator: Evaluator, node: ast.While) -> Flow:
     if (again := smt.and_(test, flow.falls_through)) is not smt.FALSE:
         with evaluator.assuming(again):
             evaluator.require(smt.not_(evaluate_condition(evaluator, node.test)), ONE_ITERATION)
+    # Python evaluates the test once more at the end, so a variable of `:=` may no longer be read.
     for name in assigned_names([node.test]):
         evaluator.bind(name, Unsupported(f"{name} is read after its loop", "give it a new value"))
     return flow
@@ -97,14 +103,17 @@ def merge_branches(evaluator: Evaluator, ends: list[tuple[Term, Variables]]) -> 
     variables: Variables = {}
     for name in dict.fromkeys(name for _, values in ends for name in values):
         cases = [(test, values[name]) for test, values in ends if name in values]
-        if len(cases) == len(ends) or name in evaluator.heap.sites:  # an object need not exist in all branches
+        # `heap.sites` has the hidden variables of objects. These are kept, as an object need not exist in all branches.
+        if len(cases) == len(ends) or name in evaluator.heap.sites:
             try:
                 unreadable = next((x for _, x in cases if isinstance(x, Unsupported)), None)
                 variables[name] = unreadable or sym.merge_cases(cases)
             except Unsupported as error:
                 variables[name] = error.at(evaluator.location)
+    # An iterator that only some branch has created (a `Maybe`) may read a variable that was just dropped. Its items are
+    # computed already, and a later assignment to that variable would go unnoticed. So any use of it is refused.
     if any(not values.keys() <= variables.keys() for _, values in ends):
-        for value in variables.values():  # `bind` would not notice a change of a variable that is dropped here
+        for value in variables.values():
             if isinstance(value, sym.Maybe) and isinstance(value.value, OneShotIterator):
                 value.value.spent = True
     evaluator.scope.variables = variables
@@ -117,7 +126,7 @@ def execute_iteration(evaluator: Evaluator, node: ast.For, item: Value) -> Flow:
 
 
 def join_jumps(evaluator: Evaluator, flow: Flow, kind: type[ast.stmt]) -> Flow:
-    """Merge the paths that reach the end of a block with those that leave it by `continue`, or by `break`."""
+    """Merge the paths that reach the end of a block with those that leave it by `kind`, ast.Continue or ast.Break."""
     ends = [(one.test, one.variables) for one in flow.exits if one.kind is kind]
     if flow.falls_through is not smt.FALSE:
         ends.append((flow.falls_through, evaluator.scope.variables))

@@ -5,10 +5,15 @@
     except KeyError:              else:
         t = 0                         t = stamps[k]
 
-A *trial* executes the first statement of the body, and collects the conditions under which one of its look-ups raises.
-Its effects are then undone. That is exact only if the statement has changed nothing before the look-up, and if Python
-makes the look-up exactly once. Any other look-up remains a proof obligation, as outside a `try`: the proof then shows
-that it never raises. A `raise` statement counts as a look-up that always fails.
+The `evaluator` runs a model's code on unknown values. Outside a `try`, an operation that may raise, such as the look-up
+`stamps[k]`, records a *proof obligation* in `evaluator.obligations`: a formula that rules the error out. Within
+`evaluator.catching(catch)`, it also reports the class and the condition of its error to the function `catch`.
+
+A *trial* uses that to execute the first statement of the body, and to collect a `Raised` for each error that a handler
+catches: the condition (`test`), the `handler`, and the number of obligations before it (`first_obligation`). Its
+effects are then undone. That is exact only if the statement has changed nothing before the look-up, and if Python makes
+the look-up exactly once. Any other look-up remains a proof obligation, as outside a `try`: the proof then shows that it
+never raises. A `raise` statement counts as a look-up that always fails.
 """
 
 from __future__ import annotations
@@ -32,6 +37,7 @@ from .control_flow import evaluate_condition
 from .statements import execute_basic
 
 _PLAIN_BASES = {*KeyError.__mro__, IndexError, ValueError, RuntimeError}
+"""The built-in exception classes whose constructors accept any arguments."""
 _EMPTY_CLASS = {
     "__module__", "__doc__", "__weakref__", "__annotations__", "__slotnames__", "__firstlineno__",
     "__static_attributes__",
@@ -47,10 +53,14 @@ def execute_try(evaluator: Evaluator, node: ast.Try) -> Flow:
         return [_locate(ast.Try(list(body), node.handlers, node.orelse, []), node)] if body else node.orelse
 
     first, *rest = node.body
+    # `otherwise` is the code for the case that the first statement raises nothing. Of an `if`, only the test counts as
+    # that statement, and the `try` moves into both its sides.
     otherwise = [first, *guarded(rest)]
     if isinstance(first, ast.If):
         branches = (guarded([*body, *rest]) for body in (first.body, first.orelse))
         otherwise = [_locate(ast.If(first.test, *branches), first)]
+    # Wrap that code in one `if` for each error, with the earliest outermost. The evaluator accepts a formula as a
+    # constant. A compound statement gets no trial, so its errors remain obligations.
     is_compound = isinstance(first, ast.For | ast.While | ast.Try | ast.With)
     for one in reversed([] if is_compound else evaluator.find_raised(first, node.handlers)):
         otherwise = [_locate(ast.If(ast.Constant(one.test), one.handler, otherwise), first)]  # type: ignore[arg-type]
@@ -65,6 +75,7 @@ def find_raised(evaluator: Evaluator, statement: ast.stmt, handlers: list[ast.Ex
     """
     caught = [(_error_classes(evaluator, one), one) for one in handlers]
     scope, before, found = evaluator.scope, dict(evaluator.scope.variables), list[Raised]()
+    # `heap.writes` is the log of all changes of objects, and `path` the condition under which this code is reached.
     first_write, entry_path = len(evaluator.heap.writes), evaluator.path
 
     def catch(error: type[Exception], test: Term) -> None:
@@ -73,6 +84,7 @@ def find_raised(evaluator: Evaluator, statement: ast.stmt, handlers: list[ast.Ex
         is_unchanged = all(scope.variables.get(name) is before.get(name) for name in scope.local_names)
         if handler is None or not is_unchanged or len(evaluator.heap.writes) > first_write:
             return
+        # Z3 sorts out the errors that never happen, and simplifies those that always do.
         if not is_valid(smt.not_(test)):
             test = smt.TRUE if is_valid(smt.implies(entry_path, test)) else test
             found.append(Raised(test, _handler_body(handler), len(evaluator.obligations)))
@@ -101,6 +113,7 @@ def find_raised(evaluator: Evaluator, statement: ast.stmt, handlers: list[ast.Ex
 def _offer_error(evaluator: Evaluator, name: ast.expr, args: list[ast.expr]) -> None:
     """Offer the error of `raise name(*args)` to the trial. A handler can do no more with it than print it."""
     if _is_plain_error(kind := evaluator.evaluate(name)):
+        # `keep_in_error` is a built-in check: it evaluates the arguments, and makes sure that formatting them is safe.
         evaluator.evaluate(_locate(ast.Call(ast.Constant(Intrinsic("keep_in_error")), args, []), name))  # type: ignore[arg-type]
         evaluator.raise_unless(smt.FALSE, kind)
 
@@ -125,7 +138,11 @@ def _is_plain_error(kind: Value) -> bool:
 
 
 def _handler_body(handler: ast.ExceptHandler) -> list[ast.stmt]:
-    """Return the statements of a handler. The name in `except E as name` can only be printed or logged."""
+    """Return the statements of a handler, which bind the name in `except E as name` and delete it again, as Python
+    does.
+
+    Its value, CAUGHT_ERROR, can only be printed or logged.
+    """
     if not handler.name:
         return handler.body
     assign = ast.Assign([ast.Name(handler.name, ast.Store())], ast.Constant(CAUGHT_ERROR))  # type: ignore[arg-type]

@@ -1,13 +1,17 @@
 """Evaluates Python expressions: `evaluate` takes a node of the syntax tree, and returns a symbolic value.
 
-A number or a Boolean is an SMT `Term`, a `SymTuple` has a known length, and a `SymCollection` an unknown one. Where
-Python chooses between two operands, both are evaluated, each under its condition, and the results are merged:
+The prover runs a model's code in this way to obtain formulas. A number or a Boolean is an SMT `Term`, a `SymTuple` has
+a known length, a `SymCollection` an unknown one, and a `Maybe` is a value or None. Where Python chooses between two
+operands, both are evaluated, each under its condition, and the results are merged:
 
     d[k] if k in d else 0      the term ite(k in d, d(k), 0)
 
-`evaluator.assuming` adds the test to the path condition meanwhile. So the proof obligation of `d[k]`, "the dict has the
-key", arises only under `k in d`. `evaluator.track` gives new mutable objects an identity, and `evaluator.resolve` reads
-the current contents of older ones (see `values.heap`). A *record* is an object with fixed fields.
+`evaluator.assuming` meanwhile adds the test to `evaluator.path`, the condition under which the current code runs. So
+the *proof obligation* of `d[k]`, the side condition "the dict has the key", arises only under `k in d`.
+`evaluator.unwrap` takes the value out of a `Maybe`, with the obligation that it is not None.
+
+A value is a snapshot. `evaluator.track` gives new mutable objects an identity, a *site*, and `evaluator.resolve` reads
+the current contents of older ones. A *record* is an object with fixed fields.
 """
 
 from __future__ import annotations
@@ -93,7 +97,11 @@ def evaluate_target(evaluator: Evaluator, node: ast.expr) -> Value:
 
 
 def _evaluate_reference(evaluator: Evaluator, node: ast.expr) -> Value:
-    """Evaluate an expression; the result may be Unreadable. An iterator remembers the objects that it read."""
+    """Evaluate an expression to its current value, which may be Unreadable (of unknown contents).
+
+    An iterator's items are computed at once, but Python computes them later. So the iterator remembers in `reads` the
+    objects that were read for it, and `xs.extend(iterator)` can be refused if xs is among them.
+    """
     first_read = len(evaluator.heap.reads)
     require_eager(found := evaluator.evaluate_node(node))
     found = evaluator.resolve(evaluator.track(found))
@@ -104,7 +112,10 @@ def _evaluate_reference(evaluator: Evaluator, node: ast.expr) -> Value:
 
 
 def _note_read(evaluator: Evaluator, value: Value) -> None:
-    """Record the objects that using the value may read. A field of a record counts when it is selected."""
+    """Log in `heap.reads` the sites of the objects that using the value may read, with their possible aliases.
+
+    A field of a record counts only when it is selected.
+    """
     if isinstance(value, OneShotIterator):
         evaluator.heap.reads += value.reads
     elif isinstance(value, BoundMethod):
@@ -138,10 +149,11 @@ def evaluate_node(evaluator: Evaluator, node: ast.expr) -> Value:
             return evaluator.format_values(list(map(evaluator.evaluate, parts)))
         case ast.FormattedValue():
             return _evaluate_field(evaluator, node)
+        # `:=` is accepted only in the part of a test that always runs. Elsewhere the assignment would be conditional.
         case ast.NamedExpr(target, source) if evaluator.scope.test_path is evaluator.path:
             evaluator.assign(target, found := evaluator.evaluate(source))
             return found
-        case ast.Slice(lower, upper, None):
+        case ast.Slice(lower, upper, None):  # a part of a NumPy index, as in `M[:, k]`
             return Span(
                 *(to_index(evaluator, evaluator.evaluate(end), "an index") if end else None for end in (lower, upper))
             )
@@ -171,6 +183,7 @@ def _evaluate_field(evaluator: Evaluator, node: ast.FormattedValue) -> Value:
 
 
 def _evaluate_attribute(evaluator: Evaluator, node: ast.Attribute) -> Value:
+    """Evaluate `owner.name`. For a method that changes its object, the owner is evaluated as a target."""
     name = node.attr
     match node.value:
         case ast.Call(ast.Name("super"), [], []) if look_up_name(evaluator, "super") is super:
@@ -178,11 +191,13 @@ def _evaluate_attribute(evaluator: Evaluator, node: ast.Attribute) -> Value:
     if name not in MUTATING_METHODS:
         return evaluator.attribute(evaluator.unwrap(evaluator.evaluate(node.value)), name)
     target = evaluator.unwrap(evaluate_target(evaluator, node.value))
+    # A list to which a loop appends cannot be read in that loop, but `append` needs no contents.
     is_write_only = isinstance(target, sym.Unreadable) and name in APPENDING_METHODS
     return BoundMethod(name, target) if is_write_only else evaluator.attribute(target, name)
 
 
 def _evaluate_subscript(evaluator: Evaluator, node: ast.Subscript) -> Value:
+    """Evaluate `container[key]` or `container[start:stop]`."""
     container = evaluator.unwrap(evaluator.evaluate(node.value))
     match node.slice:
         case ast.Slice(lower, upper, None):
@@ -198,6 +213,7 @@ def _evaluate_subscript(evaluator: Evaluator, node: ast.Subscript) -> Value:
 
 
 def _evaluate_operator(evaluator: Evaluator, node: ast.expr) -> Value:
+    """Evaluate a unary, binary or Boolean operator, a comparison, or a conditional expression."""
     match node:
         case ast.BinOp(left, op, right):
             return evaluator.binary(type(op), *_evaluate_all(evaluator, left, right))
@@ -248,6 +264,7 @@ def _short_circuit(evaluator: Evaluator, op: ast.boolop, parts: Sequence[ast.exp
 
 
 def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
+    """Evaluate the function and the arguments of a call in Python's order, and then make the call."""
     function = evaluator.evaluate(node.func)
     # In `list(generator())` Python runs the generator at once, so the generator may change objects.
     if (function is list or function is tuple) and len(node.args) == 1:
@@ -256,10 +273,12 @@ def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
         raise Unsupported("print has the keyword `file`", "leave it out, or write logging.warning(...)")
     args = _evaluate_arguments(evaluator, node.args)
     keywords = {str(keyword.arg): evaluator.evaluate(keyword.value) for keyword in node.keywords}
+    # If this call is itself such an argument, tell the callee. (Of a bound method, `function` is the plain function.)
     evaluator.consumed_function = getattr(function, "function", function) if node in evaluator.consumed_calls else None
     evaluator.consumed_calls.discard(node)
     # A later argument may have changed the object of an earlier one, so all are read again.
     args, keywords = list(map(evaluator.resolve, args)), {k: evaluator.resolve(x) for k, x in keywords.items()}
+    # A deque rejects a NumPy integer as `maxlen`. Only the syntax can show that it is none.
     if function is deque and any(x.arg == "maxlen" and _is_plain_int(evaluator, x.value) for x in node.keywords):
         keywords["maxlen"] = PlainInt(keywords["maxlen"])
     first_obligation = len(evaluator.obligations)
@@ -306,6 +325,8 @@ def _evaluate_element(evaluator: Evaluator, node: ast.expr) -> Value:
 
 def _evaluate_dict(evaluator: Evaluator, keys: Sequence[ast.expr | None], values: Sequence[ast.expr]) -> Value:
     """Evaluate `{key: value, **other}`. If all keys are fixed strings, the result is a record."""
+    # `pairs` has the keys and values for a record, with the key None for `**other` of unknown keys. `parts` has the
+    # same entries as one small dict for each element, to be merged otherwise.
     pairs, parts = list[tuple[Value, Value]](), list[Value]()
     for key_node, value_node in zip(keys, values, strict=True):
         if key_node:
@@ -327,6 +348,7 @@ def _evaluate_dict(evaluator: Evaluator, keys: Sequence[ast.expr | None], values
 def make_closure(evaluator: Evaluator, node: Definition) -> Closure:
     """Create the value of a lambda or a local function, with its defaults."""
     spec = node.args
+    # Without `from __future__ import annotations`, Python evaluates the annotations at this point.
     if not evaluator.scope.function.__code__.co_flags & __future__.annotations.compiler_flag:
         annotations = [getattr(x, "annotation", None) for x in ast.iter_child_nodes(spec)]
         for annotation in filter(None, [*annotations, getattr(node, "returns", None)]):

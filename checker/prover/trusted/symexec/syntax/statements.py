@@ -1,11 +1,15 @@
 """Executes each kind of statement other than `for` and `try`, mostly by handing it to the module for that kind.
 
-A statement changes the variables of the current scope, and returns a `Flow`: the condition under which the next
-statement is reached, and the early exits (see `control_flow`).
+The `evaluator` runs a model's code on unknown values, to obtain SMT formulas for the prover. A statement changes the
+variables of the current scope, and returns a `Flow`: the condition under which the next statement is reached, and the
+early exits. An `Exit` has the class of its statement, its condition, a copy of the variables, and any result.
 
     x = a + 1       x becomes the term a + 1; the next statement is always reached
     return x        an `Exit` with the value of x; the next statement is never reached
     assert x > 0    a proof obligation: x > 0 wherever this line is reached
+
+A *proof obligation* is a side condition that the proof must establish. `evaluator.require` adds one to the list
+`evaluator.obligations`.
 """
 
 from __future__ import annotations
@@ -55,9 +59,11 @@ def execute_basic(evaluator: Evaluator, node: ast.stmt) -> Flow:
                 if _skips_bookkeeping(evaluator, node)
                 else evaluator.execute_if(evaluate_condition(evaluator, test), yes, no)
             )
-        # `evaluator.choices` is set only in a model with queues.
+        # In a model that stores queues, and only there, `evaluator.choices` is set. A `while` then runs as an `if`,
+        # with the obligation that it does not repeat. Loops that do repeat are intercepted before they get here.
         case ast.While(_, body, []) if evaluator.choices and not has_jump(body):
             return execute_while_once(evaluator, node)
+        # A loop that is never entered.
         case ast.While(test, _, []) if evaluator.evaluate_test(test) is smt.FALSE:
             pass
         case ast.Assert(test):
@@ -80,6 +86,7 @@ def execute_basic(evaluator: Evaluator, node: ast.stmt) -> Flow:
             execute_augmented(evaluator, target, type(op), source)
         case ast.Delete([ast.Name() | ast.Subscript() as target]):
             execute_delete(evaluator, target)
+        # Python hands an item out at once, but here all are collected first. So a yielded object may no longer change.
         case ast.Expr(ast.Yield(ast.expr() as source) | ast.YieldFrom(source) as how):
             value = evaluator.evaluate(source)
             more = sym.tuple_of(value) if isinstance(how, ast.Yield) else iterate(evaluator, value)
@@ -97,14 +104,15 @@ def _require_no_error(evaluator: Evaluator, condition: Term, text: str) -> None:
     first = len(evaluator.obligations)
     evaluator.require(condition, text)
     evaluator.obligations[first:] = [
-        one for one in evaluator.obligations[first:] if not _holds_in_any_group(one.formula)
+        one for one in evaluator.obligations[first:] if not _holds_with_two_processes(one.formula)
     ]
 
 
-def _holds_in_any_group(formula: Term) -> bool:
-    """Return whether the formula follows from "there are at least 2 processes", which `Bounds` demands."""
-    is_group = smt.lt(smt.ONE, smt.PROCESS_COUNT)
-    return is_group.symbols <= formula.symbols and is_valid(smt.implies(is_group, formula))
+def _holds_with_two_processes(formula: Term) -> bool:
+    """Return whether the formula follows from "there are at least 2 processes", as there are in every checked run."""
+    at_least_two = smt.lt(smt.ONE, smt.PROCESS_COUNT)
+    mentions_count = at_least_two.symbols <= formula.symbols  # otherwise the solver need not be asked
+    return mentions_count and is_valid(smt.implies(at_least_two, formula))
 
 
 def _skips_bookkeeping(evaluator: Evaluator, node: ast.If) -> bool:
@@ -128,6 +136,7 @@ def _skips_bookkeeping(evaluator: Evaluator, node: ast.If) -> bool:
     with evaluator.read_only("in the update of a statistic"):
         if not isinstance(old := evaluator.evaluate(mark), sym.Untracked):
             return False
+        # The field becomes an unknown number that is no larger than any of these.
         evaluator.assign(mark, evaluator.call(max, [old, *map(evaluator.evaluate, others)], {}))
     return True
 
@@ -146,7 +155,11 @@ def _split_high_water_mark(node: ast.stmt) -> tuple[ast.expr, list[ast.expr]] | 
 
 
 def _execute_expression(evaluator: Evaluator, node: ast.expr) -> None:
-    """Evaluate an expression for its effect. `A.update(x for ...)` is executed as a loop if the items read A."""
+    """Evaluate an expression for its effect.
+
+    In `A.update(x for ... if x not in A)`, Python adds each item before it computes the next. Evaluating that raises
+    ReadsTarget, and the statement is then executed again as an explicit loop, unless it has changed an object already.
+    """
     writes, obligations = len(evaluator.heap.writes), len(evaluator.obligations)
     try:
         evaluator.evaluate(node)

@@ -1,13 +1,20 @@
-"""Translates a direct model into formulas: the initial state, the effect of a send, and when a copy is delivered.
+"""Translates a direct model into SMT formulas: the initial state, the effect of a send, and when a copy is delivered.
 
-A direct model has no buffers, relays or control messages. A copy is a message to one destination, with its control
-information. A shape is the inferred type of a stored value, a cell defines one SMT function of it, and a `Branch` is a
-comprehension `item for bound if test`. Under semantic order each event names the earlier event that it depends on.
+A model is a user's message-ordering algorithm. Its method `start` returns the state of a process. `send` and `receive`
+return a `Step`: the new state, the packets to transmit, and the messages to deliver. A *copy* is the packet of a
+message for one destination, with its *control information*, such as a vector clock. In a *direct* model, `send`
+transmits one copy to each destination, and `receive` either delivers its copy or returns None to leave it waiting. If
+the model is `semantic`, each Step also names, in `depends_on`, the earlier event of its process on which it depends.
 
 `translate_direct` executes each method on an arbitrary state. For `clock[me - 1] += 1` in `send`, the result is the
-cell "state.clock(p) + 1 if p == me, else state.clock(p)". An arbitrary state needs a shape, and the shape depends on
-what the methods store. So all methods are executed again, and the shapes *widened* to cover their results, until
-nothing changes. The same rounds find the `Sharing`: the places at which a stored object may have two names (`heap`).
+*cell*, or definition of an SMT function, "state.clock(p) + 1 if p == me, else state.clock(p)". An arbitrary state needs
+a *shape* (an inferred type), and the shape depends on what the methods store. So all methods are executed again, and
+the shapes *widened* to cover their results, until nothing changes. The same rounds find the `Sharing`: the places at
+which a stored object may have two references.
+
+In the formulas, the process ME takes the step, NUMBER numbers the message, and TO is an arbitrary destination. DEST(s,
+n, p) says that message n of s is addressed to p, and RANK(p) is the number of p. A `Branch` is a comprehension
+`item for bound if test`. An *obligation* is a side condition that `evaluator.require` leaves to the proof.
 """
 
 from __future__ import annotations
@@ -58,9 +65,11 @@ METHODS = ("start", "send", "receive")
 
 @dataclass
 class Action:
-    """One translated method: its `guard`, the `state` after it, and the `control` information on the copy to TO.
+    """One translated method, such as "send", with the file and the line of its definition.
 
-    `cells` has both values as functions. The translation is exact provided that the `obligations` hold.
+    It returns a Step if the `guard` holds. `state` is the symbolic state after that step, and for `send`, `control` is
+    the control information on the copy to TO. `cells` has both as definitions of functions. The translation is exact
+    provided that the `obligations` hold.
     """
 
     name: str
@@ -85,7 +94,9 @@ class SymbolicAlgorithm:
     """The internal events of a `semantic` order, if the model has any."""
     semantic: bool = False
     sharing: Sharing = field(default_factory=Sharing, compare=False)
+    """The places in a state or in control information at which one mutable object may occur twice."""
     translation: Translation = field(default_factory=Translation, compare=False, repr=False)
+    """Further facts from the translation, such as the hypotheses that the proof must report."""
 
     @property
     def actions(self) -> list[Action]:
@@ -102,29 +113,31 @@ def translate_direct(model: Model) -> SymbolicAlgorithm:
 def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:
     """Execute the methods until the shapes are stable, and then encode their results as cells."""
     require_supported_model(model)
-    state: Any = None
-    control: Any = None
+    state_shape: Any = None
+    control_shape: Any = None
     sharing = Sharing()
     methods = (*METHODS, "internal") if overrides(model, "internal") else METHODS
     for _ in range(MAX_WIDENINGS):  # a set that is empty at first shows its shape only after some steps
-        before, actions, errors = (state, control, sharing), [], []
+        before, actions, errors = (state_shape, control_shape, sharing), [], []
         for name in methods:
             action = Action(name, source_location(getattr(model, name)))
             evaluator = Interpreter(translation, location=action.location)
             try:
                 with locate_errors(action.location):
-                    _execute_method(evaluator, model, action, (state, control), sharing)
-                    state = widen_without_queues(state, action.state, PROCESS_CONSTANTS)
-                    control = widen_without_queues(control, action.control) if name == "send" else control
+                    _execute_method(evaluator, model, action, (state_shape, control_shape), sharing)
+                    state_shape = widen_without_queues(state_shape, action.state, PROCESS_CONSTANTS)
+                    control_shape = (
+                        widen_without_queues(control_shape, action.control) if name == "send" else control_shape
+                    )
                     sharing = widen_sharing(sharing, action.guard, **{STATE: action.state, CONTROL: action.control})
-                    if shapes.has_queue(state) or shapes.has_queue(control):
+                    if shapes.has_queue(state_shape) or shapes.has_queue(control_shape):
                         raise Unsupported("a tuple of varying length is stored", STORABLE_ADVICE)
             except Unsupported as error:
-                if state is None or control is None:
+                if state_shape is None or control_shape is None:
                     raise
                 errors.append(error)  # it may be due to a collection that has only been seen empty
             actions.append((action, evaluator))
-        if before == (state, control, sharing):
+        if before == (state_shape, control_shape, sharing):
             break
     else:
         raise Unsupported("the state grows deeper with each step", STORABLE_ADVICE).at(action.location)
@@ -133,20 +146,26 @@ def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:
     # The shapes are final, so the stored values can be encoded as functions.
     for action, evaluator in actions:
         with locate_errors(action.location), evaluator.assuming(action.guard):
-            action.cells = list(to_cells(state, action.state, STATE, evaluator.require))
+            action.cells = list(to_cells(state_shape, action.state, STATE, evaluator.require))
             if action.name == "send":
                 with evaluator.assuming(DEST(ME, NUMBER, TO)):
-                    action.cells += to_cells(control, action.control, CONTROL, evaluator.require)
+                    action.cells += to_cells(control_shape, action.control, CONTROL, evaluator.require)
         action.obligations = evaluator.obligations
     start, send, receive, *optional = (action for action, _ in actions)
     internal = next((one for one in optional if one.guard is not smt.FALSE), None)
-    return SymbolicAlgorithm(state, control, start, send, receive, internal, model.semantic, sharing, translation)
+    return SymbolicAlgorithm(
+        state_shape, control_shape, start, send, receive, internal, model.semantic, sharing, translation
+    )
 
 
 def _execute_method(
     evaluator: Evaluator, model: Model, action: Action, stored: tuple[Shape, Shape], sharing: Sharing
 ) -> None:
-    """Execute one method on an arbitrary state and message, and record the model contract as obligations."""
+    """Execute one method on an arbitrary state and message, and store its results in `action`.
+
+    `stored` has the shapes of the state and of the control information. The rules for a direct model become
+    obligations. The `untrack_` functions leave out the fields that affect no step, such as statistics.
+    """
     method, (state, control) = evaluator.attribute(model, action.name), stored
     if action.name == "start":
         action.state = untrack_initial(
@@ -194,11 +213,17 @@ def _extract_single_step(evaluator: Evaluator, result: Value, semantic: bool) ->
         with evaluator.assuming(has_result):
             text = "there is at most one alternative for each value of depends_on"
             evaluator.require(smt.not_(sym.has_several(steps)), text)
-    elif any(  # a branch may have several steps, or give one together with an earlier branch
-        b.bound or not all(is_valid(smt.not_(smt.and_(a.test, b.test))) for a in steps[:i]) for i, b in enumerate(steps)
-    ):
+    elif _may_have_several(steps):
         raise Unsupported("the method gives several alternatives", "make each a reading, and prove them one by one")
     return smt.and_(has_result, smt.or_(*(b.test for b in steps))), sym.merge_cases([(b.test, b.item) for b in steps])
+
+
+def _may_have_several(steps: list[Branch]) -> bool:
+    """Return whether a branch has variables, and so may give several steps, or two branches may both give one."""
+    for i, branch in enumerate(steps):
+        if branch.bound or not all(is_valid(smt.not_(smt.and_(earlier.test, branch.test))) for earlier in steps[:i]):
+            return True
+    return False
 
 
 def _select_by_dependency(steps: Branch) -> Branch:
@@ -226,6 +251,7 @@ def _extract_control(evaluator: Evaluator, packets: Value, message: SymTuple) ->
         if not sym.is_a(item, Packet):
             raise Unsupported(f"send transmits {sym.describe(item)}", "transmit one Packet for each destination")
         sender, to, copy, control = item.items
+        # The formulas compare with `==`, which would take True for the process 1, or a plain tuple for the Message.
         if are_confusable(sym.tuple_of(sender, to, copy), sym.tuple_of(RANK(ME), RANK(TO), message)):
             what = "a packet has a process or a message of another type"
             raise Unsupported(what, "pass the Message on as it was given")

@@ -1,13 +1,18 @@
 """Translates a model whose packets carry a list of earlier messages, a *batch*, which `receive` delivers in that order.
 
-Causal order then rests on the order of lists and dicts, which the evaluator otherwise forgets. The extension
-`OrderedMessages` keeps it in two places:
+Causal order then rests on the order of lists and dicts, which the prover's symbolic evaluator otherwise forgets. A
+collection with a known order is a *queue*, and has the flag `ordered`. The extension `OrderedMessages`, whose methods
+`on_x` take over the operation x of the evaluator, keeps the order in two places:
 
     past[(k, t)] = message                       a dict of messages keeps the order of insertion, as a queue does
     sorted(past, key=lambda m: len(deps[m]))     a queue; proof obligation: no two messages have the same key
 
-The loop strategy `AppendingLoops` keeps it in a third: a loop that reads the list to which it appends. A `Branch` is a
-comprehension `item for bound if test`, and its predicate `ahead` says which of two items comes first.
+The extension `AppendingLoops` keeps it in a third: a loop that reads the list to which it appends.
+
+A collection is a union of *branches*, each a comprehension `item for bound if test` over SMT variables, and the
+predicate `ahead` of a branch says which of two items comes first. A *proof obligation* is a side condition that
+`evaluator.require` leaves to the proof. STATE and CONTROL name the process's state and the data on the received packet.
+A `Move` of a `Handler` is one step that a method can take, under its `guard`.
 """
 
 from __future__ import annotations
@@ -35,8 +40,11 @@ from .methods import Translated, translate_method
 from .model_interface import CONTROL, FROM, ME, NUMBER, SENDER, STATE, symbolic_message
 
 KEYED_BY_ID = "a dict has each message under its own (sender, number)"
+"""This and the next are the descriptions of proof obligations."""
 NO_TIES = "no two messages have the same key of sorting"
 CONSTANTS = (smt.RANK, smt.DEST, smt.PROCESS_COUNT.data)
+"""The SMT functions that never change: the number of a process, the destinations of a message, the count of processes.
+"""
 
 
 @dataclass(frozen=True)
@@ -65,6 +73,7 @@ def _has_smaller_summands(a: Term, b: Term) -> Term:
 
     The formula says that no summand of a exceeds its counterpart in b, and that at least one is smaller.
     """
+    # Both must be sums over variables of the same sorts (`data`). `open_binder` gives the variables and the summand.
     if a.op != "sum" or a.data != b.data:
         return smt.FALSE
     (bound, small), (others, large) = smt.open_binder(a), smt.open_binder(b)
@@ -94,6 +103,7 @@ class OrderedMessages(Extension):
     def on_with_item(self, proceed: Proceed[Value], value: Value, index: Value, item: Value) -> Value:
         """Evaluate `value[index] = item`. In a dict of messages, an old key keeps its place and a new one goes last."""
         changed, entry = proceed(value, index, item), sym.tuple_of(index, item)
+        # Only immutable entries are supported; `find_sites` lists the mutable objects in one.
         if not is_ordered_dict(value) or not _has_message(entry) or find_sites(entry):
             return changed
         replaced = sym.filter_branches(value, lambda old: sym.equal(sym.key_of(old), index))
@@ -128,6 +138,8 @@ class OrderedMessages(Extension):
             return found
         (branch,), (keyed,) = items.branches, sym.branches(sort_keys(self.evaluator, items, key))
         numbers = tuple(leaves(sym.substitute(keyed.item, dict(zip(keyed.bound, branch.bound, strict=True)))))
+        # `KeyOrder` keeps the key as it is, so it may mention only the item and the variables that are fixed for the
+        # call: the running process, and the sender, the number and the transmitter of the received message.
         variables = {*branch.bound, ME, SENDER, NUMBER, FROM}
         if not all(isinstance(x, Term) and x.sort == smt.INT and _is_fixed_in_call(x, variables) for x in numbers):
             return found

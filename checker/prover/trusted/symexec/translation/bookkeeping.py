@@ -6,7 +6,13 @@
 The translation first takes each field for *bookkeeping* that starts as a constant or an empty collection. Its value is
 then `Untracked`: nothing is known of it but its class. Only operations that cannot fail accept such a value (see
 `operations.untracked`). Any other use, as in a test or a packet, raises `FieldIsUsed`, and the translation starts again
-with that field tracked. So the fields that remain untracked have no influence on any step.
+with that field tracked. So the fields that remain untracked have no influence on any step, and the SMT formulas of the
+model can omit them.
+
+A field is named by its path, such as "state.stats.delivered". `translation.bookkeeping` outlasts the restarts: `used`
+has the fields that must be tracked, and `untracked` those that are left out. `translation.magnitudes` bounds the size
+of numbers, since formatting a huge one raises an error. A *shape* is the inferred type of the state; that of an
+untracked field is the constant `Fixed(Untracked(...))`.
 """
 
 from __future__ import annotations
@@ -62,20 +68,28 @@ def _require_small_numbers(translation: Translation) -> None:
     if use := translation.magnitudes.find_excess():
         if not use.fields:
             raise too_large_error(use)
+        # The number is untracked, and so has only a coarse bound. Track the fields that may grow quickly, or else its
+        # own.
         raise FieldIsUsed(bookkeeping.multiplied - bookkeeping.used or use.fields)
 
 
 def untrack_initial(translation: Translation, state: Value, path: str) -> Value:
-    """Return the initial state with an untracked value for each field that may be bookkeeping."""
+    """Return the initial state with an untracked value for each field that may be bookkeeping.
+
+    `path` is the name of the state itself, with which the names of its fields begin.
+    """
     known = translation.bookkeeping
     if not known.is_enabled:
         return state
+    # `shared` has the fields whose object may also be in another field. They stay tracked, as a change shows in both.
     shared, known.untracked = Sharing().widen({path: state}, overlaps=False).shared, set()
 
     def visit(value: Value, at: str) -> Value:
         if isinstance(value, SymTuple) and (names := field_names(value.kind)):
             items = tuple(visit(item, f"{at}.{name}") for name, item in zip(names, value.items, strict=True))
             if any(isinstance(part, Untracked) for part in items):
+                # Note the classes that have untracked fields: storing their objects in such fields may nest without
+                # bound.
                 known.hosts.add(value.kind)
             return sym.with_origins(SymTuple(value.kind, items), value.origins)
         if at == path or at in known.used or at in shared or (kind := _initial_kind(value)) is None:
@@ -88,7 +102,10 @@ def untrack_initial(translation: Translation, state: Value, path: str) -> Value:
 
 
 def _initial_kind(value: Value) -> type | None:
-    """Return the `kind` of the untracked value that may stand for this initial value; None if none may."""
+    """Return the class of the untracked value that may stand for this initial value; None if the field must be tracked.
+
+    It is int for a constant number, `object` for None or a string, and the class itself for an empty collection.
+    """
     if isinstance(value, Untracked):
         return value.kind
     if isinstance(value, Term):
@@ -98,14 +115,14 @@ def _initial_kind(value: Value) -> type | None:
     if not sym.is_a(value, dict, *sym.SEQUENCES, *sym.SETS) or any(sym.branches(value)):
         return None
     if isinstance(value, SymCollection) and value.default:
-        return Counter if value.default.value is smt.ZERO else None
+        return Counter if value.default.value is smt.ZERO else None  # a defaultdict(int) behaves like one
     return value.kind  # type: ignore[no-any-return]
 
 
 def untrack_stored(translation: Translation, state: Value, shape: Shape) -> Value:
     """Return the state after a step, with an untracked value wherever its shape has one, and nowhere else."""
     if isinstance(shape, Fixed) and isinstance(shape.value, Untracked):
-        require_fit(translation, shape.value, state)
+        require_fit(translation, shape.value, state)  # the field must keep its class
         return shape.value
     if isinstance(shape, Fields) and sym.is_a(state, shape.kind) and field_names(shape.kind):
         return sym.with_origins(

@@ -1,9 +1,9 @@
-"""Supports models with delta encoding: a copy carries only what has changed since the last copy on its channel.
+"""Supports models with delta encoding: a packet carries only what has changed since the last one on its channel.
 
-The receiver stores a value for each sender, and updates it from each copy. If copies arrive in FIFO order, that value
-depends only on what the sender has transmitted, so the sender can compute it too. `DecodingModel` adds that computation
-to the model: each copy also carries the full value, so an invariant can describe single copies. A copy is a message to
-one destination. A shape is the inferred type of a value, and a cell is one SMT function of it.
+A *copy* is the packet of a message for one destination. The receiver stores a value for each sender, and updates it
+from each copy. If copies arrive in FIFO order, that value depends only on what the sender has transmitted, so the
+sender can compute it too. `DecodingModel` adds that computation to the model: each copy also carries the full value, so
+an invariant can describe single copies. This only prepares the model for the prover.
 
 For example, a copy may carry only the changed entries of a vector clock, and `receive` compute:
 
@@ -13,6 +13,12 @@ For example, a copy may carry only the changed entries of a vector clock, and `r
 2. `DecodingModel` lets the sender evaluate it too, and attach the result to the copy as *ghost data*: data for the
    proof, on which no step of the model depends.
 3. The wrapped model is translated with `_ReadDecoded`, which reads that result where `receive` has the expression.
+
+A translated model (`SymbolicProtocol`) has a `Handler` for each method, and a `Move` for each of its steps. A value is
+encoded by SMT functions whose names begin with a *path*, such as STATE or CONTROL (the data on a copy). Its *shape* is
+its inferred type: a `Vector` has one item for each process, and `Entries` is a set or a dict. A *cell* defines one such
+function. The process ME receives message NUMBER of SENDER. A method `on_x` of an `Extension` takes over the operation x
+of the symbolic evaluator.
 """
 
 from __future__ import annotations
@@ -60,6 +66,7 @@ class Decoder:
     path: str
     shape: Vector
     control: Shape
+    """The shape of the control information on a copy."""
     node: ast.expr
     value: Value
 
@@ -86,6 +93,7 @@ def _definitions(decoder: Decoder) -> smt.Definitions:
 @lru_cache(maxsize=1 << 14)
 def _decode(decoder: Decoder, before: Any, packet: Packet, processes: int) -> Any:
     """Evaluate the decoder's formulas on concrete Python values: the old value `before`, and a copy."""
+    # Enter the concrete values into tables of the SMT functions, evaluate the definitions, and read the result back.
     tables: Tables = {}
     tabulate(decoder.shape.item, before, decoder.path, tables, ((packet.sender, smt.PROCESS),))
     tabulate(decoder.control, packet.control, CONTROL, tables)
@@ -128,6 +136,7 @@ class DecodingModel(Model):
     inner: Model
     decoder: Decoder
     index: int
+    """The same as `decoder.index`. The methods are executed symbolically, and cannot read a Decoder."""
 
     def decode(self, before: Any, packet: Packet, processes: int) -> Any:
         """Return the value that the receiver decodes from a copy."""
@@ -179,12 +188,16 @@ class _Replacement(NamedTuple):
 
 
 class _ReadDecoded(Extension):
-    """Reads the decoded value from the copy where `receive` would compute it. Python still computes it, so each
-    comparison of the formulas with Python tests that the two are equal."""
+    """Reads the decoded value from the copy where `receive` would compute it.
+
+    The two are equal because copies arrive in order: the receiver's old value is then the one that the sender has used.
+    Python still computes the value, so each comparison of the formulas with Python tests that too.
+    """
 
     _replaced: _Replacement | None = None
 
     def on_call(self, proceed: Proceed[Value], function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate a call. Replace the helpers of `DecodingModel`, and set `_replaced` when `receive` begins."""
         if function is _as_steps:
             args = [self.evaluator.unwrap(args[0])]
             return sym.tuple_of(*args) if sym.is_a(args[0], Step) else args[0]
@@ -202,6 +215,7 @@ class _ReadDecoded(Extension):
         return proceed(function, args, keywords)
 
     def on_evaluate(self, proceed: Proceed[Value], node: ast.expr) -> Value:
+        """Evaluate an expression. The decoder's expression gives the value on the copy, if Z3 confirms its formula."""
         found = proceed(node)
         if self._replaced and node is self._replaced.node and is_valid(sym.equal(found, self._replaced.decoded)):
             return self._replaced.rebuilt
@@ -211,13 +225,19 @@ class _ReadDecoded(Extension):
 def add_decoded_values(
     model: Model, protocol: SymbolicProtocol, load: str, channel: str
 ) -> tuple[DecodingModel, SymbolicProtocol] | None:
-    """Return the wrapped model with its formulas; None unless the model decodes copies that arrive in order."""
+    """Return the wrapped model with its formulas; None unless the model decodes copies that arrive in order.
+
+    `protocol` has the formulas of the model itself. `load` is "unicast", "multicast" or "broadcast". `channel` is the
+    network's guarantee: with "fifo" copies arrive in order, and with "fifo-delivery" they are also delivered in order.
+    """
     # Over FIFO channels, `receive` gets the copies in order only if it never leaves one waiting.
     in_order = channel == "fifo-delivery" or (channel == "fifo" and is_valid(protocol.handler("receive").enabled))
     sends = [(h.name, x) for h in protocol.handlers for move in h.moves for x in move.transmissions]
-    # `send` must transmit only copies of the new message, and the other methods only signals.
+    # `send` must transmit only copies of the new message, and the other methods only control messages (which have a
+    # `kind`).
     sends_at_once = all(x.number is NUMBER if name == "send" else x.kind is not None for name, x in sends)
     values = sym.tuple_of(*(shapes.arbitrary_value(x, STATE) for x in (protocol.state, protocol.control)))
+    # The state and the control information must be immutable, since the wrapper keeps references to their parts.
     if mutable_depth(values) or not (in_order and sends_at_once and any(_per_sender_fields(protocol))):
         return None
     try:

@@ -1,13 +1,15 @@
-"""The result of translating a model with buffers, relays or signals: its methods as guarded steps.
+"""The result of translating a model, a user's message-ordering algorithm, into SMT formulas: guarded steps.
 
     SymbolicProtocol    the model, with the types of its state and its packets
       Handler           one method, such as `receive`, or one of its loops
         Move            one Step that the method can return: a guard, the new state, and the deliveries
           Transmission  packets that the step sends
 
-A *copy* is a message on its way to one destination, and a *signal* is a control message. A *shape* is the inferred type
-of a stored value, and a *cell* defines one SMT function of it (see `encoding`). A `Branch` is a comprehension
-`item for bound if test`. An *obligation* is a side condition, such as "the dict has the key", that the proof must show.
+These classes serve the models that buffer messages, pass on (*relay*) those of other processes, or send *signals*:
+control messages such as acknowledgements. A *copy* is a message on its way to one destination, and ME is the process
+that takes the step. A *shape* is the inferred type of a stored value, and a *cell* defines one SMT function of it (see
+`encoding`). A `Branch` is a comprehension `item for bound if test`. An *obligation* is a side condition, such as "the
+dict has the key", that the proof must show.
 """
 
 from __future__ import annotations
@@ -38,9 +40,11 @@ ITERATION = "a turn of the loop"
 
 
 class Transmission(NamedTuple):
-    """One packet for each assignment to the variables of `branch` that satisfies its test; `cells` are its metadata.
+    """Packets that a step sends: one for each assignment to the variables of `branch` that satisfies its test.
 
-    It is a copy of message `number` of `origin`, or else a signal; `kind` then indexes `SymbolicProtocol.signals`.
+    Each goes to the process `to`, and `cells` define the control information on it. If `kind` is None, it is a copy of
+    the message `number` of the process `origin`. Otherwise it is a signal, and `kind` indexes
+    `SymbolicProtocol.signals`.
     """
 
     branch: Branch
@@ -55,7 +59,8 @@ class Transmission(NamedTuple):
 class Move:
     """One Step that a method returns, for each assignment to the `bound` variables that satisfies the `guard`.
 
-    `cells` are the new `state` as functions. The items of `deliveries` are pairs (sender, number).
+    `state`, `packets` and `delivered` are the symbolic values in that Step. Once all shapes are known, the same three
+    are encoded as `cells`, `transmissions` and `deliveries`. The items of `deliveries` are pairs (sender, number).
     """
 
     bound: tuple[Term, ...]
@@ -72,7 +77,11 @@ class Move:
 
 @dataclass(eq=False)
 class Handler:
-    """One translated method; `signal` has one for each `kind`. It is exact provided that the `obligations` hold."""
+    """One translated method or loop, with its file and line. It is exact provided that the `obligations` hold.
+
+    The method `signal` gets one handler for each `kind` of signal; `kind` is None for all others. `choices` introduce
+    the variables that stand for the first items of queues, each with the formula that defines it.
+    """
 
     name: str
     kind: int | None
@@ -124,11 +133,14 @@ class SymbolicProtocol:
     is_stepwise: bool = False
     """Whether loop iterations are separate steps, as `translate_with_loops` makes them."""
     sharing: Sharing = field(default_factory=Sharing)
+    """The places in states and packets at which one mutable object may occur twice."""
     written_slots: dict[tuple[str, int], set[str]] = field(default_factory=dict)
-    """For the loop at each location, the slots (see `heap`) that it is known to change."""
+    """For the loop at each file and line, the contents of mutable objects that it is known to change, by their names.
+    """
     load: str = "multicast"
     """To whom a message may be addressed: "unicast", "multicast" or "broadcast"."""
     translation: Translation = field(default_factory=Translation, compare=False, repr=False)
+    """Further facts from the translation, such as the hypotheses that the proof must report."""
 
     def summary(self) -> object:
         """Return the inferred facts on which the translation of a method depends, to detect when they stop changing."""
@@ -146,6 +158,7 @@ class SymbolicProtocol:
     def register_signal(self, control: Value) -> int:
         """Return the kind of a signal. Add a new kind, or widen the shape of a known one, as needed."""
         shape = infer_shape(control)
+        # It is of a known kind if one shape covers both without a varying length (a queue) or a varying string or None.
         for kind, known in enumerate(self.signals):
             with suppress(Unsupported):
                 if not shapes.has_queue(joined := join_shapes(known, shape)) and not shapes.has_optional(joined):
@@ -162,7 +175,10 @@ class SymbolicProtocol:
 
 
 def format_shape(shape: Shape, numbers: Iterator[str]) -> str:
-    """Format a kind of signal, such as ("ack", t), with these names for its numbers."""
+    """Format a kind of signal, such as ("ack", t), with these names for its numbers.
+
+    A Message is shown as `sender.number`, and a collection as "...".
+    """
     if isinstance(shape, Fields):
         parts = [format_shape(part, numbers) for part in shape.parts]
         while parts[-2:] == ["...", "..."]:

@@ -1,13 +1,19 @@
-"""Executes one method of a model with buffers, relays or signals, on an arbitrary state and an arbitrary input.
+"""Executes one method of a model symbolically, on an arbitrary state and an arbitrary input, for the prover.
 
     def receive(self, state, packet):       one Move, with
         if packet.control > state.last:         the guard    not control > state.last
             return None                         the state    state.last + 1
         return Step(State(state.last + 1), (), (packet.message,))
 
-Each Step that the method can return becomes a `Move` of its `Handler` (see `handlers`). The process ME takes the step,
-and the packet that it receives has message NUMBER of SENDER. A *signal* is a control message, and a *shape* is the
-inferred type of a stored value.
+A model is a user's message-ordering algorithm. Its methods return a `Step`: the new state, the packets to transmit, and
+the messages to deliver. Each Step that a method can return becomes a `Move` of the method's `Handler`: these values as
+SMT terms, under a guard. The `protocol` collects the *shapes* (inferred types) of the `state`, of the `control`
+information on packets, and of each kind of *signal* (control message).
+
+The process ME takes the step. The packet that it receives has message NUMBER of SENDER, and was transmitted by FROM,
+which differs from SENDER only if the model *relays* messages. RANK(p) is the number of the process p, and DEST(s, n, p)
+says that message n of s is addressed to p. A collection is a union of *branches*, each a comprehension
+`item for bound if test`. An *obligation* is a side condition that `evaluator.require` leaves to the proof.
 """
 
 from __future__ import annotations
@@ -53,6 +59,7 @@ from .model_interface import (
 )
 
 KEY_IS_NUMBER = "the key of a buffered message is its sender and its number"
+"""The description of the obligation of `ModelMethod.on_set_item`."""
 
 
 class ModelMethod(Extension):
@@ -87,6 +94,7 @@ class ModelMethod(Extension):
 
     def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
         """Execute one statement. An assignment may contain `:=` in the parts that always run."""
+        # The evaluator accepts `:=` where the condition of the running code, `path`, is still the one noted here.
         self.evaluator.scope.test_path = self.evaluator.path if isinstance(node, ast.Assign) else None
         return proceed(node)
 
@@ -94,57 +102,67 @@ class ModelMethod(Extension):
 def execute_method(
     evaluator: Evaluator, model: Model, handler: Handler, protocol: SymbolicProtocol, path: str = STATE
 ) -> Iterator[Move]:
-    """Execute a method on an arbitrary state, whose functions are named by `path`, and yield its moves."""
+    """Execute a method on an arbitrary state, whose SMT functions have names that begin with `path`; yield its moves.
+
+    The `untrack_` functions leave out the fields that affect no step, such as statistics.
+    """
     method = evaluator.attribute(model, handler.name)
     if handler.name == "start":
-        evaluator.choices = None
+        evaluator.choices = None  # there is no stored queue yet whose first item could be chosen
         state = untrack_initial(evaluator.translation, evaluator.call(method, [RANK(ME), smt.PROCESS_COUNT], {}), STATE)
         yield Move((), smt.TRUE, state)
         protocol.sharing = widen_sharing(protocol.sharing, smt.TRUE, **{STATE: state})
         return
-    arguments = [shapes.arbitrary_value(protocol.state, path)]
-    # After the state comes the input: a signal, a packet that FROM may have relayed, the new message of `send`, or a
-    # packet straight from its sender. `internal` has no input.
-    if handler.kind is not None:
+    arguments = [shapes.arbitrary_value(protocol.state, path), *_arbitrary_input(model, handler, protocol)]
+    result = evaluator.call(method, track_inputs(evaluator, arguments, protocol.sharing), {})
+
+    # A method returns None, one Step, or several. Each branch, `step for bound if test`, becomes one move.
+    has_result, result = sym.split_optional(result)
+    steps = sym.tuple_of()
+    if result is not None:
+        with evaluator.assuming(has_result):
+            steps = sym.tuple_of(result) if sym.is_a(result, Step) else iterate(evaluator, result)
+    for bound, test, step, _ in sym.branches(steps):
+        guard = smt.and_(has_result, test)
+        with evaluator.assuming(guard):
+            state, packets, delivered = _split_step(evaluator, protocol, step)
+        yield Move(bound, guard, state, packets, delivered)
+        # Record where the new state or a packet may hold one mutable object twice; later steps must allow for that.
+        protocol.sharing = widen_sharing(protocol.sharing, guard, **{STATE: state})
+        for one in (b.item for b in sym.branches(packets) if sym.is_a(b.item, Packet, Signal)):
+            control = {CONTROL if one.kind is Packet else SIGNAL: sym.field_of(one, "control")}
+            protocol.sharing = widen_sharing(protocol.sharing, smt.TRUE, **control)
+
+
+def _arbitrary_input(model: Model, handler: Handler, protocol: SymbolicProtocol) -> list[Value]:
+    """Return the arguments that a method gets after the state: a signal, a new message or a packet, or none."""
+    if handler.kind is not None:  # the index of a kind of signal
         if not overrides(model, SIGNAL):
             error = Unsupported("the model transmits signals and takes none", "define `signal`")
             raise error.at(source_location(model.receive))
         control = with_original_messages(shapes.arbitrary_value(protocol.signals[handler.kind], SIGNAL))
-        arguments.append(SymTuple(Signal, (RANK(FROM), RANK(ME), control)))
-    elif handler.name == "receive" and protocol.relays:
-        _, to, message, control = symbolic_packet(protocol.control, ME).items
-        arguments.append(SymTuple(Packet, (RANK(FROM), to, message, control)))
-    elif handler.name != "internal":
-        arguments.append(
-            symbolic_message(ME, NUMBER) if handler.name == "send" else symbolic_packet(protocol.control, ME)
-        )
-    has_result, result = sym.split_optional(
-        evaluator.call(method, track_inputs(evaluator, arguments, protocol.sharing), {})
-    )
-    with evaluator.assuming(has_result):
-        steps = sym.tuple_of()
-        if result is not None:
-            steps = sym.tuple_of(result) if sym.is_a(result, Step) else iterate(evaluator, result)
-    # A method returns None, one Step, or several. Each branch, `step for bound if test`, becomes one move.
-    for bound, test, step, _ in sym.branches(steps):
-        with evaluator.assuming(smt.and_(has_result, test)):
-            if not sym.is_a(step := evaluator.unwrap(step), Step):
-                what = f"the method gives {sym.describe(step)}"
-                raise Unsupported(what, "return a Step, or None while it has to wait")
-            state, *effects = step.items
-            state = untrack_stored(evaluator.translation, state, protocol.state)
-            packets, delivered, depends_on, _ = map(evaluator.unwrap, map(require_tracked, effects))
-        if depends_on is not None:
-            raise Unsupported("the step has depends_on, and the order is not semantic", "leave it out")
-        packets, delivered = step_sequences(packets, delivered)
-        with evaluator.assuming(smt.and_(has_result, test)):
-            packets = map_parts(packets, partial(_unwrap_signal, evaluator))
-        yield Move(bound, smt.and_(has_result, test), state, packets, delivered)
-        # Record where the new state or a packet may hold one mutable object twice; later steps must allow for that.
-        protocol.sharing = widen_sharing(protocol.sharing, smt.and_(has_result, test), **{STATE: state})
-        for one in (b.item for b in sym.branches(packets) if sym.is_a(b.item, Packet, Signal)):
-            control = {CONTROL if one.kind is Packet else SIGNAL: sym.field_of(one, "control")}
-            protocol.sharing = widen_sharing(protocol.sharing, smt.TRUE, **control)
+        return [SymTuple(Signal, (RANK(FROM), RANK(ME), control))]
+    if handler.name == "internal":
+        return []
+    if handler.name == "send":
+        return [symbolic_message(ME, NUMBER)]
+    packet = symbolic_packet(protocol.control, ME)
+    if protocol.relays:  # it need not come from the sender of its message
+        return [SymTuple(Packet, (RANK(FROM), *packet.items[1:]))]
+    return [packet]
+
+
+def _split_step(evaluator: Evaluator, protocol: SymbolicProtocol, step: Value) -> tuple[Value, Value, Value]:
+    """Return the state, the packets and the delivered messages of a Step. Raises Unsupported for a malformed one."""
+    if not sym.is_a(step := evaluator.unwrap(step), Step):
+        raise Unsupported(f"the method gives {sym.describe(step)}", "return a Step, or None while it has to wait")
+    state, *effects = step.items
+    state = untrack_stored(evaluator.translation, state, protocol.state)
+    packets, delivered, depends_on, _name = map(evaluator.unwrap, map(require_tracked, effects))
+    if depends_on is not None:
+        raise Unsupported("the step has depends_on, and the order is not semantic", "leave it out")
+    packets, delivered = step_sequences(packets, delivered)
+    return state, map_parts(packets, partial(_unwrap_signal, evaluator)), delivered
 
 
 def _unwrap_signal(evaluator: Evaluator, packet: Value, _name: str, branch: Branch | None) -> Value:
@@ -169,6 +187,7 @@ def widen_shapes(protocol: SymbolicProtocol, moves: list[Move]) -> None:
                 protocol.register_signal(sym.field_of(one, "control"))
             elif sym.is_a(one, Packet):
                 _, _, message, control = one.items
+                # A packet with the message that was just received is a relay.
                 protocol.relays |= sym.is_a(message, Message) and sym.field_of(message, "sender") is RANK(SENDER)
                 protocol.control = join_shapes(protocol.control, infer_shape(control))
             else:

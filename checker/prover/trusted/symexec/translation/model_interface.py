@@ -1,14 +1,18 @@
 """The symbolic arguments on which the methods of a model are executed, and checks that all translations share.
 
-A method is translated once, for arbitrary arguments. They are built from a few SMT variables and functions, by which
-the rest of the prover reads the formulas:
+A model is a user's message-ordering algorithm, which the prover translates into SMT formulas. A method is translated
+once, for arbitrary arguments. They are built from a few SMT variables and functions, by which the rest of the prover
+reads the formulas:
 
     receive(state, packet)    state.clock[k - 1] is the function state.clock(k)
                               packet is Packet(SENDER, ME, Message(SENDER, NUMBER, dests), control)
                               `d in dests` is DEST(SENDER, NUMBER, d)
 
-A *copy* is a message on its way to one destination. A *shape* is the inferred type of a stored value. `Sharing` lists
-the parts of a stored value at which one mutable object may occur twice (see `values.heap`).
+A *copy* is a message on its way to one destination, and a *signal* is a control message. A *shape* is the inferred type
+of a stored value. `Sharing` lists the parts of a stored value at which one mutable object may occur twice.
+
+A *direct* model buffers nothing, passes on no message of another process, and sends no signals. Under *semantic* order,
+each event depends on one earlier event of its process, which it names in `depends_on`, and not on all of them.
 """
 
 from __future__ import annotations
@@ -36,9 +40,11 @@ DEPENDS_ON = smt.variable("depends_on", INT)
 FROM = smt.variable("from", PROCESS)
 """The process that transmitted the signal, or the relayed copy, that ME takes."""
 SIGNAL = "signal"
+"""The name of the model's method for signals, and the prefix of the SMT functions for the contents of one."""
 PROCESS_CONSTANTS = (RANK(ME), smt.plus(RANK(ME), -1), smt.PROCESS_COUNT)
 """The numbers that a state may store without ever changing them."""
 STATE, CONTROL = "state", "control"
+"""The prefixes of the SMT functions for a process's state, and for the control information on a copy."""
 MAX_WIDENINGS = 10
 """How often the methods are translated to infer the shapes. Each round can find one more level of nesting."""
 
@@ -55,7 +61,7 @@ def symbolic_message(sender: Term, number: Term) -> SymTuple:
 
 
 def symbolic_packet(control: Shape, to: Term) -> SymTuple:
-    """Return an arbitrary symbolic copy to this process."""
+    """Return an arbitrary symbolic copy to the process `to`, whose control information has the shape `control`."""
     metadata = shapes.arbitrary_value(control, CONTROL)
     return SymTuple(Packet, (RANK(SENDER), RANK(to), symbolic_message(SENDER, NUMBER), metadata))
 
@@ -70,6 +76,7 @@ def require_supported_model(model: Model) -> None:
     with locate_errors(source_location(model.receive)):
         for kind in (Message, Packet, Signal):  # the methods get these without calling their classes
             is_record(kind)
+    # `hooks` has the names of the further methods that the model defines, such as those for crashes.
     has_internal, hooks = overrides(model, "internal"), find_hooks(model)[0]
     for applies, name, what in (
         (model.semantic and not model.direct, "receive", "the model has a semantic order and is not direct"),
@@ -84,7 +91,11 @@ def require_supported_model(model: Model) -> None:
 
 
 def widen_sharing(sharing: Sharing, guard: Term, **stored: Value) -> Sharing:
-    """Add the places at which a step stores one object twice. Each of the `stored` values is copied on its own."""
+    """Return `sharing` with the places at which a step, under its `guard`, stores one object twice.
+
+    `stored` has the new state or control information by its prefix. Each of these values is copied on its own when it
+    is stored or transmitted, so aliases between two of them do not count.
+    """
     for name, value in stored.items():
         sharing = sharing.widen({name: value}, guard, overlaps=False)
     return sharing

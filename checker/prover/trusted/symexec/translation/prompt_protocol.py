@@ -1,14 +1,21 @@
 """Translates a model under the assumption that it is *prompt*, which gives simpler formulas. The proof then checks it.
 
-In a prompt model, `send` transmits its message at once, and `receive` either delivers the packet that it gets or leaves
-it in the network. No process receives its own message, so `if message.sender == me:` is dead code. The process ME takes
-the step; it receives message NUMBER of SENDER, transmitted by FROM.
+A model is a user's message-ordering algorithm, and the result, a `SymbolicProtocol`, has its methods as guarded steps
+for the prover. In a prompt model, `send` transmits its message at once, and `receive` either delivers the packet that
+it gets or leaves it in the network. No process receives its own message, so `if message.sender == me:` is dead code.
+The process ME takes the step; it receives message NUMBER of SENDER, transmitted by FROM.
 
 `translate_prompt` tries three ways in turn, until one fits the model:
 
 1. A call of a method is one step, apart from its recursive calls. So a `while` loop may run at most once.
 2. Each iteration of a loop is a further step (see `loops.buffer_loops`).
 3. As 2, but the step of `receive` includes the first iteration, which delivers the new packet.
+
+The classes here are extensions of the symbolic evaluator: a method `on_x` takes over the operation x, and calls
+`proceed` for the usual behaviour. `evaluator.require` records an *obligation*, a side condition that the proof must
+establish; ONE_ITERATION describes the one that a `while` loop does not repeat. An `ExecutionPath` is one way through
+the `if` statements of a method, taken under its `guard`. A *signal* is a control message, and `load` is "unicast",
+"multicast" or "broadcast".
 """
 
 from __future__ import annotations
@@ -35,6 +42,7 @@ from .methods import Translated, translate_method
 from .model_interface import FROM, ME, NUMBER, SENDER
 from .protocol import translate_protocol
 
+# The descriptions of two obligations.
 FROM_OTHER_PROCESS = "the signal comes from another process"
 ONLY_PACKET_READY = "when a copy is received, no stored entry is ready beside it"
 # Tests whose outcome follows from the assumptions: the sender is another process, no message is addressed to its own
@@ -63,6 +71,7 @@ class _NoSelfSends(Extension):
         """Evaluate an expression, and unwrap a value that cannot be None here, so that a signal can carry it."""
         found = proceed(node)
         guard = self._path.guard if self._path else smt.TRUE
+        # A `Maybe` is its `value` if its `test` holds, and else None.
         not_none = isinstance(found, sym.Maybe) and is_valid(
             smt.implies(smt.and_(guard, self.evaluator.path), found.test)
         )
@@ -76,15 +85,14 @@ class _FirstIteration(Extension):
         self._path = path
         self._in_first_iteration = False
         self._packet: Value = None
+        """The packet that `receive` has got."""
 
     def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
         """Execute one statement. `while test: body` runs as `if test: body`, followed by the loop itself."""
         if isinstance(node, ast.While) and self._path.forks_here() and not node.orelse and not has_jump(node.body):
             self._in_first_iteration = True
-            flow, self._in_first_iteration = (
-                self.evaluator.execute_if(evaluate_condition(self.evaluator, node.test), node.body, []),
-                False,
-            )
+            flow = self.evaluator.execute_if(evaluate_condition(self.evaluator, node.test), node.body, [])
+            self._in_first_iteration = False
             if flow != FALLS_THROUGH:
                 raise Unsupported("the loop returns", "return after it")
         return proceed(node)
@@ -149,7 +157,10 @@ def translate_prompt(model: Model, load: str) -> SymbolicProtocol:
 
 
 def simplify_without_self_sends(model: Model, load: str, protocol: SymbolicProtocol) -> SymbolicProtocol:
-    """Return the protocol for runs without messages to oneself. It is simpler if only those fill a buffer."""
+    """Return a simpler translation than `protocol`, for runs in which no process sends to itself, if there is one.
+
+    Some models need their `while` loop only for their own messages. Without those, the loop is dead code.
+    """
     if protocol.relays or not _has_obligation(protocol, ONE_ITERATION):
         return protocol
     simpler = translate_protocol(model, load, lambda *method: translate_method(*method, _NoSelfSends()))

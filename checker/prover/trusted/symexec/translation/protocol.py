@@ -1,4 +1,8 @@
-"""Translates a model with buffers, relays or signals (control messages) into formulas. `handlers` describes the result.
+"""Translates a model that buffers or relays messages, or sends signals (control messages), into SMT formulas.
+
+A model is a user's message-ordering algorithm, whose methods return a `Step`: the new state, the packets to transmit,
+and the messages to deliver. The result, a `SymbolicProtocol`, has a `Handler` for each method, and a `Move` for each
+Step that it can return, with its guard. The prover's theories take it as the transition relation.
 
 `translate_protocol` executes each method on an arbitrary state and an arbitrary message, packet or signal. These need
 *shapes* (inferred types), which depend on what the methods store and transmit:
@@ -9,7 +13,11 @@
 
 So it repeats the methods, and widens the shapes to cover their results, until nothing changes. Then it encodes the
 state, the packets and the deliveries of each step as *cells*: definitions of SMT functions. The rules that a Step must
-obey, such as "a packet has this process as its sender", become proof obligations.
+obey, such as "a packet has this process as its sender", become proof obligations: side conditions that
+`evaluator.require` leaves to the proof.
+
+The process ME takes the step, RANK(p) is the number of the process p, and DEST(s, n, p) says that message n of s is
+addressed to p. A `Branch` is a comprehension `item for bound if test`.
 """
 
 from __future__ import annotations
@@ -35,6 +43,7 @@ from .handlers import SINGLE_COPIES, Handler, SymbolicProtocol, Traffic, Transmi
 from .methods import MethodTranslator, message_id, messages_in, translate_method, widen_shapes, with_original_messages
 from .model_interface import CONTROL, MAX_WIDENINGS, ME, SIGNAL, STATE, require_supported_model, symbolic_message
 
+# The descriptions of two obligations.
 OWN_COPIES = "a step transmits its own messages to their destinations, or passes on the message that it receives"
 ONE_DELIVERY = "a step delivers at most one message"
 
@@ -44,7 +53,9 @@ def translate_protocol(
 ) -> SymbolicProtocol:
     """Translate a model into formulas. Raises Unsupported, with the file and line of the offending code.
 
-    `load` is "unicast", "multicast" or "broadcast". `translate` translates one method, with its loop strategies.
+    `load` is "unicast", "multicast" or "broadcast". `translate` translates one method, and decides what becomes of its
+    loops. `traffic` says whether a message may reach a process in several packets (`second_copies`), and whether one
+    `receive` may deliver several (`batches`).
     """
     return run_translation(partial(_translate, model, load, translate, traffic))
 
@@ -79,24 +90,27 @@ def _translate(
     if protocol.control is None:
         raise Unsupported("no step transmits a Packet", "send one").at(source_location(model.send))
     for handler, evaluator in translated:
-        for move in handler.moves:
-            with locate_errors(handler.location), evaluator.assuming(move.guard):
-                if any(symbol.name.startswith(UNKNOWN_KEYS) for symbol in move.guard.symbols):
-                    what = "a test goes through the keys of a defaultdict, to which reading adds"
-                    raise Unsupported(what, "use a Counter, or send dict(...) of it")
-                move.cells = list(to_cells(protocol.state, move.state, STATE, evaluator.require))
-                move.transmissions = [
-                    _build_transmission(evaluator, protocol, one) for one in sym.branches(move.packets)
-                ]
-                move.deliveries = [_build_delivery(evaluator, one) for one in sym.branches(move.delivered)]
-                if not (traffic.batches and handler.name == "receive"):
-                    evaluator.require(smt.not_(sym.has_several(move.deliveries)), ONE_DELIVERY)
-        handler.obligations, handler.choices = (
-            evaluator.obligations,
-            list(evaluator.choices.made.values() if evaluator.choices else ()),
-        )
+        _encode_handler(evaluator, protocol, handler)
         protocol.handlers.append(handler)
     return protocol
+
+
+def _encode_handler(evaluator: Evaluator, protocol: SymbolicProtocol, handler: Handler) -> None:
+    """Encode the moves of a handler by the final shapes, and give it the obligations of its evaluator."""
+    for move in handler.moves:
+        with locate_errors(handler.location), evaluator.assuming(move.guard):
+            # Reading a defaultdict adds keys, for which unknown predicates stand. No guard may depend on them.
+            if any(symbol.name.startswith(UNKNOWN_KEYS) for symbol in move.guard.symbols):
+                what = "a test goes through the keys of a defaultdict, to which reading adds"
+                raise Unsupported(what, "use a Counter, or send dict(...) of it")
+            move.cells = list(to_cells(protocol.state, move.state, STATE, evaluator.require))
+            move.transmissions = [_build_transmission(evaluator, protocol, one) for one in sym.branches(move.packets)]
+            move.deliveries = [_build_delivery(evaluator, one) for one in sym.branches(move.delivered)]
+            if not (protocol.traffic.batches and handler.name == "receive"):
+                evaluator.require(smt.not_(sym.has_several(move.deliveries)), ONE_DELIVERY)
+    handler.obligations = evaluator.obligations
+    # The variables that stand for the first items of queues, with the formulas that define them.
+    handler.choices = list(evaluator.choices.made.values() if evaluator.choices else ())
 
 
 def _methods_to_translate(protocol: SymbolicProtocol) -> Iterator[tuple[str, int | None]]:
@@ -111,13 +125,13 @@ def _methods_to_translate(protocol: SymbolicProtocol) -> Iterator[tuple[str, int
 def _build_transmission(evaluator: Evaluator, protocol: SymbolicProtocol, branch: Branch) -> Transmission:
     """Convert one branch of a step's packets to a Transmission, and require that its packets are well formed."""
     with evaluator.assuming(branch.test):
-        sender, to, *message = map(evaluator.unwrap, branch.item.items[:-1])
-        control, to = (
-            branch.item.items[-1],
-            process_with_number(evaluator, sym.to_int(to), "the receiver of a packet is a process"),
-        )
+        # A Packet has the fields (sender, to, message, control), and a Signal (sender, to, control).
+        *header, control = branch.item.items
+        sender, to, *message = map(evaluator.unwrap, header)
+        to = process_with_number(evaluator, sym.to_int(to), "the receiver of a packet is a process")
         evaluator.require(sym.equal(sender, RANK(ME)), "a packet has this process as its sender")
-        if message:  # a Packet; a Signal has no such field
+        if message:
+            # It must be an unchanged message. Unless the model relays, it must be ME's own, and go to a destination.
             author, number = message_id(message[0])
             origin = author if protocol.relays else ME
             is_dest = smt.TRUE if protocol.relays else DEST(ME, number, to)
@@ -130,8 +144,8 @@ def _build_transmission(evaluator: Evaluator, protocol: SymbolicProtocol, branch
             evaluator.require(sym.equal(one, with_original_messages(one)), "a message in a signal is unchanged")
         kind = protocol.register_signal(control)
         cells = list(to_cells(protocol.signals[kind], control, SIGNAL, evaluator.require))
-        # The functions without arguments must be exactly the numbers that identify a signal. A set whose entries have
-        # no key would add one.
+        # The proof identifies a signal by its numbers, the `keys` that it would have as an entry of a set. The
+        # functions without arguments must be exactly these. A set whose entries have no numbers would add one.
         if sum(not cell.symbol.takes for cell in cells) != len(shapes.Entries(set, protocol.signals[kind]).keys()):
             raise Unsupported("a signal has a set whose entries have no numbers", "use a tuple, or truth values")
         return Transmission(branch, to, cells, kind=kind)

@@ -1,4 +1,6 @@
-"""Symbolic Python values for an unknown number of processes. Other modules import this package as `sym`.
+"""Symbolic values: what the prover computes with when it runs a model's Python code for any number of processes.
+
+Other modules import this package as `sym`. With `me` the number of the running process, and S a set of processes:
 
     me + 1                      an SMT Term
     (me, 0)                     a SymTuple of two terms

@@ -1,11 +1,16 @@
 """Converts a concrete Python value, such as a literal, a global or a field of the model, to a symbolic value.
 
-    3            the SMT constant 3
-    (1, "ack")   a SymTuple of a term and a string
-    {1, 2}       a SymCollection with two branches, one for each item
+The prover executes a model (a user's algorithm) on symbolic values, so each constant that the code reads needs one:
 
-Functions, classes and modules stand for themselves. Mutable constants outlive a step, so they are marked as objects
-that no step may change. A value of another type, such as a float, raises Unsupported.
+    3            the SMT constant 3
+    (1, "ack")   a SymTuple, which has a class and a known number of items: here a term and a string
+    Entry(1, 2)  likewise for a *record*, an object with fixed fields, whose items are the fields
+    {1, 2}       a SymCollection: a union of comprehensions, here two trivial ones with one item each
+    Mode.IDLE    an EnumWord, a string that stands for this member of an Enum
+
+None, strings, functions, classes and modules stand for themselves. A mutable constant outlives a step of the algorithm,
+and the formulas describe only a process's state. So `as_constant` marks it as an object whose change is refused. A
+value of another type, such as a float, raises Unsupported.
 """
 
 from __future__ import annotations
@@ -38,9 +43,10 @@ def _convert_constant(value: Any) -> Value:
         return smt.constant(value)
     if kind is str and any("\ud800" <= letter <= "\udfff" for letter in value):
         raise Unsupported("a string has a surrogate code point, which cannot be printed", "write the character itself")
+    # Terms and opaque values are symbolic already. They occur as constants in rewritten syntax trees.
     if value is None or kind is str or isinstance(value, Model | ModuleType | Term | sym.Opaque):
         return value
-    if kind in (logging.Logger, logging.RootLogger):
+    if kind in (logging.Logger, logging.RootLogger):  # all loggers that run no code of the model are one value
         require_plain_logger(value)
         return sym.LOGGER
     if is_plain_enum(kind):
@@ -55,6 +61,7 @@ def _convert_constant(value: Any) -> Value:
         return SymTuple(kind, tuple(_convert_constant(getattr(value, name)) for name in field_names(kind)))
     if kind in (frozenset, set, dict):
         items = value.items() if kind is dict else value
+        # Each item is a comprehension without variables and with the condition TRUE.
         return SymCollection(kind, tuple(sym.Branch((), smt.TRUE, _convert_constant(item)) for item in items))
     if callable(value) and not isinstance(value, str):
         return value

@@ -7,7 +7,13 @@ formula with quantifiers. For `S = {V[p] for p in processes if ready[p]}`:
     bool(S)     exists p: ready(p)
     S == T      every item of S is in T, and every item of T is in S
 
-A *group* is a set of processes that is represented by a single term, so that it can be the key of a dict.
+The other values that the prover computes with are a `Term` (an SMT number or Boolean), a `SymTuple` (a tuple, list or
+object with a known number of `items`), a `Maybe` (its `value` if its `test` holds, else None) and a `SymString` (one of
+a few strings). The `kind` of a value is its Python class. A *vector* has one item for each process, and a *padded* one
+has a further item in front. RANK(p) is the number, from 1, of a term p of the sort PROCESS.
+
+Each formula is exact. Where Python's answer depends on something that the values do not record, such as the identity of
+objects, Unsupported is raised.
 """
 
 from __future__ import annotations
@@ -61,7 +67,7 @@ def branches(value: Value) -> Iterator[Branch]:
 
 
 def unordered_branches(value: Value) -> tuple[Branch, ...]:
-    """Return the branches of a collection without their order, for an operation that does not preserve it."""
+    """Return the branches of a collection without `ahead`, the predicate that says which of two items comes first."""
     return tuple(branch._replace(ahead=None) for branch in branches(value))
 
 
@@ -115,6 +121,7 @@ def find_by_key(collection: Value, test: Callable[[Value], Term]) -> list[tuple[
         item, unsolved = substitute(item, solution), [v for v in bound if v not in solution]
         if any(v in term.free for term in terms_of(item) for v in unsolved):
             raise Unsupported("an entry is not determined by its key", "use a process, or (sender, number), as the key")
+        # If the item is a mutable object, its identity may still mention those variables. It becomes unknown.
         found.append((smt.exists(unsolved, rest), forget_indexes(item, unsolved)))
     return found
 
@@ -140,10 +147,12 @@ def to_bool(value: Value) -> Term:
             raise Unsupported(what, "write `True if value else False`")
     if is_array(value):
         raise Unsupported("an array is used as a truth value", "write array.all() or array.any()")
+    # Merely reading a defaultdict adds keys, which the formulas do not record. (`default` is set for a Counter too.)
     if isinstance(value, SymCollection) and value.default and value.default.kind is not Counter:
         raise Unsupported("a defaultdict is tested for being empty", "test any(d.values()), or use a plain dict")
     if value is None or isinstance(value, str | SymString):
         return smt.not_(strings_equal(value or "", ""))
+    # An object is true, and a collection is true if it has an item.
     return TRUE if isinstance(value, SymTuple) and not is_sequence(value) else any_item(value, lambda item: TRUE)
 
 
@@ -164,10 +173,11 @@ def is_optional(value: Value) -> bool:
 def as_groups(a: Value, b: Value) -> list[Term]:
     """Convert two sets of processes to groups if one of them already comes from a group; else return an empty list.
 
-    Sets that are merged or compared as groups need only an `ite` or an `==` of two terms.
+    A *group* is a set of processes as a single SMT term g, with the predicate MEMBER(g, p), so that it can be the key
+    of a dict. Sets that are merged or compared as groups need only an `ite` or an `==` of two terms.
     """
-    is_key = is_process_set(a) and is_process_set(b) and any(x.test.data == MEMBER for x in a.branches + b.branches)
-    return [group(p := smt.fresh(PROCESS), contains(x, smt.RANK(p))) for x in (a, b) if is_key]
+    has_group = is_process_set(a) and is_process_set(b) and any(x.test.data == MEMBER for x in a.branches + b.branches)
+    return [group(p := smt.fresh(PROCESS), contains(x, smt.RANK(p))) for x in (a, b) if has_group]
 
 
 def equal(a: Value, b: Value) -> Term:
@@ -211,6 +221,7 @@ def _require_plain_equality(a: Value, b: Value) -> None:
         raise Unsupported(what, "compare their fields")
     if is_array(a) or is_array(b):
         raise Unsupported("an array is compared as a part of another value", "compare arrays with np.array_equal")
+    # An OrderedDict is represented as a plain dict, so in a model that creates one, any dict may be one.
     may_be_ordered = OrderedDict in active_translation().look_alikes and is_a(a, dict) and is_a(b, dict)
     if may_be_ordered or any(isinstance(x, SymCollection) and x.default for x in (a, b)):
         raise Unsupported(f"{describe(a)} is compared with {describe(b)} as a whole", "compare them key by key")
@@ -245,7 +256,7 @@ def _sequences_equal(a: Value, b: Value) -> Term | None:
 
 
 def compares_fields(record: SymTuple) -> bool:
-    """Return whether two records of this class are equal exactly if all their attributes are."""
+    """Return whether two objects of the record's class are equal exactly if all their attributes are."""
     kind = record.kind
     if issubclass(kind, tuple | list | KeyedRecord) or find_module(kind).startswith("precede.checker."):
         return True

@@ -1,24 +1,28 @@
 """Tracks the identity of mutable objects, so that a change in place is seen under every name of the object.
 
-A symbolic value is a snapshot. Each mutable part of it has `origins`, which say which object it is: a `Site`, where
-objects are created, and indexes, such as the process of a row. The current contents of a site are in *slots*: hidden
-variables, one for a collection and one for each field of a record. Branches and loops treat slots like other variables.
-`resolve` brings a snapshot up to date, and `write` changes a slot. For example:
+The prover executes Python code on symbolic values, which are immutable snapshots. Each mutable part of one has
+`origins`, which say which object it is: a `Site`, where objects are created, and indexes, such as the process of a row.
+The current contents of a site are in *slots*: hidden variables, one for a collection and one for each field of a
+*record* (an object with fixed fields). `if` statements and loops merge slots like other variables. `resolve` brings a
+snapshot up to date, and `write` changes a slot. For example:
 
     M = [[0] * n for p in ...]   # two sites: one for M, and one for all its rows, with the index p
     row = M[k]                   # a snapshot whose origin is the site of the rows, at the index k
     row[j] = 1                   # the slot of the rows becomes "the changed row if p == k, else the old one"
     M[k][j]                      # `resolve` reads that slot at the index k, and finds 1
 
-Where identities are lost, after a loop or between two steps, `Sharing` sums up what is known of them. A site is
-*shared* if one of its objects may have a reference that is not tracked; changing it is refused. Two sites *overlap* if
-they may have an object in common; changing one makes the other unreadable. The *ancestors* of a site are the site
-itself and the earlier ones whose objects it may have taken over. A *place* is a text such as "state.M[...]" that says
-where in a value an object lies.
+After a loop, or between two calls of a model's methods, values are replaced by arbitrary ones with new sites, and exact
+identities are lost. `Sharing` then sums up which objects may be aliases. That stays sound, because all code that could
+notice an untracked alias is *refused*: it raises Unsupported, and nothing is proved about it.
 
-A *branch* is a comprehension `item for bound if test`; a symbolic collection is a union of branches. The *path
-condition* is the formula under which execution reaches the current statement. To *refuse* code is to raise Unsupported,
-so that nothing is proved about it.
+- A site is *shared* if one of its objects may have a reference that is not tracked. Changing it is refused.
+- The *ancestors* of a site are the site itself and the earlier ones whose objects it may have taken over.
+- Two sites *overlap* if they have an ancestor in common. After a change of one, reading the other is refused.
+- A *place* is a text such as "state.M[...]" that says where in a value an object lies.
+
+Objects occur in three classes of values: a `SymTuple` has a known number of `items`, a `Maybe` is a value or None, and
+a `SymCollection` is a union of *branches*, each a comprehension `item for bound if test`. An `Origin` is a triple
+(test, site, indexes): if the test holds, the value is that object. Its indexes are None if they are unknown.
 """
 
 from __future__ import annotations
@@ -39,6 +43,7 @@ from ..rewrite_advice import BUFFER_LOOP
 from .representation import Branch, Maybe, Origin, SymCollection, SymTuple, Unreadable, Value
 
 Variables = dict[str, Value]
+"""The values of variables and slots, by name. One that cannot be read holds an Unsupported error."""
 LOST = "lost"
 """The `how` of a Write that has made its slot unreadable."""
 CHANGE_ADVICE = "change it in a plain statement or `for` loop, or change a copy.deepcopy"
@@ -54,9 +59,11 @@ class Site:
     """
 
     name: str
+    """The place at which the objects were created, for error messages."""
     serial: int
     """Counts the sites in the order of their creation, which tells the objects of a loop or a call from older ones."""
     indexes: tuple[Term, ...] = ()
+    """The variables of the enclosing loops and comprehensions, which tell the objects apart."""
     is_shared: bool = False
     is_view: bool = False
     """Whether the objects only show the contents of another one, as `d.keys()` does."""
@@ -76,7 +83,10 @@ CONSTANT = Site("a constant", -1, is_shared=True)
 
 
 class Write(NamedTuple):
-    """A change of a slot under a path condition. `how` is the name of the method, LOST, or "" for any other change."""
+    """A change of a `slot`, made under the condition `path`. The analysis of loops reads the log of these.
+
+    `how` is the name of the method that made it, such as "append", or LOST, or "" for any other change.
+    """
 
     slot: str
     path: Term
@@ -84,7 +94,11 @@ class Write(NamedTuple):
 
 
 def map_parts(value: Value, change: Callable[[Value, str, Branch | None], Value]) -> Value:
-    """Apply `change(part, its name, its branch)` to the direct parts. An unchanged value is returned as it is."""
+    """Return the value with `change(part, name, branch)` in place of each direct part; itself if nothing changes.
+
+    `name` extends the place, as ".clock" or "[...]" do. `branch` has the variables and the condition under which the
+    part exists, and is None if it always does.
+    """
     if isinstance(value, Maybe):
         inner = change(value.value, "", Branch((), value.test, None))
         return value if inner is value.value else Maybe(value.test, inner)
@@ -121,8 +135,9 @@ def as_constant(value: Value) -> Value:
 def find_objects(value: Value, place: str = "", within: Branch | None = None) -> Iterator[tuple[str, Branch]]:
     """Yield each occurrence of an object: its place, and a branch whose item is its Origin.
 
-    The branch says for which indexes the occurrence exists. For a matrix M, this yields the place "M" with no bound
-    variable, and the place "M[...]" with one bound variable, the process of the row.
+    `place` and `within` are the place and the enclosing branches of the value itself. The resulting branch says for
+    which indexes the occurrence exists. For a matrix M, this yields the place "M" with no bound variable, and the place
+    "M[...]" with one bound variable, the process of the row.
     """
     bound, test, *_ = within or Branch((), smt.TRUE, None)
     found = [(place, Branch(bound, smt.and_(test, one.test), one)) for one in sym.origins_of(value) if one.site]
@@ -155,9 +170,13 @@ class Sharing:
     shared: frozenset[str] = frozenset()
 
     def widen(self, values: Mapping[str, Value], given: Term = smt.TRUE, overlaps: bool = True) -> Sharing:
-        """Return a summary that also covers these named values, which exist together whenever `given` holds. Without
-        `overlaps`, ancestors are left out."""
+        """Return a summary that also covers these named values, which exist together whenever the formula `given`
+        holds.
+
+        With `overlaps=False`, ancestors are not recorded. That is for values that are copied, and so overlap nothing.
+        """
         found = [one for name, value in values.items() for one in find_objects(value, name)]
+        # `related` has, for each ancestor, the positions in `found` of the occurrences that descend from it.
         ancestors, shared, related = dict(self.ancestors), set(self.shared), defaultdict(list)
         for i, (place, branch) in enumerate(found):
             site: Site = branch.item.site
@@ -212,12 +231,15 @@ class Heap:
         self.count = 0
         """The number of sites so far, and so the serial number of the next one."""
         self.writes: list[Write] = []
+        """The log of all changes, in their order."""
         self.write_only: set[str] = set()
         """The slots of lists to which a loop appends. They hold only the items of the current iteration."""
         self.hidden = frozenset[str]()
-        """The slots of a queue that a rewritten loop gives other contents than Python does. They cannot be read."""
+        """The slots that cannot be read now, because a rewritten loop keeps a queue in another state than Python does.
+        """
         self.barrier, self.barrier_reason = 0, ""
-        """Sites with a smaller serial number must not be changed now."""
+        """Sites with a serial number below `barrier` must not be changed now. The reason and the advice go into the
+        error."""
         self.barrier_advice = CHANGE_ADVICE
         self.error_arguments: list[Value] = []
         """The values in the exceptions that a handler may have caught, and so may format at a later time."""
@@ -226,6 +248,7 @@ class Heap:
         self.reads: list[Site] = []
         """The ancestors of the objects to which expressions have evaluated, in their order."""
         self._names = Counter[str]()
+        """The number of sites so far at each place, which makes the names of slots unique."""
 
     def track(
         self,
@@ -235,11 +258,16 @@ class Heap:
         indexes: tuple[Term, ...] = (),
         sharing: Sharing | None = None,
     ) -> Value:
-        """Give a site to each object in the value that has none. `indexes` are the variables of the enclosing loops."""
+        """Give a site to each object in the value that has none, inner objects first.
+
+        `place` names the value, and `indexes` are the variables of the enclosing loops. `sharing` says which of the new
+        sites are shared, and which ancestors they have; by default none.
+        """
         if not isinstance(value, SymTuple | SymCollection | Maybe):
             return value
         value = self.track_parts(value, memory, place, indexes, sharing)
         origins = sym.origins_of(value)
+        # Nothing is left to do if all its origins have sites, or if it is immutable.
         if all(one.site for one in origins) if origins else not sym.is_mutable(value):
             return value
         site = self.create_site(value, memory, place, indexes, sharing)
@@ -287,6 +315,7 @@ class Heap:
         origins = sym.origins_of(value)
         if any(not self.hidden.isdisjoint(one.site.initial) for one in origins if one.site):
             return Unreadable(Unsupported("the queue is used while the loop rotates it", BUFFER_LOOP), origins)
+        # The value may be one of several objects, so read each and merge them by the tests of their origins.
         if any(self._has_changed(one.site, memory) for one in origins if one.site):
             try:
                 value = sym.with_origins(
@@ -296,7 +325,7 @@ class Heap:
                 return Unreadable(error, origins)
         found = map_parts(value, lambda part, *_: self.resolve(part, memory))
         if found is not value and isinstance(found, SymCollection) and (found.ascending or found.is_heap):
-            # It was ordered by the earlier contents of its items.
+            # Its items have changed, so it is no longer known to be sorted or to be a heap.
             return sym.with_origins(replace(found, ascending=False, is_heap=False), found.origins)
         return found
 
@@ -327,6 +356,7 @@ class Heap:
         if not (origins := sym.origins_of(target)):
             raise Unsupported(f"{sym.describe(target)} is changed in place", "give it a name first")
         for test, site, indexes in origins:
+            # "" stands for an object without slots, such as a constant. Its change is refused below.
             slot = [*site.initial, ""][part] if site and site.initial else ""
             if self.hidden and any(not self.hidden.isdisjoint(x.initial) for x in find_sites(memory.get(slot))):
                 raise Unsupported("the queue is replaced while the loop rotates it", BUFFER_LOOP)

@@ -1,8 +1,19 @@
 """Keeps track of the order of items, which a model relies on in `min(xs)`, `xs[0]` or a nested comprehension.
 
-A symbolic collection is a union of branches, each a comprehension `item for bound if test`. That says which items there
-are, but not in which order. The functions here work out when the order is still known, and record it in the flags of
-`SymCollection`. `HeadChoices` translates `queue[0]` and `queue[1:]`.
+The prover represents a collection of unknown size, a `SymCollection`, as a union of *branches*. Each is a comprehension
+`item for bound if test` over SMT variables. That says which items there are, but not in which order. The order is known
+only if one of these flags of the collection is set:
+
+- `vector`: it has one item for each process, in the order of the processes. `padded`: and one more item in front.
+- `by_variables`: it has one branch, whose items come in the ascending order of the bound variables, as in a `range`.
+- `ascending`: the items are sorted by their values.
+- `ordered`: it is a *queue*. Its branches follow each other, and within one, the predicate `ahead(*xs, *ys)` says that
+  the item for the values xs of the variables comes before that for ys.
+
+The functions here work out which flags a result keeps. Dropping a flag is always sound: code that needs an unknown
+order is refused, or must be proved to have only one item. `HeadChoices` translates `queue[0]` and `queue[1:]`.
+
+A `SymTuple` is a sequence of known length. RANK(p) is the number of a term p of the sort PROCESS.
 """
 
 from __future__ import annotations
@@ -60,6 +71,7 @@ def last_item(branch: Branch) -> Value:
 
     The variables are fixed from left to right, each to its greatest value for which the later ones can pass the test.
     """
+    # First eliminate the variables that an equation in the test determines, as `k == sender` does.
     solution, test = smt.solve(branch.bound, branch.test)
     item, unsolved = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
     for i, x in enumerate(unsolved):
@@ -109,6 +121,7 @@ class HeadChoice(NamedTuple):
     formula: Term
     """Says: "if `branch` has any item, `names` selects one that is ahead of all others". It is always satisfiable."""
     branch: Branch
+    """The part of the queue from which the item is taken. Its items are the tuples of its bound variables."""
 
 
 class HeadChoices:
@@ -119,7 +132,9 @@ class HeadChoices:
 
     def __init__(self, inputs: Iterable[Term]) -> None:
         self._inputs = set(inputs)
+        """The variables that have one value during the whole call, such as the sender of the received message."""
         self.made: dict[tuple[object, Term], HeadChoice] = {}
+        """The choices so far, by the `ahead` and the test of their branch. The proof assumes their formulas."""
 
     def _head_key(self, branch: Branch, is_least: Term = smt.TRUE) -> tuple[Term, ...]:
         """Return terms for the values of a branch's variables at its first item.
@@ -141,6 +156,7 @@ class HeadChoices:
         canonical = {x: smt.variable(f"key{i} of {len(bound)}", x.sort) for i, x in enumerate(bound)}
         key = ahead, smt.substitute(chosen, canonical)
         if key not in self.made:
+            # The head passes the test. In a queue it is also ahead of every other item, and none is ahead of it.
             names, is_head, _, _ = Branch(bound, chosen, None).freshen()
             if ahead:
                 is_ahead = smt.or_(smt.all_equal(names, bound), ahead(*names, *bound))

@@ -5,8 +5,12 @@
     x if late else None           Maybe(late, x)
     S if late else T              the items of S under the condition `late`, and those of T under `not late`
 
-Values of unlike types cannot be merged, and raise Unsupported. The *origins* of a mutable value say which object it is
-(see `heap`), and are merged too.
+Values of unlike types cannot be merged, and raise Unsupported.
+
+A `SymTuple` has a known number of items. A `SymCollection` is a union of comprehensions, its *branches*; it is a
+*vector* if it has one item for each process, and *padded* if it has one more in front. The `kind` of both is their
+Python class. The *origins* of a mutable value say which object it is, and are merged too. Each is a triple (test, site,
+indexes): if the test holds, it is the object with these loop indexes among those that were created at the site.
 """
 
 from __future__ import annotations
@@ -50,6 +54,7 @@ def merge(test: Term, a: Value, b: Value) -> Value:
     """Return the value `a if test else b`."""
     if test.op == "const" or a is b or (isinstance(a, str | Untracked) and a == b):
         return b if test is FALSE else a
+    # If one side has unknown contents, so has the result. Its error is raised only when code uses it.
     if unreadable := next((x for x in (a, b) if isinstance(x, Unreadable)), None):
         is_known = all(map(origins_of, (a, b)))
         return Unreadable(unreadable.error, _merge_origins(test, a, b) if is_known else ())
@@ -74,13 +79,19 @@ def merge_cases(cases: list[tuple[Term, Value]]) -> Value:
 def _merge_origins(test: Term, a: Value, b: Value) -> tuple[Origin, ...]:
     """Return the origins of `a if test else b`, with one case for each site."""
     # A value without origins is a new object. A site that only one side has gets the test FALSE on the other.
-    yes, no = ({x.site: x for x in origins_of(value) or [Origin(TRUE, None, None)]} for value in (a, b))
+    of_a, of_b = (
+        {if_true.site: if_true for if_true in origins_of(value) or [Origin(TRUE, None, None)]} for value in (a, b)
+    )
     found = []
-    for site in yes | no:
-        x, y = (cases[site] if site in cases else (yes | no)[site]._replace(test=FALSE) for cases in (yes, no))
-        is_known = x.indexes is not None and y.indexes is not None
-        at = tuple(smt.ite(test, i, j) for i, j in zip(x.indexes or (), y.indexes or (), strict=False))
-        found.append(Origin(smt.ite(test, x.test, y.test), site, at if is_known else None))
+    for site in of_a | of_b:
+        if_true, if_false = (
+            cases[site] if site in cases else (of_a | of_b)[site]._replace(test=FALSE) for cases in (of_a, of_b)
+        )
+        is_known = if_true.indexes is not None and if_false.indexes is not None
+        indexes = tuple(
+            smt.ite(test, i, j) for i, j in zip(if_true.indexes or (), if_false.indexes or (), strict=False)
+        )
+        found.append(Origin(smt.ite(test, if_true.test, if_false.test), site, indexes if is_known else None))
     return tuple(found)
 
 
@@ -93,6 +104,7 @@ def _merge_contents(test: Term, a: Value, b: Value) -> Value:
         return smt.ite(test, a, b)
     if isinstance(a, str | SymString) and isinstance(b, str | SymString):
         return merge_strings(test, a, b)
+    # The text of a formatted string is not tracked.
     if all(type(x) in (str, FormattedString) for x in (a, b)):
         return FormattedString()
     # An Untracked is a value that the formulas leave out, such as a statistics counter. Merged with another number, it
@@ -116,7 +128,8 @@ def _merge_contents(test: Term, a: Value, b: Value) -> Value:
 def _merge_item_by_item(test: Term, a: Value, b: Value) -> Value:
     """Merge two values of one class and length; return None for others."""
     if isinstance(a, SymTuple) and isinstance(b, SymTuple) and a.kind is b.kind and len(a.items) == len(b.items):
-        # The packets of two cases stay apart: one may be a copy and the other a signal, or a signal of another kind.
+        # Lists of outgoing packets are merged as a union instead. Item by item would fail if one case transmits an
+        # application message (Packet) and the other a control message (Signal), or one of another layout.
         if a.items and is_a(a, tuple, list) and all(is_a(x, Packet, Signal) for x in a.items):
             return None
         return SymTuple(a.kind, tuple(merge(test, x, y) for x, y in zip(a.items, b.items, strict=True)))
@@ -134,9 +147,11 @@ def _merge_as_union(test: Term, a: Value, b: Value) -> SymCollection:
     sides have it.
     """
     union = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: smt.not_(test)))
+    # The class depends on the test, as in `sets.get(key, ())`. Such a Mixed collection allows only few operations.
     if a.kind is not b.kind:
         as_set = all(x.kind in SETS or (isinstance(x, SymTuple) and not x.items) for x in (a, b))
         return SymCollection(Mixed, union, iterates_as_set=as_set)
+    # An empty sequence counts as sorted (`ascending`) and as a heap. `ordered` says that the order is known.
     ascending = all(x.ascending if isinstance(x, SymCollection) else not x.items for x in (a, b))
     is_heap = any(getattr(x, "is_heap", False) for x in (a, b))
     is_heap = is_heap and all(getattr(x, "is_heap", False) or not any(branches(x)) for x in (a, b))

@@ -1,12 +1,16 @@
 """Checks that refuse code in which a built-in operation would raise an error, or would confuse two types.
 
-Python raises errors where a formula has a value, as when it hashes a list or sorts None among numbers. The functions
-`require_...` raise Unsupported for such values, and `sortable_condition` gives a formula that the proof must establish.
+The prover translates Python code into SMT formulas. Python raises errors where a formula has a value, as when it hashes
+a list or sorts None among numbers. The functions `require_...` raise Unsupported for such values, and
+`sortable_condition` gives a formula that the proof must establish.
 
 The formulas also know values only up to `==`. Python knows more: `1 == True`, yet `{1} | {True}` keeps just one of the
 two, and later code can tell which. Such values are called *confusable*.
 
-The values are symbolic: an SMT `Term`, a `SymTuple` (known length), a `SymCollection` or a `Maybe` (optional).
+The values are symbolic: an SMT `Term`, a `SymString` (one of a few strings), a `Maybe` (a value or None), a `SymTuple`
+(a tuple, list or object with a known number of `items`), or a `SymCollection`. That is a union of *branches*, each a
+comprehension `item for bound if test`. The `kind` of a value is its Python class, and `components` yields all values
+nested in it. An `Untracked` value is one that the formulas leave out, such as a statistic.
 """
 
 from __future__ import annotations
@@ -27,7 +31,7 @@ from .strings import EnumWord, SymString, possible_words
 
 
 def is_string(value: Value) -> bool:
-    """Return whether the value is always a `str`."""
+    """Return whether the value is always a `str`. Members of Enums are represented as strings too, and do not count."""
     if isinstance(value, str | SymString):
         return not any(isinstance(word, EnumWord) for word in possible_words(value))
     return isinstance(value, sym.FormattedString)
@@ -111,6 +115,7 @@ def sortable_condition(items: Value) -> Term:
     branches = list(items.branches if isinstance(items, SymCollection) else sym.branches(items))
     conditions = []
     for i, j in combinations_with_replacement(range(len(branches)), 2):
+        # Two arbitrary items, with separate variables. Within one branch, an item is not compared with itself.
         a, b = branches[i].freshen(), branches[j].freshen()
         is_pair = smt.and_(a.test, b.test, smt.not_(smt.all_equal(a.bound, b.bound)) if i == j else smt.TRUE)
         conditions.append(smt.forall(a.bound + b.bound, smt.implies(is_pair, _orderable(a.item, b.item))))
@@ -128,6 +133,7 @@ def _orderable(a: Value, b: Value) -> Term:
     has_order = family in (tuple, list, set) or has_generated_order(family)
     if family is not _family(b) or not has_order:
         return smt.FALSE
+    # `<` on sets tests for a subset, and never fails.
     if family is set:
         return smt.TRUE
     if isinstance(a, SymTuple) and isinstance(b, SymTuple):
@@ -165,4 +171,5 @@ def mutable_depth(value: Value) -> int:
         return 99 if isinstance(value, Transient | sym.TruthOnly | sym.Unreadable) else 0
     items = value.items if isinstance(value, SymTuple) else [b.item for b in value.branches]
     inner = max((mutable_depth(sym.value_of(item) if value.kind is dict else item) for item in items), default=0)
+    # These kinds are the views of a dict, and a collection whose class depends on a condition: all may be mutable.
     return inner + 1 if inner or sym.is_mutable(value) or value.kind in (object, sym.Mixed, sym.Keys) else 0

@@ -1,6 +1,7 @@
 """The classes of symbolic values, and the functions that build them, take them apart and substitute in them.
 
-A number or a Boolean is an SMT `Term`. A tuple, list or *record* (an object with fixed fields) of known length is a
+The prover runs a model's Python code on these values, to obtain formulas that hold for any number n of processes. A
+number or a Boolean is an SMT `Term`. A tuple, list or *record* (an object with fixed fields) of known length is a
 `SymTuple`. Any other collection is a `SymCollection`: a union of *branches*, each of which is a comprehension
 `item for bound if test`. None, strings, functions, classes and the model stand for themselves.
 
@@ -9,8 +10,11 @@ A number or a Boolean is an SMT `Term`. A tuple, list or *record* (an object wit
     S | {x}                                       the branches of S, and one without variables whose item is x
 
 The `kind` of a value is its Python class. A *vector* is a sequence with one item for each of the n processes. A
-*padded* vector has one more item in front, so that the processes 1 to n are its indexes. A mutable value also has
-`origins`, which say which object it is (see `heap`). Symbolic values themselves never change.
+*padded* vector has one more item in front, so that the processes 1 to n are its indexes. A *queue* is a sequence of
+unknown length whose order is known.
+
+Symbolic values themselves never change. A value that stands for a mutable object has `origins`, which say which object
+it is, so that the module `heap` can look up its current contents.
 """
 
 from __future__ import annotations
@@ -31,6 +35,8 @@ from ..introspection.provenance import find_module
 from .strings import SymString
 
 Value = Any
+"""A symbolic value: a Term, an instance of a class of this module or of `strings`, or an object that stands for itself.
+"""
 SETS = (set, frozenset)
 SEQUENCES = (tuple, list, deque)
 VECTOR_KINDS = (tuple, list, np.ndarray)
@@ -38,9 +44,11 @@ MUTABLE_COLLECTIONS = (list, set, dict, deque, np.ndarray)
 
 
 class Origin(NamedTuple):
-    """If `test` holds, a mutable value is the object of `site` at these `indexes` (see `heap`).
+    """If `test` holds, a mutable value is the object that was created at `site` for these `indexes`.
 
-    The site is None for an object that is still new, and the indexes are None if they are not known.
+    A site (`heap.Site`) is one creation of objects, such as the `[]` in `[[] for p in processes]`, and the indexes are
+    the values of the enclosing loop variables, here p. The site is None for an object that has not been given one yet,
+    and the indexes are None if they are not known.
     """
 
     test: Term
@@ -49,8 +57,10 @@ class Origin(NamedTuple):
 
 
 class Default(NamedTuple):
-    """The class of a Counter or a defaultdict, and the value of its missing keys: 0 or False, the class of an empty
-    collection, the Default of a nested dict, or a `PerProcess`."""
+    """What a dict gives for a missing key. `kind` is Counter or defaultdict.
+
+    `value` is the term 0 or False, the class of an empty collection, the Default of a nested dict, or a `PerProcess`.
+    """
 
     kind: type
     value: Any
@@ -80,7 +90,8 @@ class SymTuple:
 class Branch(NamedTuple):
     """A comprehension: one `item` for each assignment to the `bound` variables that satisfies the `test`.
 
-    If the variables are the key of an entry of a stored queue, `ahead` says which of two keys comes first.
+    In a queue, `ahead(*xs, *ys)` is the formula "the item for the values xs of the variables comes before that for ys".
+    It is None if the order within the branch is unknown.
     """
 
     bound: tuple[Term, ...]
@@ -111,6 +122,7 @@ class SymCollection:
     vector: bool = False
     """Whether it has one item for each process, in the order of the processes."""
     distinct: bool = False
+    """For a set or a dict: whether the branches are known to yield each item only once."""
     ordered: bool = False
     """Whether it is a queue: the branches follow each other, and each has at most one item or an `ahead` predicate."""
     ascending: bool = False
@@ -152,6 +164,7 @@ class Transient:
     """The base class of values that cannot be stored in a collection: iterators, local functions, slices."""
 
     noun = "a function"
+    """How error messages name such a value."""
 
 
 class Opaque:
@@ -166,7 +179,7 @@ LOGGER = Opaque("a logger")
 
 
 class Intrinsic(Opaque):
-    """A function of the evaluator, given by its name, that rewritten code calls (see `library.intrinsics`)."""
+    """A built-in check of the evaluator, given by its name. The prover inserts calls of these when it rewrites code."""
 
 
 @dataclass(frozen=True)
@@ -188,14 +201,14 @@ class Untracked(Opaque):
 
 
 class Unreadable(Opaque):
-    """A part of a value that is not known. Using it raises the `error`."""
+    """A value whose contents are not known at this point. Using it raises the `error`, but code may pass it on."""
 
     def __init__(self, error: Unsupported, origins: tuple[Origin, ...] = ()) -> None:
         self.error, self.origins = error, origins
 
 
 class FormattedString(Transient):
-    """A string with interpolated values. It can only become the name of a step."""
+    """A string with interpolated values, whose text is not tracked. It can be logged, or name a step in a trace."""
 
     noun = "a formatted text"
 
@@ -235,6 +248,7 @@ def is_mutable(value: Value) -> bool:
         return False
     if value.kind in MUTABLE_COLLECTIONS or isinstance(value, SymCollection):
         return value.kind in MUTABLE_COLLECTIONS
+    # The prover's own helper classes are immutable.
     is_internal = value.kind is object or find_module(value.kind).startswith("precede.checker.")
     return issubclass(value.kind, KeyedRecord) or not (
         is_frozen(value.kind) or is_internal or issubclass(value.kind, tuple)
@@ -305,7 +319,7 @@ def is_ordered(value: Value) -> bool:
 
 
 def is_process_set(value: Value) -> bool:
-    """Return whether the value is a set of processes."""
+    """Return whether the value is a set of processes: each item is RANK(p), the number of some process p."""
     return is_a(value, *SETS) and all(isinstance(b.item, Term) and b.item.data == smt.RANK for b in value.branches)
 
 
@@ -373,6 +387,7 @@ def map_terms(value: Value, change: Callable[[Term], Term], of_origins: Callable
     if isinstance(value, Term):
         return change(value)
     rename = of_origins or change
+    # `at` has the indexes of an origin, and stays None if they are unknown.
     origins = tuple(Origin(rename(t), site, at and tuple(map(rename, at))) for t, site, at in origins_of(value))
     if isinstance(value, SymTuple):
         return with_origins(SymTuple(value.kind, tuple(map_terms(x, change, rename) for x in value.items)), origins)
@@ -408,7 +423,7 @@ def substitute(value: Value, values: Mapping[Term, Term]) -> Value:
 
 
 class Keys:
-    """The `kind` of the keys of a dict, which the set operators accept."""
+    """The `kind` of `d.keys()`, which the set operators accept, unlike the other views of a dict."""
 
 
 class Mixed:

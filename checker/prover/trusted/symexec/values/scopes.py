@@ -1,7 +1,8 @@
 """The scope of a running function, and the values that live only as long as it does.
 
-A `Scope` maps the variables of one call to their symbolic values. An `Exit` is a copy of them at a `return`, `break` or
-`continue`. The other classes are *transient* values, which code may use but may not store in a collection or an object:
+The prover executes a model's Python code on symbolic values. A `Scope` maps the variables of one call to these values.
+An `Exit` is a copy of them at a `return`, `break` or `continue`. The other classes are *transient* values, which code
+may use but may not store in a collection or an object:
 
     lambda p: p.sender       Closure
     queue.append             BoundMethod
@@ -9,7 +10,8 @@ A `Scope` maps the variables of one call to their symbolic values. An `Exit` is 
     f(*items)                StarArgument
     clock[:k]                Slice
 
-A *slot* is a hidden variable with the contents of a mutable object, and a *site* is where objects are created (`heap`).
+The current contents of mutable objects are kept among the variables, under hidden names: the *slots*. A *site*
+identifies the objects that one expression has created, and sites are numbered in the order of their creation.
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ from .heap import Site
 from .representation import Branch, SymCollection, Transient, Value
 
 CAUGHT_ERROR = sym.Opaque("an exception")
+"""The value of `error` in `except E as error`. Code can only format it."""
 YIELDED = "<yielded>"
 """The hidden variable in which a generator function collects its items."""
 
@@ -40,16 +43,20 @@ class Scope:
     """
 
     function: FunctionType
+    """The function of the model whose code is running. It supplies the globals."""
     variables: dict[str, Value]
     local_names: frozenset[str]
+    """All names that are local to this scope, also those that have no value yet."""
     outer: Scope | None = None
+    """The enclosing scope of a local function or a comprehension."""
     captured: frozenset[str] = frozenset()
     """The names that local functions and lambdas mention."""
     iterators_before: int = 0
     """The number of iterators that existed when the scope began. Only later ones can read its variables."""
     is_comprehension: bool = False
     test_path: Term | None = None
-    """While the test of an `if` or a `while` is evaluated, the path condition of that statement."""
+    """While the test of an `if` or a `while` is evaluated, the condition under which that statement is reached. `:=` is
+    accepted only under this same condition, that is, where Python certainly evaluates it."""
 
     @property
     def memory(self) -> dict[str, Value]:
@@ -71,7 +78,11 @@ class Scope:
 
 
 class Exit(NamedTuple):
-    """A `return`, `continue` or `break`, with its path condition, the variables at that time, and the result."""
+    """A way to leave a block early. `kind` is ast.Return, ast.Continue or ast.Break.
+
+    It is taken if the formula `test` holds. `variables` are those at that time, and `value` is the result of a
+    `return`.
+    """
 
     kind: type[ast.stmt]
     test: Term
@@ -81,14 +92,18 @@ class Exit(NamedTuple):
 
 @dataclass(eq=False)
 class Closure(Transient):
-    """A lambda or a local function."""
+    """A lambda or a local function: its syntax tree, the scope in which it was defined, and its default arguments."""
 
     node: Definition
     scope: Scope
     defaults: dict[str, Value]
 
     def reads_only_parameters(self) -> bool:
-        """Return whether the function reads no variable that may change: only globals, and parameters with numbers."""
+        """Return whether the function gives the same result at any later time, as the factory of a defaultdict must.
+
+        It may read only globals, and those parameters of the enclosing function that are numbers and are never
+        assigned.
+        """
         scope, names = self.scope, set(mentioned_names(self.node))
         assigned = assigned_names(ast.iter_child_nodes(find_definition(scope.function)))
         local = [name for name in names if name in scope.local_names]
@@ -98,7 +113,7 @@ class Closure(Transient):
 
 @dataclass(eq=False)
 class BoundMethod(Transient):
-    """A function with its `self`; the method of a built-in collection is given by name."""
+    """A `function` with its `self`, the `receiver`. For a built-in collection, `function` is the name of the method."""
 
     function: Any
     receiver: Value
@@ -106,16 +121,20 @@ class BoundMethod(Transient):
 
 @dataclass(eq=False)
 class OneShotIterator(Transient):
-    """An iterator. Its items are computed eagerly, so it is `spent` once it is used or what it may read changes."""
+    """An iterator, whose `items` are computed when it is created, whereas Python computes them on demand.
+
+    The two agree only for a single use, before anything changes that the iterator reads. After that it is `spent`, and
+    using it is refused.
+    """
 
     items: Value
     depth: int
-    """The number of symbolic loops around its creation. In a deeper one, it would be used many times."""
+    """The number of loops of unknown length around its creation. In a deeper one, it would be used many times."""
     sites_before: int
     """The number of sites (see `heap`) at its creation. It may read the objects of any of them."""
     spent: bool = False
     reads: frozenset[Site] = frozenset()
-    """The ancestors of the objects that Python may read while it yields the items."""
+    """The sites of the objects that Python may read while it yields the items, and of their possible aliases."""
     noun = "an iterator"
 
 
@@ -129,7 +148,10 @@ class StarArgument(Transient):
 
 @dataclass(eq=False)
 class Slice(Transient):
-    """The value `vector[start:stop]`, followed by the items `then`."""
+    """The value `vector[start:stop]` of a sequence with one item for each process, followed by the items `then`.
+
+    It is kept in this form so that `V[:k] + (x,) + V[k + 1:]` can be recognised as the update of one item.
+    """
 
     vector: SymCollection
     start: Term | None
@@ -138,7 +160,7 @@ class Slice(Transient):
     noun = "a slice of a tuple over the processes"
 
     def items(self) -> SymCollection:
-        """Return the items, without their order."""
+        """Return the items without their order, as comprehensions. RANK(p) is the number of the process p, from 1."""
         # The process p has the index RANK(p) - 1, so `start <= index < stop` is `start < RANK(p) <= stop`. A negative
         # end counts from the back, as in Python.
         p = smt.fresh(smt.PROCESS)

@@ -1,6 +1,7 @@
 """Symbolic strings. A model uses strings and members of Enums as labels, so each has only a few possible values.
 
-These values are its *words*. A `SymString` lists them with the Boolean terms that choose among them:
+So the prover needs no SMT theory of strings. The possible values of a string are its *words*. A `SymString` lists them
+with the Boolean terms that choose among them:
 
     mode = "busy" if count > 0 else "idle"      SymString(words=("busy", "idle"), tests=(count > 0,))
     mode == "idle"                              the formula `not count > 0`
@@ -52,7 +53,10 @@ class SymString:
 
 
 class Words(tuple[str, ...]):
-    """The `kind` in the shape of a SymString: its possible words. The parts of that shape are the tests."""
+    """The possible words of a string that a model stores. This is the type of that field in the SMT encoding.
+
+    Such a field is encoded by one Boolean for each word but the last: the `tests` of a SymString.
+    """
 
     __slots__ = ()
 
@@ -71,12 +75,14 @@ def is_word(string: str | SymString, word: str) -> Term:
     """Return the formula `string == word`."""
     if isinstance(string, str) or word not in string.words:
         return smt.constant(string == word)
+    # All earlier tests fail, and this word's own test holds, if it has one.
     i = string.words.index(word)
     return smt.and_(*map(smt.not_, string.tests[:i]), *string.tests[i : i + 1])
 
 
 def strings_equal(a: str | SymString, b: str | SymString) -> Term:
     """Return the formula `a == b`."""
+    # A member of an IntEnum or a StrEnum may equal a value of another class, which `EnumWord` would deny.
     members = [getattr(word, "member", word) for word in possible_words(a, b)]
     mixed = next((x for x in members if isinstance(x, Enum) and isinstance(x, int | str)), None)
     if mixed is not None and any(type(x) is not type(mixed) for x in members):
