@@ -1,9 +1,13 @@
-"""Decides which classes of a model the symbolic executor can translate, and finds their fields.
+"""Decides which classes of a user's model the prover can execute symbolically, and finds their fields.
 
 It accepts plain Enums, and *records*: named tuples, dataclasses, and plain classes whose `__init__` sets their fields.
-The executor treats a record as the tuple of its fields, and reads `state.clock` as one of them. A class can make that
-wrong in many ways: by `__getattr__`, a descriptor, a metaclass, or a changed constructor. So `is_record` has a list of
-the special methods that are translated, and raises Unsupported for a class with any other. A `kind` is a class.
+The symbolic evaluator treats a record as the tuple of its fields, and reads `state.clock` as one of them. A class can
+make that wrong in many ways: by `__getattr__`, a descriptor, a metaclass, or a changed constructor. So `is_record` has
+a list of the special methods that are translated, and raises Unsupported for a class with any other. A `kind` is a
+class.
+
+A method that `namedtuple`, `dataclass` or attrs has *generated* is not executed, since its meaning is known. A dict
+whose keys are fixed strings is treated as a record too, with a stand-in class from `keyed_record`.
 """
 
 from __future__ import annotations
@@ -47,6 +51,7 @@ COMPARISONS: dict[Any, str] = {
     ast.GtE: "__ge__",
     ast.Eq: "__eq__",
 }
+"""The special method of each comparison, by its class in `ast`. The next two tables have those of other operators."""
 OPERATORS: dict[Any, str] = {ast.Add: "__add__", ast.Sub: "__sub__", ast.BitOr: "__or__", ast.BitAnd: "__and__"}
 IN_PLACE_OPERATORS = {op: f"__i{name.removeprefix('__')}" for op, name in OPERATORS.items()}
 _OF_OBJECTS = {
@@ -80,6 +85,7 @@ _INTERFACE_BASES: tuple[Any, ...] = (ABC, Generic, Protocol)
 _TUPLE = collections.namedtuple("_TUPLE", "field")
 """A sample that shows the type of a genuine field of a named tuple."""
 _PLAIN = "use a plain class or dataclass, and methods with ordinary names"
+"""The advice in several errors."""
 
 
 def is_generated(kind: type, name: str) -> bool:
@@ -87,6 +93,7 @@ def is_generated(kind: type, name: str) -> bool:
     owner = next(base for base in kind.__mro__ if name in vars(base))
     member = vars(owner)[name]
     function = member.__func__ if type(member) in (staticmethod, classmethod) else member
+    # attrs: `__repr__` and `__eq__` are compared with freshly generated ones. Others are recognised by their origin.
     if is_written_by_attrs(function):
         if name in ("__repr__", "__eq__"):
             return is_attrs_method(owner, name)
@@ -105,6 +112,7 @@ def find_formatters(kind: type) -> list[Any]:
 
 
 def _is_standard_formatter(kind: type, name: str, member: Any) -> bool:
+    """Return whether this `__repr__` or `__str__` is that of a built-in base or of `enum`, or is generated."""
     bases = (base for base in kind.__mro__ if is_written_in_c(base) or find_module(base) == "enum")
     is_inherited = any(member is vars(base).get(x, kind) for base in bases for x in (name, "__repr__"))
     is_original = type(member) is WrapperDescriptorType or find_module(member) == "enum"
@@ -211,7 +219,7 @@ def is_record(kind: Any) -> bool:
     """
     if not isinstance(kind, type):
         return False
-    allowed = _OF_OBJECTS | _OF_MUTABLE_OBJECTS
+    allowed = _OF_OBJECTS | _OF_MUTABLE_OBJECTS  # the special methods that it may define; none for a named tuple
     if dataclasses.is_dataclass(kind):
         _check_dataclass(kind)
     elif is_attrs_class(kind):
@@ -239,7 +247,7 @@ def is_record(kind: Any) -> bool:
             if is_special and not is_allowed and not is_generated(base, name):
                 raise Unsupported(f"{kind.__name__} defines {name}", _special_method_advice(name, member))
     # Reading or setting a field must run no code. The fields of a named tuple have been checked above.
-    for name in field_names(kind) if allowed else ():  # those of a named tuple have been checked above
+    for name in field_names(kind) if allowed else ():
         member = inspect.getattr_static(kind, name, None)
         if is_descriptor(member) and not (type(member) is MemberDescriptorType and member.__name__ == name):
             raise Unsupported(f"the field {name} of {kind.__name__} is a descriptor", "make it a plain attribute")
@@ -270,6 +278,7 @@ def _check_names(kind: Any) -> None:
 
 
 def _special_method_advice(name: str, member: Any) -> str:
+    """Return what to write instead of a special method that is not translated."""
     if name == "__del__":
         return "remove it, and clean up in a method that the model calls by its name"
     if getattr(member, "__module__", None) == "functools":
@@ -284,6 +293,8 @@ def _check_attrs_class(kind: Any) -> None:
         if hooks or getattr(field.default, "takes_self", False):
             what = f"the field {field.name} of {kind.__name__} has {' and '.join(hooks) or 'a default that reads self'}"
             raise Unsupported(what, "declare a plain field, and check or compute its value where the object is created")
+    # Also refused: code on assignment, a frozen class that `==` compares by identity, and comparison methods of the
+    # user beside generated ones.
     has_setter = kind.__setattr__ is not object.__setattr__ and not is_frozen(kind)
     is_identity = is_frozen(kind) and kind.__eq__ is object.__eq__
     has_two_orders = has_generated_order(kind) and any(user_method(kind, name) for name in COMPARISONS.values())
@@ -296,6 +307,8 @@ def _check_attrs_class(kind: Any) -> None:
 def _check_dataclass(kind: Any) -> None:
     """Raise Unsupported unless the generated constructor and comparisons work field by field, as by default."""
     options, fields = vars(kind).get("__dataclass_params__"), dataclasses.fields(kind)
+    # The class itself must be decorated, and have a generated constructor. A frozen one must compare by its fields, and
+    # take all of them as arguments.
     plain = options and (options.eq or not options.frozen) and options.init and not issubclass(kind, tuple)
     plain = plain and not is_attrs_class(kind)
     given = {f.name for f in fields if f.init}
@@ -308,6 +321,7 @@ def _check_dataclass(kind: Any) -> None:
         or given != inspect.signature(kind).parameters.keys()
     ):
         raise Unsupported(f"{kind.__name__} is no plain dataclass", "leave out the options of @dataclass and of field")
+    # The generated constructor calls `__post_init__` only if the class had it when it was decorated.
     if hasattr(kind, "__post_init__") != ("__post_init__" in kind.__init__.__code__.co_names):
         raise Unsupported(f"{kind.__name__} got __post_init__ after its definition", _PLAIN)
 
@@ -332,6 +346,7 @@ def is_plain_enum(kind: Any) -> bool:
     """Return whether this is an Enum without operators of its own."""
     if type(kind) is not EnumType or kind.__bases__ not in ((Enum,), (IntEnum,), (StrEnum,), (str, Enum)):
         return False
+    # The class must not redefine the attributes by which a member gives its name and its value, or how that is printed.
     own = [name for name, member in vars(kind).items() if not _is_inherited(kind, name, member)]
     if any(name in own and name not in kind.__members__ for name in ("name", "value", "_name_", "_value_")):
         return False

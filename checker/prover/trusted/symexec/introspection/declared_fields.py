@@ -5,7 +5,9 @@
         stamp: int                                   a DeclaredField that `==` and `<` compare
         note: str = field(default="", compare=False)  one with a default, which they ignore
 
-The package attrs is never imported here: a model that has such a class has already loaded it.
+The prover treats an object of such a class as the tuple of its fields. For that it must know which of them the
+constructor sets, and which `==` and `<` compare. A `kind` is a class. The package attrs is never imported here: a model
+that has such a class has already loaded it.
 """
 
 from __future__ import annotations
@@ -18,7 +20,9 @@ from typing import Any, NamedTuple
 from .provenance import find_module, is_attrs_method, is_dataclass_method
 
 NO_DEFAULT = dataclasses.MISSING
+"""Marks a field without a default, or without a factory."""
 ATTRS_METADATA = {"__attrs_attrs__", "__attrs_props__", "__attrs_own_setattr__"}
+"""The entries that attrs adds to a class, and that are no methods."""
 
 
 class DeclaredField(NamedTuple):
@@ -31,7 +35,9 @@ class DeclaredField(NamedTuple):
     factory: Any
     """The function that makes its default, or NO_DEFAULT."""
     in_equality: bool
+    """Whether the generated `==` compares it."""
     in_order: bool
+    """Whether the generated `<` compares it."""
 
 
 def is_attrs_class(kind: Any) -> bool:
@@ -55,6 +61,7 @@ def declared_fields(kind: Any) -> tuple[DeclaredField, ...]:
 
 
 def _attrs_field(field: Any) -> DeclaredField:
+    """Convert an `Attribute` of attrs, which has a factory as a special kind of default."""
     attr = sys.modules["attr"]
     factory = field.default.factory if isinstance(field.default, attr.Factory) else NO_DEFAULT
     default = field.default if factory is NO_DEFAULT and field.default is not attr.NOTHING else NO_DEFAULT

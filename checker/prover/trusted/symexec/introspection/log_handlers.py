@@ -1,8 +1,10 @@
 """Refuses a model whose own code would run inside `logging` or `print`: in a handler, filter, formatter or stream.
 
-The evaluator does not execute such code, so it cannot show that the code changes nothing and raises nothing (see
-`implicit_calls`). Only the handlers and formatters of a short list are accepted. They format a record at once, and
-catch their own errors. The streams of the standard library and of installed packages are trusted.
+The prover leaves the output of a model (a user's algorithm) out of its formulas. That is sound only if producing it
+changes nothing and raises nothing. The prover does not execute code within `logging`, so it inspects the real loggers
+instead: a logger and all objects that it calls are its *parts*. Only the handlers and formatters of a short list are
+accepted. They format a record at once, and catch their own errors. The streams of the standard library and of installed
+packages are trusted.
 """
 
 from __future__ import annotations
@@ -51,6 +53,7 @@ def require_plain_logger(logger: logging.Logger) -> None:
     """Raise Unsupported if a call such as `logger.debug(...)` may run code of the user."""
     if logging.getLogRecordFactory() is not logging.LogRecord or _has_own_code(logging.LogRecord):
         raise Unsupported("logging runs code of the model in the factory of its records", _ADVICE)
+    # Without handlers, logging falls back on `lastResort` and the default formatter. It reports its errors to stderr.
     parts = list(_find_parts([logger, logging.lastResort, logging.Formatter(), sys.stderr]))
     streams = [sys.stderr, *(_attributes(part).get("stream") for part in parts)]
     for part in parts:
@@ -94,6 +97,7 @@ def _is_known(part: object) -> bool:
 
 
 def _attributes(part: object) -> dict[str, Any]:
+    """Return the attributes of an instance; none for a class."""
     return {} if isinstance(part, type) else getattr(part, "__dict__", {})
 
 
@@ -121,6 +125,7 @@ def _has_own_code(part: object) -> bool:
 
 
 def _is_own_code(member: object) -> bool:
+    """Return whether calling this member may run code of the user, or change one of the user's collections."""
     if isinstance(member, MethodType | staticmethod | classmethod):
         return _is_own_code(member.__func__)
     if isinstance(member, property):

@@ -1,8 +1,13 @@
 """Recognises the code of the standard library, and the methods that `namedtuple`, `dataclass` and attrs generate.
 
+The prover does not execute such code symbolically, but relies on its known meaning: a generated `__eq__` compares the
+fields. Taking a user's method for one of these could give a false proof.
+
 Names prove nothing: `make_dataclass` gives a user's class the `__module__` "types", `functools.wraps` copies names, and
 a method can be assigned to another class. So a definition is recognised by identity. A generated method has no
 identity, so it is compared with the one that its library generates for a new class with the same fields, a *twin*.
+
+`owner` is always the class that has the method in its own namespace.
 """
 
 from __future__ import annotations
@@ -42,6 +47,7 @@ def is_tuple_method(owner: Any, name: str) -> bool:
     function, expected = _own_function(owner, name), _own_function(_tuple_twin(tuple(owner._fields)), name)
     if not _have_same_code(function, expected) or _closure(function) != _closure(expected):
         return False
+    # The generated constructor calls this global, which must still be the constructor of tuples.
     return name != "__new__" or function.__globals__.get("_tuple_new") is tuple.__new__
 
 
@@ -71,6 +77,7 @@ def _tuple_twin(names: tuple[str, ...]) -> type:
 
 @cache
 def _dataclass_twin(kind: Any) -> type:
+    """Return a new dataclass with the fields and the options of this one."""
     options = {name: getattr(kind.__dataclass_params__, name) for name in ("eq", "order", "unsafe_hash", "frozen")}
     fields = [(one.name, object, _copy_field(one)) for one in dataclasses.fields(kind)]
     namespace = {"__post_init__": None} if hasattr(kind, "__post_init__") else {}
@@ -92,6 +99,7 @@ def _copy_field(field: dataclasses.Field[Any]) -> Any:
 
 @cache
 def _attrs_twin(kind: Any) -> Any:
+    """Return a new attrs class whose fields are printed and compared as those of this one."""
     attr = sys.modules["attr"]
     fields = {one.name: attr.ib(repr=one.repr, eq=one.eq_key or one.eq) for one in kind.__attrs_attrs__}
     return attr.make_class("Twin", fields, init=False)
@@ -105,11 +113,13 @@ def _own_function(owner: type, name: str) -> Any:
 
 
 def _closure(function: FunctionType) -> dict[str, Any]:
+    """Return the variables that a function has captured, by name."""
     cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
     return {name: cell.cell_contents for name, cell in cells}
 
 
 def _have_same_code(a: object, b: object) -> bool:
+    """Return whether both are Python functions with equal bytecode, constants and names."""
     if not (isinstance(a, FunctionType) and isinstance(b, FunctionType)):
         return False
     parts = ("co_code", "co_consts", "co_names", "co_varnames", "co_freevars")

@@ -1,6 +1,8 @@
-"""Checks the type expressions that Python evaluates in a step: `set[int]()`, and annotations of local functions.
+"""Checks the type expressions that Python evaluates while a model runs: `set[int]()`, annotations of local functions.
 
-Their values do not matter, but evaluating them must run no code of the model and raise nothing (see `implicit_calls`).
+The prover leaves them out of its formulas, since their values do not matter. That is sound only if evaluating them runs
+no code of the user and raises nothing. `Clock[int]` could call a user's `__class_getitem__`, and a misspelt name raises
+NameError. So each part of the expression is really evaluated here, after its operands have been found harmless.
 """
 
 from __future__ import annotations
@@ -22,7 +24,10 @@ _LIBRARIES = ("typing", "typing_extensions", "types", "abc", "enum", "numpy")
 
 
 def require_plain_type(node: ast.expr, names: dict[str, Any], local_names: Collection[str]) -> None:
-    """Raise Unsupported unless the expression only combines types that have global `names`, without an error."""
+    """Raise Unsupported unless the expression only combines types, without an error.
+
+    `names` has the globals of its function. It must not mention the `local_names`, whose values are only symbolic.
+    """
     with suppress(Exception):
         # Inner parts come first, so an operation is tried only if its operands have no code of the model.
         parts = [part for part in reversed(list(ast.walk(node))) if isinstance(part, ast.expr)]
@@ -32,6 +37,7 @@ def require_plain_type(node: ast.expr, names: dict[str, Any], local_names: Colle
 
 
 def _is_plain_part(node: ast.expr, names: dict[str, Any], local_names: Collection[str]) -> bool:
+    """Return whether one node, whose operands have been checked, is allowed in a type and evaluates to one."""
     if not isinstance(node, _TYPE_SYNTAX) or (isinstance(node, ast.Name) and node.id in local_names):
         return False
     if isinstance(node, ast.Attribute):  # a descriptor or a module's `__getattr__` must not run

@@ -1,9 +1,14 @@
-"""`print` and the module `logging`. Their output is no part of a run, so a call has no formula.
+"""`print` and `logging` in a model that is being proved. Output is no part of the algorithm, so it has no formula.
 
     log.debug("holding %s", packet)    # nothing, once it is shown that formatting `packet` changes and raises nothing
 
-The arguments are executed like any other code, with their effects and their possible errors. All loggers are one
-symbolic value, `LOGGER`. A logger whose handlers have code of the model is refused (see `introspection.log_handlers`).
+But such a call must not raise an error or change the state, which `evaluator.format_values` and the checks here make
+sure of; otherwise they raise Unsupported. The arguments are executed symbolically like any other code, with their
+effects and their possible errors. All loggers are one symbolic value, `LOGGER`. A logger whose handlers have code of
+the model is refused (see `introspection.log_handlers`).
+
+A `Term` is an SMT number or Boolean, a `Maybe` a value or None, and a `StarArgument` is `*args` of unknown length.
+CAUGHT_ERROR stands for the exception that is being handled.
 """
 
 from __future__ import annotations
@@ -28,6 +33,7 @@ from ..values.scopes import CAUGHT_ERROR, StarArgument
 
 LOGGING_METHODS = ("debug", "info", "warning", "error", "exception", "critical", "log")
 LOGGING_KEYWORDS = {"exc_info", "stack_info", "stacklevel"}
+"""The accepted keyword arguments. `extra` is not among them: it raises an error for some keys."""
 
 
 def print_values(evaluator: Evaluator, *values: Value, sep: Value = "", end: Value = "", flush: Value = None) -> None:
@@ -35,7 +41,7 @@ def print_values(evaluator: Evaluator, *values: Value, sep: Value = "", end: Val
     if not (is_string(sep) and is_string(end)):
         raise Unsupported("sep or end of print is no string", "pass strings")
     log_handlers.require_plain_output()
-    sym.to_int(smt.FALSE if flush is None else flush)
+    sym.to_int(smt.FALSE if flush is None else flush)  # only checks that it is a Boolean or a number
     evaluator.format_values(list(values))
 
 
@@ -43,6 +49,7 @@ def call_logger_method(evaluator: Evaluator, method: str, args: list[Value], key
     """Execute a call such as `log.debug(...)`. Logging itself catches the error of a template that does not fit."""
     if method == "log":
         level, *args = args or [None]
+        # Logging rejects a NumPy integer, which any number may be in a model with arrays. It also formats the level.
         if not (isinstance(level, Term) and level.sort == smt.INT) or evaluator.translation.uses_arrays:
             raise Unsupported("the level of a logging call may be no plain int", "call debug, info or warning")
         require_within(evaluator, level, magnitudes.text_limit())
@@ -60,11 +67,12 @@ def call_logger_method(evaluator: Evaluator, method: str, args: list[Value], key
     error = keywords.get("exc_info", smt.constant(method == "exception"))
     if not (error is None or error is CAUGHT_ERROR or isinstance(error, Term)):
         raise Unsupported(f"exc_info is {sym.describe(error)}", "pass True, or the exception")
+    # With `exc_info`, the exception is formatted too.
     evaluator.format_values(args if error is None or error is smt.FALSE else [*args, CAUGHT_ERROR])
 
 
 def _may_change_on_lookup(value: Value) -> bool:
-    """Return whether a template such as "%(key)s" may add a key to this argument of a logging call."""
+    """Return whether a template such as "%(key)s" may add a key to this argument, as it does to a defaultdict."""
     if isinstance(value, sym.Maybe | StarArgument):
         return any(map(_may_change_on_lookup, components(value.value if isinstance(value, sym.Maybe) else value.items)))
     return is_defaultdict(value)

@@ -260,7 +260,9 @@ class LoopTranslator:
         scalars = {at: x for at, x in initial.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
         tested = mentioned_names(node.test) if isinstance(node, ast.While) else ()
         # A flag is a Boolean such as `progress` in `while progress:`. It has its initial value until the loop ends.
-        flags = {at: x for at, x in scalars.items() if x in (smt.TRUE, smt.FALSE) and at[0] in set(tested) - lasting}
+        flags: dict[PartPath, smt.Term] = {
+            at: x for at, x in scalars.items() if x in (smt.TRUE, smt.FALSE) and at[0] in set(tested) - lasting
+        }
         live = {*lasting, *(str(at[0]) for at, x in initial.items() if at in scalars or _is_empty_set(x))}
         dead = [name for name in carried.names if name not in live]
         for iterator in call.evaluator.iterators:

@@ -1,10 +1,15 @@
-"""Formatted strings: f-strings, `str`, `format`, `%` and `join`.
+"""Formatted strings in a model that is being proved: f-strings, `str`, `format`, `%` and `join`.
 
-No step depends on such a text, so it gets no contents. It is a `FormattedString`, which can only be printed, logged,
-formatted again or made the name of a step. What matters is that formatting raises no error and changes nothing:
+The prover runs a model's code on symbolic values. It does not compute the text of such a string, which becomes a
+`FormattedString`. That can only be printed, logged, formatted again, or made the name of a step in a trace, so the
+algorithm cannot depend on it. What remains to be shown is that formatting raises no error and changes nothing:
 
-    f"got {packet}"     executes the `__repr__` and `__str__` of each part of the packet (see `implicit_calls`)
-    f"{count}"          requires that the number stays within the digits that `str` accepts (see `magnitudes`)
+    f"got {packet}"     executes the `__repr__` and `__str__` of each part of the packet, and refuses any side effect
+    f"{count}"          requires that the number stays within the digits that `str` accepts (`require_within`)
+
+The values are a `Term` (an SMT number or Boolean), a `SymString` (one of a few strings, or of members of an Enum, which
+are `EnumWord`s), a `Maybe` (a value or None), a `SymTuple` (a tuple, or a *record*: an object with fixed fields) and a
+`SymCollection` (of unknown size). `kind` is the Python class. `evaluator.format_values` calls back into this module.
 """
 
 from __future__ import annotations
@@ -37,11 +42,11 @@ _LONG_NUMBER = re.compile(r"\d{5}")
 def format_tracked(evaluator: Evaluator, values: list[Value]) -> sym.FormattedString:
     """Check that the values can be formatted, and return a string of unknown contents.
 
-    Raises Unsupported if formatting may change an object. `dispatch.format_values` has already dealt with the untracked
-    values, which the formulas leave out.
+    Raises Unsupported if formatting may change an object. `dispatch.format_values` has already dealt with the
+    *untracked* values: those of fields that the formulas leave out, such as statistics.
     """
     for value in values:
-        if isinstance(value, StarArgument | Slice):
+        if isinstance(value, StarArgument | Slice):  # `*items` of unknown length, or `V[a:b]`
             evaluator.format_values([value.items if isinstance(value, StarArgument) else value.items()])
         elif isinstance(value, Term):
             require_within(evaluator, value, magnitudes.text_limit())
@@ -56,14 +61,15 @@ def format_tracked(evaluator: Evaluator, values: list[Value]) -> sym.FormattedSt
             for word in possible_words(value):
                 if isinstance(word, EnumWord):
                     _format_member(evaluator, word)
-        elif value is CAUGHT_ERROR:
+        elif value is CAUGHT_ERROR:  # the `error` of `except E as error`
             _format_error(evaluator)
         elif not isinstance(value, sym.FormattedString) and value not in (STEP_NAME, sym.LOGGER):
-            require_data(value, "formatted")
+            require_data(value, "formatted")  # accepts None, and refuses functions, iterators and the like
     return sym.FormattedString()
 
 
 def _format_collection(evaluator: Evaluator, items: SymCollection) -> None:
+    """Check the formatting of each item of a collection."""
     if not is_plainly_formatted(items):
         what = f"formatting {sym.describe(items)} may run code of the model"
         raise Unsupported(what, "format a plain list or dict with its items")
@@ -80,13 +86,18 @@ def _format_record(evaluator: Evaluator, record: SymTuple) -> None:
 
 
 def _format_member(evaluator: Evaluator, word: EnumWord) -> None:
+    """Check the formatting of a member of an Enum."""
     _run_formatters(evaluator, type(word.member), word)
     if type(value := word.member.value) not in (float, bytes, object):  # the standard `__repr__` shows the value
         evaluator.format_values([to_symbolic(value)])
 
 
 def _format_error(evaluator: Evaluator) -> None:
-    """Format the exception that is being handled. It is not known which one that is, or under what condition."""
+    """Check the formatting of the exception that is being handled.
+
+    It is not known which one that is, or under what condition. So this checks `heap.error_arguments`, the arguments of
+    all exceptions that may have been caught so far.
+    """
     for argument in map(evaluator.resolve, list(evaluator.heap.error_arguments)):
         if any(isinstance(part, SymTuple) and has_own_formatting(part.kind) for part in components(argument)):
             what = "an exception is formatted that may hold an object with its own __repr__ or __str__"
@@ -145,6 +156,7 @@ def _format_string(evaluator: Evaluator, template: str, args: list[Value], keywo
 
 
 def _join(evaluator: Evaluator, parts: Value) -> Value:
+    """Evaluate `separator.join(parts)`, which raises an error unless all parts are strings."""
     if not all(is_string(branch.item) for branch in sym.branches(iterate(evaluator, parts))):
         raise Unsupported("join gets items that are no strings", "write separator.join(map(str, items))")
     return sym.FormattedString()
@@ -171,6 +183,7 @@ def format_with_percent(evaluator: Evaluator, template: str, operand: Value) -> 
         values = operand.items
     elif not is_compound or sym.is_a(operand, list, *sym.SETS):
         values = (operand,)
+    # The letter of each conversion, such as "d" for "%-3d". Any other flag leaves a character that does not fit below.
     conversions = [one[1] for one in re.finditer(r"%%|%-?[0-9]{0,4}(.?)", template) if one[0] != "%%"]
     fits = values is not None and len(values) == len(conversions)
     for conversion, value in zip(conversions, values or (), strict=False):

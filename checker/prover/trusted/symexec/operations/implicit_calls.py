@@ -1,9 +1,11 @@
 """The rule for code that Python runs implicitly: it must be shown to change nothing and to raise nothing.
 
-No line of a model shows a call of `__repr__`, `__lt__`, `__bool__` or a property. Whether Python makes such a call, and
-how often, depends on details of its library, and on the log level. The translation does not follow these details. It
-executes once each method that Python *may* call, by `call_implicitly`. That refuses any change of an existing object,
-and makes any possible error a proof obligation. So it no longer matters how often Python calls the method.
+The prover translates a model, a user's algorithm, into formulas by executing it symbolically. No line of a model shows
+a call of `__repr__`, `__lt__`, `__bool__` or a property. Whether Python makes such a call, and how often, depends on
+details of its library, and on the log level. The translation does not follow these details. It executes once each
+method that Python *may* call, by `call_implicitly`. That refuses any change of an existing object, and makes any
+possible error a *proof obligation*: the proof must show that it never happens. So it no longer matters how often Python
+calls the method.
 
 Implicit code that the evaluator cannot execute is refused: special methods that `classes` does not list, the model's
 own log handlers (`log_handlers`), and code in annotations (`type_expressions`). Python's own conversions of numbers
@@ -32,7 +34,7 @@ _NO_EFFECT_ADVICE = "let it change nothing, and make the change in a method that
 def call_implicitly(evaluator: Evaluator, function: Value, args: list[Value], what: str) -> Value:
     """Return the result of a function that Python may call any number of times. `what` names it in errors.
 
-    Raises Unsupported if it changes an object. A handler gets none of its errors: they are proof obligations.
+    Raises Unsupported if it changes an object. An enclosing `try` gets none of its errors: they are proof obligations.
     """
     with _without_effects(evaluator, what):
         return evaluator.call(function, args, {})
@@ -40,7 +42,7 @@ def call_implicitly(evaluator: Evaluator, function: Value, args: list[Value], wh
 
 def call_operator(evaluator: Evaluator, method: FunctionType, args: list[Value]) -> Value:
     """Like `call_implicitly`, for `a[b]` or `a + b`. Python always makes that call, so `try` sees its errors."""
-    catch = evaluator.catch
+    catch = evaluator.catch  # stands for the enclosing `try`, which `_without_effects` would hide
     with _without_effects(evaluator, method.__name__), evaluator.catching(catch):
         return evaluator.call(method, args, {})
 
@@ -50,7 +52,10 @@ def _without_effects(evaluator: Evaluator, what: str) -> AbstractContextManager[
 
 
 def call_bool_method(evaluator: Evaluator, record: SymTuple, may_be_numpy: bool) -> Term:
-    """Return the result of a record's `__bool__`. Python raises an error unless that is exactly a `bool`."""
+    """Return the result of an object's own `__bool__`. Python raises an error unless that is exactly a `bool`.
+
+    `may_be_numpy` says that the model uses NumPy, whose Booleans the formulas do not tell from Python's.
+    """
     method = user_method(record.kind, "__bool__")
     assert method
     answer = call_implicitly(evaluator, method, [record], "__bool__")
@@ -80,7 +85,11 @@ def _returns_plain_bool(method: FunctionType) -> bool:
 
 
 def require_within(evaluator: Evaluator, number: Value, limit: magnitudes.Limit) -> None:
-    """Raise Unsupported, now or at the end of the translation, if the number may be too large for an operation."""
+    """Raise Unsupported, now or at the end of the translation, if the number may be too large for an operation.
+
+    How large it can get is known only once all methods have been executed, so the use is recorded for that check. The
+    numbers that the formulas leave out (`Untracked`) share one bound.
+    """
     if isinstance(number, sym.Untracked):
         use = magnitudes.Use(magnitudes.stored_at(magnitudes.UNTRACKED), limit, evaluator.location, number.fields)
     else:
