@@ -1,4 +1,9 @@
-// The address holds what is looked at: trace, step, branch, selection, zoom, collapsed processes and theme.
+// Read and write the view, which says what the reader looks at. It is kept after the # of the page's address, so that a link restores it.
+//   trace     the index of the run                     step    how many of its steps are shown
+//   branch    other steps that were chosen (run.js)    hidden  the processes that are collapsed
+//   selected  a packet or an event (see stepOf)        zoom    a factor, or "fit"
+//   beside    whether a second algorithm's run is shown too; null leaves that to the document
+//   isWhole   whether the diagram shrinks to fit the page, which it does until the reader zooms
 
 import { isBranch } from "./run.js";
 

@@ -1,4 +1,4 @@
-// Runs to look at: what is shown follows from the view, and the view is in the address.
+// The viewer's controller. Every control changes the view (address.js) through show(); update() then redraws what depends on the change.
 
 import { read, stepOf, write } from "./address.js";
 import { Causality, eventOf } from "./causality.js";
@@ -18,6 +18,8 @@ import { notation } from "./values.js";
 import { waitPanel } from "./waits.js";
 import { fill, link } from "./widgets.js";
 
+// parts: the page's elements (frame.js). sources: the documents, one for each run. run: the one that is shown.
+// other: the run of a second algorithm beside it, or null. drawn: what draw() made last.
 let parts, sources, extension, player, view, run, other, drawn;
 
 // Show the runs of these documents. An extension (stepping.js, lesson.js) may have:

@@ -48,6 +48,7 @@ export class Causality {
   }
 }
 
+// An event as one number, so that it can be the key of a Map. It assumes fewer than 100 processes.
 export function eventOf(step, process) {
   return step * 100 + process;
 }

@@ -14,6 +14,7 @@ const NARROWEST_NAMED = 18;
 const ENVELOPE = 12;
 const RANK = { signal: 0, plain: 1 };
 
+// `on` holds the functions to call when the reader uses the diagram. The result is `element`, an SVG.
 export class Diagram {
   constructor(run, layout, causality, on) {
     Object.assign(this, { run, layout, causality, on });
@@ -56,6 +57,7 @@ export class Diagram {
     return !this.layout.hidden.has(process);
   }
 
+  // The background: the grid, the step numbers, the lines of the processes and the bars of joint steps.
   ground() {
     const { run, layout } = this;
     const last = layout.below - 14;
@@ -94,6 +96,7 @@ export class Diagram {
     return parts;
   }
 
+  // The steps of a liveness counterexample that repeat for ever: a shaded band and an arrow back to its start.
   loop() {
     const { run, layout } = this;
     if (run.loop === null) return null;

@@ -3,6 +3,7 @@
 import { LABEL, NARROWEST, isLeft } from "./layout.js";
 import { shortName } from "./parts.js";
 
+// Names are placed one after another, each avoiding those before it. A spot is a possible place: { x, y, width }.
 export function placeNames(run, layout) {
   const shown = (process) => !layout.hidden.has(process);
   const fits = (spot, i, all) => (spot.x >= 0 && spot.x + spot.width <= layout.width) || (i === all.length - 1 && layout.column >= NARROWEST);

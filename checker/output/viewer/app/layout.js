@@ -1,28 +1,30 @@
 // Where everything of the diagram goes: columns for steps, rows for processes, lanes for waits.
+// A wait is drawn as a bar below the line of its process; a lane is a height for such bars.
+// A slot is a place after the last step, for a packet that is still in transit. Lengths are in pixels.
 
 const LEFT = 16;
 const FIRST_ROW = 62;
 const ROW = 76;
 const HIDDEN_ROW = 30;
 const FIRST_LANE = 10;
-const LOST_AFTER = 0.6;
+const LOST_AFTER = 0.6; // the share of its way at which the arrow of a lost packet ends
 const ROOM_FOR_LOOP = 34;
 const MARGIN = 8;
 
 export const LANE = 17;
 export const NARROW_LANE = 6;
-export const TOP = 30;
-const CURVE = 30;
-export const LABEL = 13;
-export const SQUARES = 13;
+export const TOP = 30; // the height of the row of step numbers
+const CURVE = 30; // the height of the arc of a message to oneself
+export const LABEL = 13; // the font size of a name
+export const SQUARES = 13; // the distance between the squares of deliveries in one step
 export const MOST_SQUARES = 4;
-export const NARROWEST = 28;
+export const NARROWEST = 28; // with narrower columns, lanes are narrow and arrows between processes are straight
 const MOST_WIDE_LANES = 4;
 const BENDS = [0, -15, 15, -22, 22, 30];
-const LONGEST_BENT = 60;
-const CLEAR = 13;
-const NEAR = 9;
-const WIDEST = 150;
+const LONGEST_BENT = 60; // in steps: how much of an arrow is tested for clashes
+const CLEAR = 13; // the distance that an envelope keeps from the line of a third process
+const NEAR = 9; // the distance that an arrow keeps from an event of a third process
+const WIDEST = 150; // the widest column at zoom 1
 
 export class Layout {
   // `column` is the width of a step in pixels; `hidden` holds the processes that are collapsed.
@@ -77,6 +79,7 @@ export class Layout {
     return [this.end + (packet.slot + 0.6) * this.slotWidth, y];
   }
 
+  // Where a packet is at a step: on its arrow, or on its bar if it waits by then.
   onWay(packet, step) {
     const [x1, y1] = this.start(packet);
     const [x2, y2] = this.landing(packet);
@@ -125,6 +128,7 @@ export class Layout {
   }
 }
 
+// Whether a packet is still in transit when the run ends.
 export function isLeft(packet) {
   return packet.waitsAfter === null && packet.received === null && packet.lost === null;
 }

@@ -62,7 +62,8 @@ export function barsOf(run) {
   return bars;
 }
 
-// What each step shows at each process that takes part.
+// A happening is the mark of one step on the line of one process that takes part in it.
+// `text` names its messages, `caption` is the model's name for the step, if any, and `ink` is its colour.
 export function happeningsOf(run) {
   return run.steps.flatMap((step) => {
     const at = (process, shape, message = null, caption = "") => {

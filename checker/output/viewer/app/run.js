@@ -4,8 +4,10 @@
 import { barsOf, happeningsOf, placeInSlots, shortenNames } from "./parts.js";
 
 export const HUES = 8;
+// The properties whose violation concerns a message at one process: only the packets to that process are highlighted.
 const ABOUT_ONE_COPY = ["CausalOrder", "FifoOrder", "Delivery", "NoNeedlessDelay"];
 
+// A document stores each value once, in `values`, and refers to it by index. Processes, steps and packets count from 1.
 export class Run {
   constructor(source, branch = []) {
     Object.assign(this, source, { source, branch, steps: [], packets: [], sends: new Map(), deliveries: new Map(), inTransit: new Set() });
@@ -41,6 +43,7 @@ export class Run {
     return this.names.processes[process - 1] ?? `process ${process}`;
   }
 
+  // The colour of a message, by the name that the style sheets use: the number of a hue, or "signal".
   ink(message) {
     return message ? String(this.hues.get(message) ?? this.hues.size % HUES) : "signal";
   }
@@ -90,6 +93,7 @@ export class Run {
     return { delivered: [], met: [], message: null, ...this.values[action], from: this.values[taken]?.[1], signal: this.kindOf(taken) };
   }
 
+  // Append a step: take its packet out of the network, put in those that it transmits, and note what waits afterwards.
   add(record) {
     const [, content, transmitted, states, ran] = this.values[record.move];
     const number = this.steps.length + 1;
@@ -145,6 +149,8 @@ export class Run {
     return this.values[index].map((one) => this.values[one]);
   }
 
+  // Make a packet. `sent`, `waitsAfter`, `received` and `lost` are numbers of steps, or null if that has not happened.
+  // `isMet`: it is received in the step that sends it. `copiedFrom` is the number of the packet that it duplicates.
   transmit(content, step, isMet) {
     const [message, sender, to, control, units, bytes, , carries = []] = this.values[content];
     const packet = {
@@ -169,6 +175,7 @@ export class Run {
     }
   }
 
+  // Append the steps of a branch from the stored part of the state graph, and find the violation that this run shows.
   follow([kept, ...path]) {
     const found = this.violation && this.loop === null && this.violation.step <= kept ? [this.violation] : [];
     for (const index of path) {
