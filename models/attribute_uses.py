@@ -159,6 +159,7 @@ def _classify_use(node: ast.AST, name: str, owners: set[str]) -> Use:
 
 def _list_user_modules(cls: type) -> list[ModuleType]:
     """Return the modules of a model's classes, and all that these import except for installed packages."""
+    # A module is imported if it, or one of its classes or functions, is a global of another.
     homes = (sys.modules.get(base.__module__) for base in cls.__mro__ if not _is_library(base.__module__))
     modules = list(dict.fromkeys(filter(None, homes)))
     for module in modules:  # the list grows

@@ -200,6 +200,7 @@ def _freeze_with_aliases(value: Any, numbers: dict[int, tuple[int, Any]]) -> Has
     if not found:
         return form
     shape = None if type(value) in (tuple, frozenset) else shape_of(type(value))
+    # The value holds mutable objects, so its parts are frozen one by one, each of which may be an alias.
     if shape is None and type(value) is tuple:
         return tuple([_freeze_with_aliases(part, numbers) for part in value])
     if shape is None or shape is _SET:  # the numbers must not depend on the order of the set
@@ -369,6 +370,7 @@ def _derive_shape(value_type: type) -> Shape:
         base.__init__(value, *base_arguments(parts))
         return value
 
+    # Its instances may also have attributes, which then come before the contents of the base.
     slots, has_dict = slots_of(value_type), bool(value_type.__dictoffset__)
     if not slots and not has_dict:
         return Shape(value_type, split_base, create, is_mutable)

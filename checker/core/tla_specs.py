@@ -188,6 +188,8 @@ def require_symmetry(
     for name, value in settings_to_constants(model, settings).items():
         if value and not isinstance(value, int):
             raise SymmetryRefused(f"does not apply: {name} tells processes apart")
+    # The specification itself may single out a process, or assume that processes are numbers, perhaps only under some
+    # readings. `letters` has the chosen letter for each reading's constant.
     letters = {id.replace("-", "_"): str(field.default) for id, (field, _) in get_model_class(model).readings().items()}
     letters |= {id.replace("-", "_"): letter for id, letter in readings.items()}
     for module in list_extended_modules(SPEC_MODULES[model]):

@@ -1,6 +1,8 @@
 """Parses the options that configure a model: `--reading J-3a`, `--set K=5` and `--set "groups=1,2;2,3"`.
 
 A *reading* is an interpretation of an ambiguous step of a paper: "J-3a" selects variant a of the ambiguity J-3.
+A *setting* gives a value to a parameter. A model class declares both as dataclass fields, and its `readings()` and
+`parameters()` map each id or name to (field, description). `name` is the model's name, for error messages.
 """
 
 from __future__ import annotations
@@ -46,6 +48,7 @@ def _parse_reading(name: str, model: type[Model], text: str) -> tuple[str, str]:
         variant = next((v for v in reading.variants if v.lower() == letter.lower()), None)
         if prefix.upper() == reading_id.upper() and variant is not None:
             return reading_id, variant
+    # The rest only looks for the most helpful error: a wrong form, an unknown variant, another model's id, or a typo.
     form = READING_PATTERN.fullmatch(text)
     if not form:
         example = next((f"{r.id}{letter}" for r in readings.values() for letter in r.variants), "J-3a")

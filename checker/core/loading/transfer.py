@@ -33,8 +33,11 @@ class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
     """Adds what cloudpickle lacks: slots, which are part of a state's identity, and the caches of `functools`."""
 
     def reducer_override(self, value: Any) -> Any:
+        """Return how to rebuild a value, as `__reduce__` does; NotImplemented leaves it to the usual pickling."""
         kind = type(value)
-        if kind is _Reference:  # it may refer to the globals of a function, of which the copy has only a part
+        # A `_Reference` compares its `target` by identity. That may be the globals of a function, for which cloudpickle
+        # substitutes a smaller dict (`globals_ref`); the reference must follow.
+        if kind is _Reference:
             return kind, (self.globals_ref.get(id(value.target), value.target),)
         if kind is CodeType:  # cloudpickle may drop the file's name, without which the code cannot be analysed
             return _build_code, (marshal.dumps(value.replace(co_consts=())), value.co_consts)
@@ -79,6 +82,7 @@ def dump_with_code(value: Any, model: object, reachable: list[Any]) -> bytes:
 
     Raises whatever pickling raises, for example if the model uses a lock or an open file.
     """
+    # Choose the modules to copy.
     own_package = type(model).__module__.partition(".")[0]
     defining_modules = {
         getattr(part, "__module__", None) for part in reachable if isinstance(part, type | FunctionType)
@@ -91,6 +95,7 @@ def dump_with_code(value: Any, model: object, reachable: list[Any]) -> bytes:
     copied_names = {
         name for name in defining_modules | imported.keys() if name in sys.modules and _is_copied(name, own_package)
     }
+    # Pickle with these registered, and undo that afterwards, since the registry is global.
     with ExitStack() as registered, BytesIO() as file:
         for name in copied_names - cloudpickle.list_registry_pickle_by_value():
             cloudpickle.register_pickle_by_value(sys.modules[name])

@@ -1,4 +1,11 @@
-"""Runs user code: executes each Python file once, redirects its output, and reports its errors with file and line."""
+"""Runs user code: executes each Python file once, redirects its output, and reports its errors with file and line.
+
+Models and properties are files that the user names on the command line. An exception in them must become one line for
+the user, while Ctrl-C must pass through. What they print must not mix with a JSON result on standard output.
+
+A *label* is a comment that gives a statement its step number in the paper. Each file is compiled with extra code that
+sets a flag (*mark*) when a labelled statement runs, to measure coverage.
+"""
 
 from __future__ import annotations
 
@@ -75,6 +82,7 @@ def _execute_file(path: Path, source: bytes) -> UserFile:
     if folder not in sys.path:
         sys.path.append(folder)
     digest = sha256(os.fsencode(path.resolve()) + b"\0" + source).hexdigest()[:8]
+    # The command line has left callbacks here, to run once before any user code.
     while before_first_file:
         before_first_file.pop()(path)
     try:
@@ -131,6 +139,7 @@ class _StdoutRedirect:
 
     def __enter__(self) -> None:
         user_code_lock.acquire()
+        # Blocks may be nested. Only the outermost one has found the real standard output.
         self._before, self._thread = sys.stdout, _stdout.thread
         if self._thread is None and self._before is not _stdout:  # type: ignore[comparison-overlap]
             _stdout.stream = self._before

@@ -88,15 +88,18 @@ class HiddenStateDetector:
         if len(sys.modules) != self._modules:  # the model may have imported a module that has variables
             with self.initial.restored():
                 self.initial, self._started, self._modules = Snapshot(self._model), None, len(sys.modules)
+        # Store the call. Beyond the first ones, only a sample is tested.
         if self._count <= 2 * MAX_STORED_CALLS:
             self.calls.append(call)
         else:
             self.calls[MAX_STORED_CALLS + self._count % MAX_STORED_CALLS] = call
             if self._count < self._next_test:
                 return None
+        # While no variable has changed, there is nothing to test.
         if call.method == "start" or self.initial.is_current():
             self._next_test = self._count + self.initial.size // ITEMS_PER_CALL
             return None
+        # Test, and put the next test off for as many calls as keeps the mean overhead small.
         start_time = time.process_time()
         dependent = self._find_unrepeatable_call(call)
         seconds = time.process_time() - start_time
@@ -169,7 +172,11 @@ class Variable(NamedTuple):
 
 
 class Snapshot:
-    """The saved values of a model's variables. `size` is their total number of items."""
+    """The saved values of a model's variables. `size` is their total number of items.
+
+    `generators` are the random number generators that the model can reach, and `cached_functions` its functions under
+    a cache of `functools`.
+    """
 
     def __init__(self, model: Model) -> None:
         finder = _VariableFinder(model)
@@ -178,6 +185,7 @@ class Snapshot:
         # The functions of the module `random` share one hidden generator.
         reached = (getattr(random, "_inst", None) if value is random else value for _, value in finder.seen.values())
         self.generators = [value for value in reached if isinstance(value, Random)]
+        # Two parallel lists, so that one `==` tells whether anything has changed.
         self._live = [variable.live for variable in self._variables]
         self._saved = [variable.read() for variable in self._variables]
         self.size = sum(map(len, self._saved))

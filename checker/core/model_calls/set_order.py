@@ -66,6 +66,7 @@ class SetOrder:
         return self._apply(value)
 
     def _apply(self, value: Any) -> Any:
+        """Do the work of `apply`. An object that occurs twice gets one copy."""
         key: Hashable = id(value)
         if key in self._copies:
             return self._copies[key]
@@ -171,6 +172,7 @@ class _LineProbe:
         self.shift = 0
 
     def permute(self, items: list[Any]) -> list[Any]:
+        """Return the items of a set in the order for the line of the model that is iterating over it."""
         frame = inspect.currentframe()
         while frame and (frame.f_code.co_filename == __file__ or _is_library(frame)):
             frame = frame.f_back

@@ -137,6 +137,8 @@ class PureModel:
         """
         if address not in self.variables and address not in pinned:
             return False
+        # Pin it when it is first met. The trial copy pins the variables inside it, and fails if it holds a lock or the
+        # like.
         if address not in self._held:
             name, value = self.variables.get(address) or ("a global", pinned[address])
             parts = tuple(shape_of(type(value)).split(value))

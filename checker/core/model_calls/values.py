@@ -42,6 +42,7 @@ def is_plain(value: Any) -> bool:
             _plain_types.update(types)
         if type in types:  # a named tuple refers to its class, besides its items
             level = [part for part in level if type(part) is not type]
+        # `get_referents` lists the items of all these containers in one call.
         if not (level := get_referents(*level)):
             return True
     return False
@@ -70,13 +71,17 @@ def copy_value(value: Any, is_kept: Callable[[int], bool] = pinned.__contains__)
 
 
 def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int], bool], levels: int) -> Any:
-    """Copy a value that is no scalar. `copies` has (copy, original) by the address of the original."""
+    """Copy a value that is no scalar, and has at most `levels` levels of nesting, which also rules out a cycle.
+
+    `copies` has (copy, original) by the address of the original.
+    """
     kind, address = type(value), id(value)
     if address in copies:
         copy, _ = copies[address]
         return copy
     if levels <= 0:
         raise CannotCopy
+    # Split the value into parts, unless it is done at once. `shape` is None for a plain tuple or set.
     if kind is tuple or kind is frozenset:
         if _all_scalars(map(type, value)):
             return value
@@ -99,6 +104,7 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
             raise CannotCopy
         elif hasattr(kind, "__array_interface__"):
             _require_own_memory(value, copies)
+    # Copy the parts, and build a new value if it is mutable itself or a part was replaced.
     copied_parts = [part if type(part) in SCALAR_TYPES else _copy(part, copies, is_kept, levels - 1) for part in parts]
     is_mutable = shape.is_mutable if shape else isinstance(value, set)
     if not is_mutable and all(map(is_, copied_parts, parts)):

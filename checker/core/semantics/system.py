@@ -149,6 +149,8 @@ class System:
     def global_state(self) -> tuple[object, ...]:
         """Return a hashable key of the state, without packet numbers and with unordered channels as multisets."""
         contents = [transit.key for transit in self.in_transit.values()]
+        # The network is a multiset of packets or, with FIFO channels, a set of queues. The packets of each process's
+        # last step count only if a crash can cut them off.
         network: frozenset[tuple[object, object]] = frozenset(Counter(contents).items())
         if self._is_fifo():
             queues = {_queue_of(t) for t in self.in_transit.values()}
@@ -216,6 +218,7 @@ class System:
         ]
         for p, local in self.locals.items():
             self.calls.require_few_packets(local.last)
+            # A crash may cut off any subset of the packets of the last step, which is given as a bit mask.
             cuts = 2 ** len(local.last) if self.bounds.cuts_sends else 1
             faults += [FaultEvent("crash", p, None, cut) for cut in range(cuts)]
         faults += [FaultEvent("restart", p) for p in self.processes]

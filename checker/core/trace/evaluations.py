@@ -298,6 +298,8 @@ def _subject_of_flag(variable: Variable) -> Subject | None:
     That tells `ready = True`, inside the loop over a buffer, from `progress = False`, before it.
     """
     origin = variable.origin
+    # Each candidate is a test that may have set the variable, and the time of the assignment before that. The test
+    # counts if its message was picked up earlier still, so that the assignment was made for this message.
     candidates = [(origin.guard, variable.earlier), *((test, origin.time) for test in variable.tests[-1:])]
     subjects = [test.subject for test, since in candidates if test and test.subject and test.subject.time < since]
     return subjects[-1] if subjects else None

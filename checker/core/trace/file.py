@@ -1,4 +1,9 @@
-"""Serialises traces to JSON and writes them atomically; reads trace files as untrusted input."""
+"""Writes a `Trace` as a JSON file, and reads such a file back as untrusted input.
+
+A file must stay readable for years, and the same run must give the same bytes. So the fields have a fixed order, and
+one that was added to the format later is written only if it has a value. A message id is written as "1.2": the second
+message of process 1. `support.formats.traces` describes each field, and `parser` validates them.
+"""
 
 from __future__ import annotations
 
@@ -73,6 +78,7 @@ def _reason_to_json(reason: Reason) -> dict[str, Any]:
 
 def _step_to_json(number: int, step: TraceStep) -> dict[str, Any]:
     event = step.event
+    # The process that transmitted the step's packet, and the packet's index among those in transit from there.
     position = (event.sender, event.place) if isinstance(event, ReceiveEvent | FaultEvent) else (None, 0)
     return {
         "number": number,
@@ -98,6 +104,7 @@ def _step_to_json(number: int, step: TraceStep) -> dict[str, Any]:
 
 def _packet_to_json(packet: TracePacket) -> dict[str, Any]:
     fields = vars(packet) | {"message": _format_optional_id(packet.message)}
+    # `carries` is stored only if the packet holds further messages, and `inferred` serves only in diagrams.
     del fields["carries"], fields["inferred"]
     return fields | ({"carries": [*map(format_message_id, packet.carries)]} if packet.carries else {})
 

@@ -50,6 +50,7 @@ def record_trace(
         raise ConfigurationError(
             f"a run of {len(schedule)} steps is too long for a trace; at most {MAX_STEPS} are kept"
         )
+    # Execute the whole run first: which class names must be stored depends on all its values.
     run = Run(calls, bounds, scenario)
     initial = [run.locals[p].state for p in run.processes]
     steps = list(map(run.apply, schedule))
@@ -57,7 +58,7 @@ def record_trace(
     if classes is None:
         controls = (transit.packet.control for step in steps for transit in step.transmitted)
         classes = find_ambiguous_classes(() if calls.loaded.built_in or calls.program else chain(*states, controls))
-        if not (calls.loaded.built_in or calls.program):
+        if not (calls.loaded.built_in or calls.program):  # a signal is shown by its class, as in `Ack(number=1)`
             classes |= classes_as_kinds(t.packet.control for s in steps for t in s.transmitted if t.message is None)
     names = DisplayNames(messages={m.id: m.name for m in scenario.messages} if scenario else {})
     trace = Trace(

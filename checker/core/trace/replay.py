@@ -164,6 +164,7 @@ def _replay_and_compare(trace: Trace, run: Run) -> _ReplayState:
             difference = describe_state_difference(recorded, now, trace.first_index)
             state.note_difference(0, f"the initial state of process {process}: {difference}")
     property = trace.violation.property if trace.violation else ""
+    # The initial states are compared. Now watch the violated property, and compare step by step.
     monitor, state.loop = _make_monitor(trace, run), LoopMonitor(property)
     state.violated = monitor.wrong_at_start(run)
     state.is_state_violated = is_violated_in_state(run, property)

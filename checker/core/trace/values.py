@@ -111,6 +111,7 @@ def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
         inner: list[object] = []
         for value in {id(value): value for value in level}.values():
             encoded, named = encode(value, depth), named_fields(value)
+            # Group the classes of records by their field names, and then those of all values by their text.
             if type(value) in (list, deque) or (named and shape_of(type(value)).is_mutable):
                 ambiguous.add(type(value))
             elif named:

@@ -190,6 +190,7 @@ class Effects:
                 isinstance(node, ast.NamedExpr) and not is_whole_function
             ):
                 return True
+            # Mentioning a function that has an effect counts as calling it.
             if isinstance(node, ast.Name | ast.Attribute):
                 value = scope.resolve(node)
                 name = node.attr if isinstance(node, ast.Attribute) else node.id
@@ -303,6 +304,7 @@ def _catches_or_rounds(node: ast.AST) -> bool:
 
 
 def _name_of(scope: Scope, node: Definition) -> str:
+    """Return the name by which a function, or one that is defined inside it, is called; "" for an inner lambda."""
     return scope.function.__name__ if node is scope.node else getattr(node, "name", "")
 
 
@@ -380,6 +382,7 @@ class _Accumulation(NamedTuple):
 
 def _accumulation(scope: Scope, node: ast.stmt) -> _Accumulation | None:
     """Recognise `r.add(x)`, `d.setdefault(k, set()).add(x)`, `n += x`, `found = True`, `n = max(n, x)` and the like."""
+    # The kind of a minimum or maximum includes the function's name, since `min` and `max` do not commute.
     match node:
         case ast.Expr(ast.Call(ast.Attribute(ast.Name(name), "add" | "update"), [value], [])):
             return _Accumulation(name, "set union", [value])
@@ -460,7 +463,10 @@ def _block_of(scope: Scope, node: ast.AST) -> list[Any]:
 
 
 def _free_reads(nodes: Iterable[ast.AST], bound: frozenset[str] = frozenset()) -> set[str]:
-    """Return the names that a sequence of statements or expressions may read before it has assigned them."""
+    """Return the names that a sequence of statements or expressions may read before it has assigned them.
+
+    `bound` are the names that are assigned for certain at its start.
+    """
     free: set[str] = set()
     for node in nodes:
         if is_label_code(node):

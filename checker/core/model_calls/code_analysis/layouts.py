@@ -106,6 +106,7 @@ def _find_tree(value: Any, objects: count[int], sizes: list[int]) -> Tree:
     if (is_mutable and next(objects) > MAX_OBJECTS) or kind is CellType or (shape and is_opaque(parts)):
         raise _NoLayout
     trees = tuple([_find_tree(part, objects, sizes) for part in parts])
+    # Nothing mutable is inside, so this is a flat container or an immutable value.
     if not any(trees) and not (is_mutable and _has_plain_attributes(value)):
         if kind in (list, dict, set):
             sizes.append(len(value))
@@ -182,6 +183,8 @@ class _Generator:
         if tree is None:
             return f"({name} if type({name}) in atomic else freeze({name}, found))", name
         kind: Any = tree.kind
+        # The cases are: a plain tuple, a flat container, an object with attributes, a dict, and any other sequence of
+        # parts. In the generated text, `shape` is the name of the class's `Shape`.
         self._checks.append(f"if type({name}) is not {self._constant(kind)}: return None")
         if kind is tuple and tree.parts is not None:
             forms, copies = self._visit_parts(tree.parts, name)
@@ -225,6 +228,7 @@ class _Generator:
         parts = f"referents({name})" if kind is dict else name
         form_for_any_size = f"({shape}, {items}) if all_atomic(map(type, {parts})) else flat_form({name}, found)"
         size, form = next(self._sizes), f"{name}_form"
+        # A small list or dict probably keeps its size, and unpacking it is faster than iterating over it.
         if kind is set or not 0 < size <= MAX_UNROLLED:
             self._checks.append(f"{form} = {form_for_any_size}")
             return form

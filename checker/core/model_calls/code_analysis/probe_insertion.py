@@ -183,6 +183,7 @@ class _ProbePlanner:
                     self._edit(node, _probe_assignment)
             case ast.AugAssign(_, ast.Add(), value) | ast.YieldFrom(value):
                 self._probe(value, probes.ordered)
+            # `*value`, unless its call has given it a probe. In `{*value}` or `set(*value)`, the order is hidden.
             case ast.Starred(value, ast.Load()) if not self.edits[id(value)]:
                 if isinstance(scope.parents[id(node)], ast.Set) or id(node) in self._consumer_probes:
                     self._consumer_probes[id(value)] = None
@@ -305,9 +306,11 @@ class _ProbePlanner:
         """
         default = {ast.SetComp: None, ast.ListComp: probes.ordered}.get(type(node), probes.loose)
         probe = default if isinstance(node, ast.DictComp) else self._consumer_probes.get(id(node), default)
+        # A list that is only iterated over passes the order on, as a generator does.
         if isinstance(node, ast.ListComp) and probe is probes.ordered and self._is_only_iterated(node):
             probe = probes.loose
             self._edit(node, lambda new: _call(probes.LooseList, new))
+        # Effects in the parts that run for each item would happen in the order of the items.
         first_iterable = node.generators[0].iter  # it is evaluated once, before the loop
         repeated_parts = [
             part for child in ast.iter_child_nodes(node) for part in _children(child) if part is not first_iterable
@@ -316,11 +319,13 @@ class _ProbePlanner:
             self._effects.occur_in(self._scope, part) for part in repeated_parts
         ):
             probe = probes.ordered
+        # `any` and `all` may stop before an item that would have raised an exception.
         call = self._scope.parents[id(node)]
         if probe is None and isinstance(node, ast.GeneratorExp) and self._scope.calls(call, any, all):
             probe = self._plan_short_circuit(call, node)
         for clause in node.generators:
             self._probe(clause.iter, probe)
+        # Unpacking an item uses its order too, and of two equal keys in a dict the later one wins.
         gives_tuples = [self._gives_tuples(clause.iter) for clause in node.generators]
         if isinstance(node, ast.DictComp) and probe is probes.loose and not _has_distinct_keys(node, gives_tuples[0]):
             self._edit(node, _collect_pairs)
@@ -395,6 +400,7 @@ class _ProbePlanner:
         if probe is None or isinstance(node, ast.Constant):
             return
         if probe in (probes.ordered, probes.loose, probes.skippable) and not always:
+            # A generator has the order of its iterables, so the probe goes around those.
             if probe is probes.ordered and isinstance(node, ast.GeneratorExp):
                 self._consumer_probes[id(node)] = probe
                 return

@@ -100,6 +100,7 @@ class SingleCaller:
     def __init__(self, pure: PureModel) -> None:
         remove_patch()
         self._pure, self._model = pure, pure.model
+        # Read the code, and choose what must be watched after each call.
         reachable = ReachableObjects(pure.model)
         effects = Effects(reachable)
         value_classes = [cls for cls in reachable.classes if not issubclass(cls, Model | Enum | type)]
@@ -113,6 +114,7 @@ class SingleCaller:
         self._save_variables(reachable, may_change, effects.assigns_attributes)
         self._prints = any(function is print for function in reachable.library)
         """Whether the model may print, so that its output must be redirected."""
+        # Prepare the patch, which is removed at the latest when this object is freed.
         frozen = [shape_of(cls) for cls in value_classes if is_frozen_dataclass(cls)]
         codes = compile_with_probes(reachable, effects)
         self._patch = Patch(codes, [shape for shape in frozen if shape.may_change and not shape.is_mutable])
@@ -122,6 +124,7 @@ class SingleCaller:
         """All code, old and new, that the patch exchanges."""
         self._held_code_count = 0
         """The size of `held_code` when it was last checked for functions whose code the patch replaces."""
+        # Prepare the copying. A sentinel, `object()`, is hashable, and yet counts as mutable.
         has_sentinel = any(type(value) is object for _, value in pure.variables.values())
         self._hashable_is_safe = not has_sentinel and all(map(_hashes_all_parts, value_classes))
         """Whether a hashable result needs no snapshot. It can still hold an iterator or a closure, but nothing can
@@ -251,6 +254,7 @@ class SingleCaller:
                 ordered(() if isinstance(delivered, set | frozenset) else delivered)
                 return self._pure.snapshot_step(method, step)
             packets, delivered = tuple(packets), tuple(delivered)
+        # So far all values were immutable. If these are too, the step is its own snapshot.
         if not self._pure.is_mutable:
             mutables: list[Any] = []
             freeze(state, mutables)
