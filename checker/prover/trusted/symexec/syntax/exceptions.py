@@ -9,7 +9,7 @@ The `evaluator` runs a model's code on unknown values. Outside a `try`, an opera
 `stamps[k]`, records a *proof obligation* in `evaluator.obligations`: a formula that rules the error out. Within
 `evaluator.catching(catch)`, it also reports the class and the condition of its error to the function `catch`.
 
-A *trial* uses that to execute the first statement of the body, and to collect a `Raised` for each error that a handler
+A *trial* executes the first statement of the body in that way, and collects a `Raised` for each error that a handler
 catches: the condition (`test`), the `handler`, and the number of obligations before it (`first_obligation`). Its
 effects are then undone. That is exact only if the statement has changed nothing before the look-up, and if Python makes
 the look-up exactly once. Any other look-up remains a proof obligation, as outside a `try`: the proof then shows that it

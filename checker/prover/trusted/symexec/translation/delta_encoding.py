@@ -3,7 +3,7 @@
 A *copy* is the packet of a message for one destination. The receiver stores a value for each sender, and updates it
 from each copy. If copies arrive in FIFO order, that value depends only on what the sender has transmitted, so the
 sender can compute it too. `DecodingModel` adds that computation to the model: each copy also carries the full value, so
-an invariant can describe single copies. This only prepares the model for the prover.
+the prover's invariant can describe single copies.
 
 For example, a copy may carry only the changed entries of a vector clock, and `receive` compute:
 
