@@ -40,12 +40,14 @@ _BOOL = shape_of(bool)
 _all_simple = frozenset({int, str, bool, NoneType, tuple, frozenset}).issuperset
 
 _HARMLESS_BYTES = bytes(set(range(256)) - set(b"sfgxy[{<.:Sc"))
-"""All but the codes with which `marshal` begins a value that is not its own tree. They also occur in ints and text."""
+"""`marshal` begins each value with a byte for its type. The bytes left out here begin the values that are not their own
+tree, such as floats and lists. Output without any of them is therefore a key."""
 _TAGGED_HEAD = len(marshal.dumps((1j,), MARSHAL_VERSION))
 """The number of bytes of a tagged tree before its first part."""
 
 _NO_SHORTCUT, _FLAT, _NESTED = 0, 1, 2
-"""Shortcuts to the tree of a named tuple: its fields are their own trees, or are named tuples of such fields."""
+"""How `encode` guesses the tree of a value. _FLAT assumes that its parts are their own trees, and _NESTED that some are
+named tuples of such parts."""
 
 
 class UnknownTag(Exception):
@@ -107,7 +109,7 @@ class KeyCodec:
             except ValueError:  # a part is of a class that `marshal` does not know, so the guess is wrong
                 pass
             else:
-                # `marshal` also takes lists, whose aliases it forgets, and writes any buffer as bytes. No key has them.
+                # `marshal` also accepts values that no key has, such as lists and bytes. Look for their type codes.
                 parts = guess[_TAGGED_HEAD:] if kind in tags else guess
                 suspect_bytes = parts.translate(None, _HARMLESS_BYTES)  # deletes the harmless ones
                 if not suspect_bytes or guess in self._keys:
@@ -182,7 +184,7 @@ class KeyCodec:
             raise UnknownTag
         tag = self._append(entry)
         if type(entry) is tuple and entry[0] is _REFERENCE and isinstance(member := thaw(entry), Enum):
-            for form in map(freeze, type(member)):  # each later entry would restart the workers
+            for form in map(freeze, type(member)):  # add all members now: each later one restarts the workers
                 if form not in self._tags:
                     self._append(form)
         return tag

@@ -4,8 +4,8 @@ In a *causal chain*, each message is delivered to the sender of the next one bef
 of two: P1 sends a to P2 and P3; P2 delivers a and sends b to P3, which must deliver a first. The lemma says that an
 algorithm with small messages (the model `chains-two`) respects such chains, though not longer ones.
 
-The checker calls the predicate with the true causal `past` of each process in every state. `past.sent` holds its sends,
-each with the past of that send, and `past.delivered` its deliveries, as (message id, process).
+The checker calls the predicate with the true causal `past` of each process in every state. `past.sent` has all sends in
+that past, each with its own past, and `past.delivered` all deliveries in it, as (message id, process).
 """
 
 from __future__ import annotations

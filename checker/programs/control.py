@@ -15,18 +15,21 @@ from pathlib import Path
 
 INJECTED = Path(__file__).parent / "injected"
 VARIABLE = "PRECEDE_CONTROL"
-"""Holds the inodes of the two pipes; or "off", which the user may set; or "on", for any input and without remarks."""
+"""The environment variable that switches the injected code on. precede sets it to the inodes of its two pipes. With
+"on", the code acts whatever the input is, and makes no remarks. The user may set it to "off"."""
 BULK_VARIABLE = "PRECEDE_BULK"
-"""The value "on" lets the injected code answer in blocks, without following the time and the seed of each input.
-The value "states" also makes it answer `STATE_REQUEST`."""
+"""With "on", the injected code answers many inputs at once, which is faster, but ignores the time and the seed of each.
+With "states", it also answers `STATE_REQUEST`."""
 STATE_REQUEST, OPAQUE_PREFIX = b"#state", b"#opaque "
-"""A line that asks for a digest of a Python program's state. The answer begins alike, or says why there is none."""
+"""A line that asks for a digest of a Python program's state. The answer is that word and the digest, or else
+`OPAQUE_PREFIX` and the reason why the state cannot be read."""
 REMARK_PREFIX = b"#precede "
 CLOCK, RANDOM, CONTROLLED = "clock", "random", "controlled"
 """Remarks: the next answer may depend on the time; the program drew random numbers; the injected code is active."""
 NOTE, WARNING, INCOMPLETE = "note ", "warning ", "incomplete "
 """Prefixes of remarks whose text is shown with the verdict. The last also rules out "holds"."""
 MAX_REMARKS = 20
+"""Once this many remarks are kept, further notes and warnings are dropped."""
 
 
 def build_environment(setting: str) -> dict[str, str]:

@@ -1,8 +1,8 @@
 """Replays the inputs and replies that a trace has recorded, without running the program.
 
 The trace of an external program stores every *exchange*: an input line and the reply to it. So the trace can be shown
-and replayed where the program is missing or not trusted. An input may end in a *stamp* with the virtual time. Inputs
-are matched without it, except those before which the clock *jumps* ahead.
+and replayed where the program is missing or not trusted. An input may end in a *stamp* with the virtual time. The
+stamp is ignored when inputs are matched, unless it makes the clock *jump* ahead, as to let a timeout expire.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class RecordedProgram(Program):
     """
 
     exchanges: tuple[Exchange, ...] = ()
-    batches: str = BATCH_RULES[0]
+    batches: str = BATCH_RULES[0]  # the rule that tells which messages a packet carries
 
     @classmethod
     def of(cls, recording: Recording) -> RecordedProgram:
@@ -52,6 +52,7 @@ class RecordedProgram(Program):
         return ""
 
     def _has_new_effect(self, step: Step, known: Sequence[Step]) -> bool:
+        """Return whether a step is worth offering, which here means that its reply was recorded."""
         return node_of(step).reply.line != _UNRECORDED
 
 
@@ -63,10 +64,10 @@ class _RecordedReplies(ReplyCache):
         self._transitions: dict[tuple[int, bytes], tuple[int, bytes]] = {}
         """Maps (number of the previous exchange or 0, next input) to the next exchange's number and reply."""
         self._jumps: set[tuple[int, bytes]] = set()
-        """The recorded jumps, as (number of the previous exchange, input). Only they keep their stamps above."""
+        """The recorded jumps, as (number of the previous exchange, input without its stamp)."""
         self.batches, self.is_atomic = program.batches, program.atomic
         self.tolerate_failures()
-        latest: dict[int, int] = {}
+        latest: dict[int, int] = {}  # the last exchange of each process so far
         for number, (_, process, input, answer) in enumerate(program.exchanges, 1):
             previous, line = 0 if input.startswith(_INIT) else latest.get(process, 0), input.encode(errors="replace")
             bare, is_jump = remove_stamp(line)
@@ -82,7 +83,7 @@ class _RecordedReplies(ReplyCache):
                 bare, is_jump = remove_stamp(line)
                 may_jump = (number, bare) in self._jumps
                 number, answer = self._transitions.get((number, line if is_jump else bare), (-1, _UNRECORDED))
-                # The model offers a jump only for a reply that has read the clock.
+                # A jump is offered only for a step that reads the clock, so mark this reply as one that did.
                 answer = ClockLine(answer) if may_jump else answer
             try:
                 on_reply(request, answer)

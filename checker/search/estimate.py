@@ -41,7 +41,7 @@ PAUSE_MARGIN = 2
 """Small searches are broken off after this multiple of their allowance, since their own times are only estimates."""
 
 USER_CALL_FACTOR = 4
-"""The slowdown of a call that is made twice and checked."""
+"""How much slower the calls of a user's model are if each is made twice, to check that it is deterministic."""
 BUFFER_BYTES = 30 * 2**20
 """The bytes of working arrays, which do not grow with the search."""
 CYCLES_TIME, CYCLES_BYTES = 1.7, 30
@@ -139,7 +139,7 @@ def grows_regularly(sizes: Sequence[SearchSize], costs: CostModel) -> bool:
 
 
 def measure_progress(progress: Progress, calls: ModelCalls) -> SearchSize:
-    """Return the size of a running search. `calls.marks` counts the model's calls, by their coverage."""
+    """Return the size of a running search. The counts in `calls.marks` add up to the number of the model's calls."""
     return SearchSize(progress.states, progress.transitions, sum(calls.marks.values()))
 
 
@@ -205,6 +205,8 @@ def _round_roughly(number: float) -> int:
 
 def searches_cycles(problem: Problem) -> bool:
     """Return whether the explicit-state engine looks for fair cycles after it has found all states."""
+    # A run can return to a state only with faults, or if the model has steps of its own (is not `direct`).
+    # Cycles are sought only if whole states ("rows") are kept, and not just their fingerprints.
     may_return = not problem.calls.model.direct or any(problem.bounds.faults)
     return may_return and "Delivery" in problem.properties and problem.search.keep == "rows"
 
@@ -238,6 +240,7 @@ class Forecast:
 
     def __call__(self, progress: Progress) -> None:
         """Record the progress, and make an estimate if one is due."""
+        # Ignore the progress of the small searches themselves (`running_sends`), and of searches without an estimate.
         is_whole_bound = progress.engine and self._problem.scenario is None and not self._series.running_sends
         if not is_whole_bound or not progress.states:
             return
@@ -321,8 +324,9 @@ class Forecast:
     def _report(self, estimate: Estimate | str, progress: Progress) -> None:
         """Report the first estimate of a long search, a later one if it differs much, or why there is none."""
         if isinstance(estimate, str):
-            is_bound_passed = self.reported is not None and self.reported.is_lower_bound  # which leaves it true
-            if self._meter.processor_time < MIN_REPORTED_SECONDS or is_bound_passed:
+            # A lower bound that was reported stays true, and need not be withdrawn.
+            has_lower_bound = self.reported is not None and self.reported.is_lower_bound
+            if self._meter.processor_time < MIN_REPORTED_SECONDS or has_lower_bound:
                 return
             lines, self.reported = [estimate], None
         # A first estimate is reported if the search is long enough, and a later one if it differs much from the last.

@@ -9,8 +9,11 @@ acknowledgement to yet another, even if the program treats them all alike.
 1. It model-checks the guessed program, which has far fewer states.
 2. A counterexample counts only if the program itself repeats it.
 3. "Holds" counts only if the program answers as guessed on every sequence of inputs that a process can get. These
-   sequences form an automaton (`Continuations`). If one is answered differently, it is kept `exact`, and the next guess
-   is tried. docs/internals/reduction.md has the argument.
+   sequences form an automaton (`Continuations`). If one is answered differently, its states are never merged again
+   (`answers.exact`), and the next guess is tried. docs/internals/reduction.md has the argument.
+
+The guesses merge the states that report the same "state", or that have also had the same set or multiset of inputs. The
+*forgetful* ones are bolder: of an undelivered message they keep only who has sent something about it, or those inputs.
 
 `program.answers` caches the program's replies. Its `remarks` say whether the clock and random numbers were CONTROLLED,
 or the CLOCK was read; a program that reads it cannot be guessed. With `--merge-states` the user vouches that states are
@@ -99,7 +102,11 @@ def may_guess(problem: Problem) -> bool:
 
 
 class _Test(NamedTuple):
-    """A test that a guess has passed: on so many input sequences, only on a sample of them, or by `read_states`."""
+    """A test that a guess has passed, with `notes` for the result.
+
+    A process can get so many `sequences` of inputs. All were run, unless only a sample was (`is_sampled`), or the
+    program's variables were read instead, in `read_states` states.
+    """
 
     sequences: int
     is_sampled: bool = False
@@ -135,9 +142,11 @@ class Guesser:
                     if result := self._try_guess(model):
                         return replace(result, reduced=True, seconds=self.seconds)
             except ProgramError as error:
-                if error.is_step_failure:  # `search_program` finds out if a run has it
+                if error.is_step_failure:  # the program crashed; the caller finds out if a run has this step
                     error.is_guessed = True
                     raise
+                # No run need have these inputs, so drop the file that reproduces the error. Give up guessing, unless
+                # the program only used a message that no packet had brought it.
                 if error.inputs:
                     error.inputs.unlink()
                 if not error.is_unknown_message:
@@ -165,7 +174,7 @@ class Guesser:
         if program.merge_states:  # the other guesses merge no more than the user has allowed
             return
         reports_state = program.start(1, self._problem.bounds.processes).reply.state is not None
-        for guess in GUESSES if reports_state else GUESSES[1:]:
+        for guess in GUESSES if reports_state else GUESSES[1:]:  # the first merges by the reported state alone
             yield GuessedProgram(program.command, timers=program.timers, original=program, guess=guess)
 
     def _limits(self) -> Limits:
@@ -176,6 +185,7 @@ class Guesser:
         """Search the guessed program, and return the result if it is valid for the real one."""
         problem = self._problem
         calls = ModelCalls(replace(problem.calls.loaded, model=model), problem.bounds)
+        # Try partial-order reduction first, and the plain search if there is nothing to reduce.
         for search in (REDUCED_SEARCH, STATE_SEARCH):
             result = explore(
                 calls, problem.bounds, problem.properties, keep=search.keep, limits=self._limits(),
@@ -183,8 +193,10 @@ class Guesser:
             )  # fmt: skip
             if result.stopped != NOTHING_REDUCED:
                 break
+        # Keep what the search has learnt: that the program passes on messages which it finds inside packets.
         problem.calls.forwards |= calls.forwards
-        # A violation that the program itself repeats is valid, whether or not the guess is right.
+        # A violation that the program itself repeats is valid, whether or not the guess is right. UNREPEATABLE_STOPS
+        # are the limits on time and memory, and Ctrl-C: after these, no other guess is tried.
         if real := [p for p in result.properties if self._is_real_violation(p)]:
             stopped = result.stopped if result.stop_reason in UNREPEATABLE_STOPS else VIOLATION_FOUND
             return _leave_open(result, stopped, real)
@@ -244,6 +256,7 @@ class Guesser:
         if self._program.merge_states:
             agrees = all(agrees_by_states(*each, answers, watch.is_interrupted) for each in automata.items())
             return _Test(sequences) if agrees and control.CLOCK not in answers.remarks else None
+        # Otherwise read the variables if the sequences are many and that is possible, or else run every sequence.
         watch.limits = replace(watch.limits, states=None)
         answers.close()
         if sequences > READ_SEQUENCES and self._may_use_bulk and self._opaque is None and not self._program.black_box:
@@ -262,6 +275,7 @@ class Guesser:
         That is faster, but cannot tell which step has read the clock or drawn a random number.
         """
         answers = self._program.answers
+        # The program has used neither so far, and accepts the time and seed (stamps) in its inputs.
         return answers.remarks == {control.CONTROLLED} and answers.has_stamps
 
     def _test_by_reading(
@@ -279,6 +293,7 @@ class Guesser:
                 for root, automaton in automata.items():
                     reader.test(root, automaton)
         except UnexpectedReply as difference:
+            # Repeat these inputs in the normal way. If the reply is then as guessed, the reading was at fault.
             node, *path = difference.inputs
             for expected in path:
                 node = node_of(model.answers.step(node, expected.event))

@@ -11,6 +11,8 @@ Example: a billion rows of two consumers and eight partitions have 16 combinatio
 This works only if all rows are *plain*: Spark's functions get the same values from them as precede's own readers would.
 Otherwise `read_plain_rows` returns None, and `sequence_records` does the job. The `layout` lists the fields for each
 *meaning*, such as "key" or "sequence" (the position). `EVENTS` is the audit's table of parsed lines.
+`fields.is_text` says that the logs are lines of text, whose fields Spark reads as strings. `JSON_SURPRISE` matches the
+values that it then spells differently from Python: objects, arrays and fractions.
 """
 
 from __future__ import annotations
@@ -125,6 +127,7 @@ def _select_columns(fields: Fields, layout: FieldLayout, shared: list[str]) -> D
     # Convert each of the `OWN` meanings, and collect the conditions for a plain row in `tests`.
     tests = [fields.is_plain]
     for meaning, convert in zip(OWN, (_convert_key, _convert_position, _convert_time), strict=True):
+        # Several fields may have one meaning. They must be of one type, and the first that has a value counts.
         names = [name for name in layout.fields.get(meaning, ()) if name in fields.columns]
         if meaning != "key" and set(names) & set(shared):
             return None
@@ -171,6 +174,7 @@ def _hash_identities(fields: Fields, layout: FieldLayout) -> list[Column]:
 
 
 def _convert_key(key: Column, kind: str) -> _Value | None:
+    """Return the keys, with null for an empty one; None if their Spark type, `kind`, is not supported."""
     from pyspark.sql import functions as F
 
     if kind != "string":
@@ -185,6 +189,7 @@ def _convert_key(key: Column, kind: str) -> _Value | None:
 
 
 def _convert_position(position: Column, kind: str) -> _Value | None:
+    """Return the positions as integers. A string is plain only if it is exactly the digits of its number."""
     from pyspark.sql import functions as F
 
     if kind != "string":
@@ -228,7 +233,10 @@ def _are_plain(combinations: pa.Table, fields: Fields) -> bool:
 
 
 def _normalise(combinations: pa.Table, shared: list[str], layout: FieldLayout) -> pa.Table:
-    """Return one `EVENTS` row for each combination, whose index is its `line`. An own field gets the value 1."""
+    """Return one `EVENTS` row for each combination, with the combination's index as its `line`.
+
+    The rules need only know whether there is a key, a position and a time, so the number 1 stands for each of these.
+    """
     columns = dict(zip(shared, _list_shared(combinations), strict=True))
     for meaning in OWN:
         for name in layout.fields.get(meaning, [])[:1]:
@@ -269,7 +277,10 @@ def _attach(rows: DataFrame, combinations: pa.Table, chosen: Any, answers: dict[
 def _survey(
     logs: Sequence[Log], rows: DataFrame, combinations: pa.Table, events: pa.Table, totals: pa.Table
 ) -> list[ReadStats]:
-    """Return how much of each log was understood. `totals` has the `count` and `first` line of each combination."""
+    """Return how much of each log was understood, from the number of its rows of each kind of event.
+
+    `totals` has the `count` and the `first` line of each combination.
+    """
     answers = {name: events[name] for name in ("kind", "word", "unusable")} | {"is_keyed": pc.is_valid(events["key"])}
     columns = [events["file"], *answers.values(), totals["count"], totals["first"]]
     grouped = pa.table(columns, [*GROUP.names, "count", "first"]).group_by(GROUP.names)
@@ -284,7 +295,8 @@ def _select_records(rows: DataFrame, combinations: pa.Table, events: pa.Table, r
     """Decide which combinations are records and in which ordering groups, and return their rows."""
     from pyspark.sql import functions as F
 
-    # Apply the rules to the combinations, and count the rows of those that are left out, by cause.
+    # Apply the rules to the combinations, and count the rows of those that are left out, by cause. The `line` of a
+    # record is the index of its combination.
     delivering, left_out = list_delivering_processes(events), Counter[str]()
     records, _ = select_records(events, rules, delivering)
     sizes = combinations["count"].to_pylist()
@@ -298,6 +310,7 @@ def _select_records(rows: DataFrame, combinations: pa.Table, events: pa.Table, r
     codes = {name: code for code, name in enumerate({one for label in LABELS for one in records[label].to_pylist()})}
     answers = {label: pa.array([codes[name] for name in records[label].to_pylist()], pa.int32()) for label in LABELS}
     frame = _attach(rows, combinations.drop_columns("count"), records["line"], answers | {"shared_key": records["key"]})
+    # The key comes from each row, unless it is one of the shared fields, as a partition is.
     has_own_key = pc.any(combinations["has_key"]).as_py()
     key = F.col("key" if has_own_key else "shared_key") if rules.key else F.lit(None).cast("string")
     position = F.col("sequence")

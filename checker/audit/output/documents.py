@@ -143,11 +143,13 @@ class DocumentBuilder:
         kinds = {"early": check.early, "race": check.races, "undecided": check.undecided}
         keys = {kind: list_keys(handlers, pairs) for kind, pairs in kinds.items()}
         decided = {*keys["early"], *keys["race"]}
+        # Add the keys whose result depends on how an ambiguous span is read.
         keys["undecided"] += [key for key in self.analysis.uncertain_keys if key not in decided]
         keys["undecided"] = list(dict.fromkeys(keys["undecided"]))
         within = None
         if by_likely_key:
             # No --key was given, but a field looks like a key. Say how much would remain if it were given.
+            # `by_likely_key` is the result of the same check with that field as the key.
             involved = np.concatenate([by_likely_key.early.event, by_likely_key.races.other])
             within = {
                 "early": int(np.isin(check.early.event, involved).sum()),

@@ -26,7 +26,7 @@ _TIE_BREAKER = re.compile(r"i|inc|increment|ord|ordinal|counter|logical|.*(?:ind
 _CONSUMER_TIME = re.compile(r"(?:(applied|processed|handled)|(consumed))(?:at|on|time|timestamp|ts)(?:ms|utc)?")
 """Leaves out `received_at` and `delivered_at`, which often tell of goods, and `processing_time`, a duration."""
 _SUBPOSITIONS = {"sequencenumber": "subsequencenumber", "t": "i", "seconds": "nanos"}
-"""For the names of some positions, the field beside them that certainly does so."""
+"""For the names of some positions, the field beside them that certainly orders the records with one position."""
 _DEBEZIUM_CONSTANTS = ("source.version", "source.sequence", "schema.version")
 """The release of the connector, a pair of positions in a string, and the version of the schema."""
 
@@ -73,7 +73,7 @@ def guess_sequence_field(examples: Mapping[str, Any]) -> str | None:
         for name, value in examples.items()
         if not (isinstance(value, dict | list) or name.endswith(_DEBEZIUM_CONSTANTS)) and re.search(r"\d", str(value))
     ]
-    # The record of a change, inside a Kafka record, has the position that tells the order of the changes.
+    # Offsets come last: if a Kafka record holds a database's change, the position of that change tells more.
     positions = sorted(filter(is_log_position, numbered), key=is_offset)
     return next(iter(positions or [name for name in numbered if _COUNTER.fullmatch(_last_word(name))]), None)
 
@@ -109,7 +109,7 @@ def is_consumer_group(name: str) -> bool:
 
 
 def find_consumer_times(names: Iterable[str]) -> list[str]:
-    """Return the fields whose names say that they tell when the consumer took a record, the latest step first."""
+    """Return the fields that tell when the consumer took a record; `processed_at` and the like before `consumed_at`."""
     steps = {name: found.lastindex or 0 for name in names if (found := _CONSUMER_TIME.fullmatch(_last_word(name)))}
     return sorted(steps, key=steps.__getitem__)
 
@@ -144,6 +144,6 @@ def find_subposition(name: str, names: Iterable[str]) -> list[str]:
 
 
 def find_epoch(name: str, names: Iterable[str]) -> list[str]:
-    """Return the field that a position counts within, in a list: MySQL's `source.pos` starts again in each file."""
+    """Return, in a list, the field at whose changes a position starts again: for MySQL's `source.pos`, the file."""
     file = f"{name.removesuffix('pos')}file"
     return [file] if name.endswith("source.pos") and file in names else []

@@ -106,13 +106,17 @@ def parser_layout(parser: Parser, key: str | None, words: Vocabulary) -> FieldLa
     if key and key not in groups:
         raise UsageError(f"--key {key}: the expression of --parser has no group (?<{key}>...)")
     captured = {GROUP_FIELDS.get(group) for group in groups}
+    # Keep the standard fields that some group captures. Every record also has an execution and a text.
     fields = {m: names for m, names in STANDARD_LAYOUT.fields.items() if m in captured or m in ("execution", "text")}
     keys = [GROUP_FIELDS.get(name, name) for name in ([key] if key else guess_key_field(groups))]
     return FieldLayout(fields | {"key": keys}, words)
 
 
 def add_sequence_group(layout: FieldLayout, name: str, has_key: bool, parser: Parser | None = None) -> FieldLayout:
-    """Return the layout of a parser for --sequence, which checks that the numbers in the group `name` rise."""
+    """Return the layout of a parser for --sequence, which checks that the numbers in the group `name` rise.
+
+    Vector clocks are then ignored, and a group such as `error` or `level` tells which attempts have failed.
+    """
     field = GROUP_FIELDS.get(name, name)
     groups = [group for group in re.compile(parser[0] if parser else "").groupindex if group != name]
     failures = [group for group in groups if is_error_field(group) or is_level_field(group)]

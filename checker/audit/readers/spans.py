@@ -2,13 +2,15 @@
 
 A *span* is a timed operation of a trace. A send span sends at its start. A consumer has *receive* spans that fetch
 messages, *process* spans (*handlers*) that work on them, or both. What such a span really covers, its *extent*, decides
-when it delivers. A span whose parent is in another process is a *call*: it carries causality there and back, but need
-not be in order.
+when it delivers: a handler does at its start, and a *poll*, which only waits for the message, at its end. An
+*attempt* is a consumer span with one of its messages; its `copy` is that message or a retry of it. A span whose parent
+is in another process is a *call*: it carries causality there and back, but need not be in order.
 
 Before this step, `span_files` has parsed the spans, and `span_survey` has collected the `facts` about the whole log.
 Here, `SpanGraph` finds the parents, `MessageMatcher` matches senders with consumers, and `SpanEvents` writes *drafts*:
 provisional rows of the audit's table of events. `span_assembly` then sorts and finishes them. A draft's `rank` orders
-events with equal times, and its `role` says what the assembly must still decide.
+events with equal times, and its `role` says what the assembly must still decide. Its `tick` is its time in
+nanoseconds.
 
 The drafts are the same however the spans are divided among Spark's tasks, if spans that share a trace, a link or a
 message id stay together.
@@ -126,7 +128,11 @@ class SpanEvents:
         }
 
     def _add_sends(self) -> None:
-        """Add the send of each message, except for retries, and for failed sends that reached nobody."""
+        """Add the send of each message, except for retries, and for failed sends that reached nobody.
+
+        If a send span has no message id, its `parts` are the messages by the ids that consumers give. `handlers` are
+        the spans that consume a message, and `original` is set for a retry.
+        """
         for whole in self.matcher.list_messages():
             parts = list(whole.parts.values())
             messages = [whole]
@@ -163,11 +169,12 @@ class SpanEvents:
         )
 
     def _find_key(self, message: Message, *holders: Attributes) -> str | None:
+        """Return the key in the first of these attributes that has one. A partition gets its topic in front."""
         key = self.graph.value("key", *holders)
         return f"{message.topic}/{key}" if key and message.topic and is_partition(self.names["key"][0]) else key
 
     def _add_deliveries(self) -> None:
-        """Add an event for each handler, and for the receive spans that tell something more."""
+        """Add a delivery for each handler, and a delivery or an arrival for each receive span."""
         graph, attempts = self.graph, list(self.matcher.find_attempts())
         handlings = [attempt for attempt in attempts if graph.operation[attempt.span] == "process"]
         handled = {(graph.process[attempt.span], attempt.message) for attempt in handlings}
@@ -205,6 +212,7 @@ class SpanEvents:
         if message not in self.send_rows and message.send:
             self._add_send(message, batch=message.send.number)
         send, is_batch = self.send_rows[message], len(self.matcher.consumed[span]) > 1
+        # A key may be on the consumer's span, which all its messages share, or on its link to this message.
         shared_key = self._find_key(message, span.attributes) or self.keys_nearby.get(span)
         link_key = self._find_key(message, link)
         send["key"] = send["key"] or link_key or shared_key
@@ -240,9 +248,11 @@ class SpanEvents:
         span, extent = attempt.span, self.extents[attempt.span]
         time, end = span.start, find_certain_end(span) / NANOSECONDS
         if extent != Extent.POLL:
+            # Some libraries do not record that a handler rejected its message. If it comes again, presume that.
             columns["failed"] = self._has_failed(attempt)
             if comes_again and not columns["failed"] and hides_rejections(span):
                 columns |= {"failed": True, "is_presumed": True}
+        # If the span covers the work on the message, or follows its handover, it also tells when that work ended.
         if extent in (Extent.HANDLER, Extent.HANDLER_OR_BUFFER, Extent.UNTIL_ACK):
             columns["end"] = end
             last_start = max((inner.start for inner in self.inside.get(span, ())), default=0)
@@ -272,7 +282,10 @@ class SpanEvents:
             self._add_row(span, span.start, OTHER, Rank.SEND_OR_OTHER, word=UNMATCHED, role=Role.OUTSIDE, **columns)
 
     def _add_clock_errors(self) -> None:
-        """Add a draft for each span that starts a little before its parent in the same process."""
+        """Add a draft for each span that starts a little before its parent in the same process.
+
+        It is no event. Its time is that lead, which shows the assembly how imprecise the process's clock is.
+        """
         for span, parent in self.graph.parent.items():
             lead = parent.start - span.start
             if 0 < lead < MAX_CLOCK_ERROR and self.graph.process[span] == self.graph.process[parent]:
@@ -303,6 +316,7 @@ class SpanEvents:
 
 
 def _rank(attempt: Attempt) -> Rank:
+    """Return the rank of a delivery. One that has the same time as its send must still be sorted after it."""
     send = attempt.message.send
     return Rank.DELIVERY_WITH_ITS_SEND if send and send.start == attempt.span.start else Rank.DELIVERY
 

@@ -9,8 +9,13 @@ handler or the data, and which fields belong to the message. So the check may ha
 interpretation. `SequenceOutcome` holds all these counts. It calls a finding a violation only if that does not rest on a
 guess, and otherwise gives a reason why the audit is incomplete. `SequenceResult` formats it for the user.
 
-In `SequenceCounts`, `lanes` is the number of groups, `pairs` that of their distinct positions after the first, and
-`copies` that of the records whose message their group has had before.
+In `SequenceCounts`, `lanes` is the number of groups, `pairs` that of their distinct positions after the first, `copies`
+that of the records whose message their group has had before, and `missing` that of the positions in gaps. `left_out`
+counts the lines that were not compared, by cause. `has_contrary_times` says that the times fall where the lines go on.
+
+In `FieldSummary`, the `identity` fields surely belong to the message, the `details` may, and the `failure` fields can
+mark a failed attempt. `unclear_attempts` counts the lines that may or may not report one. `has_outcomes` says that a
+failure is marked in the record of its attempt, and not on a further line.
 """
 
 from __future__ import annotations
@@ -151,13 +156,13 @@ class SequenceOutcome:
             return False
         if other is None or other.ties != counts.ties or other.findings[REPEAT] > MAX_EXAMPLES:
             return True
-        # Each failure must be of a position of its own, or of a message of the same ordering group and replica.
-        # Else its line lacks a field, such as the key or the pod, and may be about any attempt.
+        # Counting a failure line should add either a position or a repeat. If some add neither, they lack a field, such
+        # as the key or the pod, and so may be about any attempt.
         if other.pairs - counts.pairs + other.findings[REPEAT] - counts.findings[REPEAT] < counts.left_out["failed"]:
             return True
         repeats = {one for one in counts.examples if one.kind == REPEAT}
         repeated = {(one.other_file, one.other_line) for one in repeats}
-        # If no record is left out, such a line is one more repeat of the same record.
+        # `other_*` locates the record that a finding repeats. Does a failure line repeat one that is repeated anyway?
         return any((one.other_file, one.other_line) in repeated for one in set(other.examples) - repeats)
 
     def _list_identity_reasons(self) -> Iterator[str]:
@@ -169,6 +174,7 @@ class SequenceOutcome:
                 f"records with one `{name}` differ in fields that may be the message's or the consumer's "
                 f"({_list_fields(fields.details)}), so they may be repeats or new messages; {remedy}"
             )
+        # Equal offsets or versions mean the same message. Equal times, for example, need not.
         is_specific = is_counter(self.rules.field) or is_log_position(self.rules.field) or fields.names_message
         if self.rules.allow_repeats and counts.copies and not (is_specific or fields.identity or fields.details):
             yield f"no field shows whether the records with one `{name}` are repeats or new messages; {remedy}"
@@ -185,6 +191,7 @@ class SequenceOutcome:
         counts, fields = self.counts, self.fields
         if not counts.findings[REPEAT] or REPEAT in self.violating_kinds:
             return
+        # A repeat is late if it comes after a higher position: as in 1, 2, 1, but not in 1, 1, 2.
         is_late = counts.has_late_repeats or (self.by_time is not None and self.by_time.has_late_repeats)
         if self.rules.allow_repeats and not is_late:  # in order as duplicates, and as retries too
             return
@@ -208,6 +215,7 @@ class SequenceOutcome:
         )
         if by_time is None:
             return [f"the times contradict the order of the lines; {hint} (without --follow)"]
+        # Name one regression that only one of the two orders has.
         if self._regressions_rest_on_order:
             orders, examples = ("lines", "times"), counts.examples
         elif not counts.findings[REGRESSION]:
@@ -223,8 +231,9 @@ class SequenceOutcome:
     def _list_filter_reasons(self) -> list[str]:
         """Return a reason for incomplete if the records that a guess left out change the answer.
 
-        Real sends, receipts and failed attempts have positions that other records have too. Data has its own, or is
-        another message that comes late.
+        A real send, receipt or failed attempt has a position that some other record has too. So the guess is doubtful
+        if the lines that it left out fill the gaps, hold a different message that comes late, or bring both new
+        positions and more disorder.
         """
         counts, other, allow_repeats = self.counts, self.unfiltered, self.rules.allow_repeats
         if other is None:

@@ -26,8 +26,8 @@ MAX_CACHED = 1 << 15
 """The cache of copies is emptied when it has this many entries."""
 
 ROTATED_CALLS, ROTATED_SAMPLE = 500, 64
-"""Sets are reversed in every call. The other orders are tried in so many first calls with sets, then in one of so
-many."""
+"""Every call with sets is repeated with them reversed. The other orders are tried in the first `ROTATED_CALLS` such
+calls, and then in one of `ROTATED_SAMPLE`."""
 
 DEPENDS_ON_ORDER = (
     "depends on the iteration order of a set, which may differ between equal sets: use sorted(...) or min(...)"
@@ -77,6 +77,7 @@ class SetOrder:
             key = tuple(value)  # sets of atoms are few, so those with the same order share their copy
             if key in self._copies:
                 return self._copies[key]
+        # Numbers, strings and the like stay, as do messages and the model's globals (`pinned`).
         if value_type in ATOMIC_TYPES or isinstance(value, Message) or id(value) in pinned:
             return value
         # A `Shape` splits an object of any class into its parts, and builds one from parts.
@@ -120,6 +121,7 @@ def _make_set_order(permute: Callable[[list[Any]], list[Any]], is_lazy: bool = F
             return item
         return set.pop(self)
 
+    # Make the result of a set operation an instance of the subclasses below, so that it is reordered too.
     def preserve_order(operation: Callable[..., Any]) -> Callable[..., Any]:
         def method(*operands: Any) -> Any:
             result = operation(*operands)
@@ -138,6 +140,7 @@ def _make_set_order(permute: Callable[[list[Any]], list[Any]], is_lazy: bool = F
     # The subclasses have the names of their bases, which a model's error messages may show.
     members = {name: preserve_order(getattr(frozenset, name)) for name in _OPERATIONS}
     attributes = members | {"__iter__": iterate, "order": ()}
+    # `identified_as_*` makes the checker take these sets for equal to plain ones when it compares states.
     set_class: Any = identified_as_frozenset(type("frozenset", (frozenset,), attributes))
     members = {name: preserve_order(getattr(set, name)) for name in _OPERATIONS}
     attributes = members | {"__iter__": lambda self: iter(permute([*set.__iter__(self)])), "pop": pop, "__slots__": ()}

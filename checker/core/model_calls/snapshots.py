@@ -34,8 +34,8 @@ STATE_METHODS = ("start", "recover")
 """The model methods that return a state."""
 
 INSPECTED_CALLS, INSPECTION_INTERVAL = 4000, 64
-"""While all results were immutable, `PureModel.call` searches the first ones for mutable objects, and then one in so
-many."""
+"""Searching a result for mutable objects takes time. As long as none is found, `PureModel.call` searches the first
+`INSPECTED_CALLS` results, and then one in `INSPECTION_INTERVAL`."""
 
 MAX_REMEMBERED_MODELS = 16
 _variables: dict[int, dict[int, tuple[str, Any]]] = {}
@@ -56,7 +56,7 @@ class PureModel:
         """How many calls have returned something."""
         self._inspection_interval = 1 if checks_every_call() else INSPECTION_INTERVAL
         self._held: dict[int, tuple[str, Any, Hashable]] = {}
-        """The model's variables that a state or packet holds: name, object and the form of its contents."""
+        """The pinned variables, by address: the name, the object, and a frozen copy of its contents to compare with."""
         if len(_variables) >= MAX_REMEMBERED_MODELS:
             _variables.clear()
         if id(model) not in _variables and not self._is_trusted:
@@ -137,8 +137,8 @@ class PureModel:
         """
         if address not in self.variables and address not in pinned:
             return False
-        # Pin it when it is first met. The trial copy pins the variables inside it, and fails if it holds a lock or the
-        # like.
+        # Pin it when it is first met. `split` lists the objects in it. Copying these pins the variables among them, and
+        # fails for a lock or the like.
         if address not in self._held:
             name, value = self.variables.get(address) or ("a global", pinned[address])
             parts = tuple(shape_of(type(value)).split(value))

@@ -84,8 +84,8 @@ def result_html(result: Result, trace: Trace | None = None) -> str:
 
 
 def _counterexample(result: Result) -> Trace | None:
-    """Return the trace of the first violation, or None. A result stores no parameters, code or scenario, so this works
-    only for a built-in model without parameters and without a scenario."""
+    """Return the trace of the shortest violation, or None. A result has neither the model's code nor the scenario's
+    script, so the run is replayed only for a built-in model without parameters and without a scenario."""
     worst = shortest_violation(result)
     own = CATALOG.get(result.model)
     if worst is None or worst.witness is None or own is None or own.parameters() or result.scenario is not None:

@@ -3,7 +3,8 @@
 A record does not depend on earlier steps, so the recorded run and its branches share it. A `Pool` stores each record
 once, and other records refer to it by index. A *move* is the record of a step. A *wait* is a packet that its receiver
 refuses for now, and its *blockers* are the values that cause the refusal. *Statements* are the model's labelled lines,
-such as d1.
+such as d1. A *signal* is a packet without a message, and *control* is what the algorithm attaches to a packet; `units`
+and `bytes` are its size.
 """
 
 from __future__ import annotations
@@ -111,9 +112,10 @@ class Recorder:
     def __init__(self, calls: TracedCalls, pool: Pool, classes: frozenset[str] = frozenset()) -> None:
         self.calls, self.pool, self.classes = calls, pool, classes
         self._texts = statement_texts(calls.model)
-        self._packets: dict[tuple[object, MessageId | None], int] = {}
-        self._waits: dict[tuple[State, int], int] = {}
-        self._moves: dict[object, int] = {}
+        # The pool's indices of what is recorded already.
+        self._packets: dict[tuple[object, MessageId | None], int] = {}  # by contents and message
+        self._waits: dict[tuple[State, int], int] = {}  # by the receiver's state and the packet's index
+        self._moves: dict[object, int] = {}  # by the event, its packets and deliveries, and the states before it
 
     def record_move(self, taken: StepTaken, before: Mapping[int, LocalState]) -> int:
         """Return the index of a step's record. `taken` is the executed step, and `taken.taken` the packet that it
@@ -125,6 +127,7 @@ class Recorder:
             step = record_step(self.calls.model, taken, self.classes)
             for transit, recorded in zip(taken.transmitted, step.packets, strict=True):
                 self._packets[freeze_snapshot(transit.packet), transit.message] = self.pool.add_packet(recorded)
+            # A semantic model orders only messages that depend on each other, so a send shows its dependencies.
             sent = next((t.sent for t in taken.transmitted if t.message == step.id), None) if step.is_send else None
             is_semantic = self.calls.model.semantic
             after = [format_message_id(m) for m in sorted(sent.must_precede())] if sent and is_semantic else None
@@ -174,6 +177,7 @@ class Recorder:
         event = step.event
         if isinstance(event, SendEvent):
             local = before[event.process]
+            # The model numbers its messages from 1 again after a restart; `earlier` counts those before it.
             number = local.sent + 1 - local.earlier
             message = self.calls.build_message(event.process, number, event.dests, local.earlier)
             statements = self.calls.ran_in_send(local.state, message)

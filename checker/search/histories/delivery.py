@@ -8,8 +8,9 @@ reason, or else "incomplete"; it is never "violated". There are two arguments:
   message arrives, and none is ever held back *needlessly*, that is, although its predecessors are delivered.
 - If all runs end, it holds if no combination of process states is stuck with an undelivered message (`deadlocks`).
 
-A `Closure` is for models without buffers or control packets, and needs only the first. A `TransmissionClosure` is for
-the rest; its tables `net` call a process state with its history a *node*.
+A `Closure` is for models without buffers or control packets, and needs only the first argument. A `TransmissionClosure`
+is for the rest. In its tables `net`, a *node* is a process state with its history; it is *quiescent* if it has no
+internal step, and can receive none of the packets that it knows of.
 """
 
 from __future__ import annotations
@@ -59,9 +60,10 @@ def _check_by_transmissions(closure: TransmissionClosure) -> PropertyResult:
         return _undecided_result("a duplicate may block its channel")
     # `met` counts the violating steps, by the position of a property's bit.
     waits_needlessly = bool(closure.violations.met[NEEDLESS_DELAY.bit_length() - 1])
+    # Can a process take internal steps for ever? If so, not all runs end.
     may_idle = has_idle_cycle(space.locals, space.steps, np.zeros(int(space.locals.size[0]), np.uint8))
-    # A packet may stay behind another in its queue. With `passes_on`, a send has left out a destination, for a relay to
-    # serve.
+    # A message may fail to arrive if it stays behind another in a FIFO queue, if its sender leaves a destination to a
+    # relay (`passes_on`), or if a process restarts.
     may_be_blocked = system.channel == FIFO_DELIVERY or (system.queued and may_idle)
     may_not_arrive = closure.net.passes_on[0] or may_be_blocked or system.restarts
     may_stay_held = may_stay_buffered(space.pasts, space.sends, space.held, space.locals, space.steps)
@@ -70,8 +72,7 @@ def _check_by_transmissions(closure: TransmissionClosure) -> PropertyResult:
     if may_idle:
         return _undecided_result("a process may take internal steps for ever")
     try:
-        # The search needs to know of all pairs of nodes whether they can coexist, also of those that exchange no
-        # packet.
+        # The search must know which nodes can coexist, also among those that exchange no packet.
         return _check_by_deadlock_search(closure.link_all_frontiers())
     except (Aborted, MemoryError):
         closure.watch.reason = closure.watch.reason or OUT_OF_MEMORY

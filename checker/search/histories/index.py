@@ -3,18 +3,21 @@
 The histories engine builds no global states. It offers each *local state*, one process's state with its causal past,
 all packets that could be in transit to it in the same run. `pairing` finds those through this index.
 
-A *frontier* is a process with the newest send that it knows of each process. Two frontiers are *partners* if they can
-coexist in one global state. If Q knows that P's first message went to Q, and R knows that it went only to R, they
-belong to different runs, and Q is never offered what R sends from there. Each frontier lists its local states, the
-packets sent from it, and its partners (`coexisting`). Each send *event* lists the frontiers that know it (`told`). The
-lists of frontiers are linked through `cells`, and 0 ends a list.
+A *frontier* is a process (its `owner`) with the `newest` send *event* that it knows of each process. Two frontiers are
+*partners* if they can coexist in one global state. If Q knows that P's first message went to Q, and R knows that it
+went only to R, they belong to different runs, and Q is never offered what R sends from there. Partners know at most
+`max_sends` sends together.
 
-`numbers[e]` is the position of event e among those of its process, and `sent[e]` counts the sends up to it. They differ
-only where other steps transmit too (`transmission_pairing`). Partners know at most `max_sends` sends together. Sends
-that abstracted pasts cannot tell apart share one *representative* (`known_as`).
+The index consists of linked lists, which 0 ends. Lists of frontiers are made of `cells`; the others are linked by
+fields whose names begin with `rest`.
 
-A local state that knows as many sends as the bound allows is SATURATED, and needs no frontier. Symmetry reduction keeps
-only some of those, and a few more to test the model's symmetry (CHECK_ONLY).
+- A frontier lists its `locals`, the packets `sent` from it to each process, and its `length` partners (`coexisting`).
+- An event lists its `packets`, and the `length` frontiers that know it (`told`). `previous` is its process's last event
+  before it.
+- Causal pasts may omit details of sends. Sends that then look `alike` share one *representative* (`known_as`).
+
+The parameter `numbers` gives the position of each event among those of its process, and `sent` the number of sends up
+to it. They differ only in `transmission_pairing`, where every step that transmits a packet is an event.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -35,7 +38,7 @@ from .tables import CHECK_ONLY, SATURATED, Cells, Frontiers, Index
 from .transmission_tables import TransmissionTables
 
 AnyIndex: TypeAlias = Index | TransmissionTables
-"""The tables of either closure. Both have `frontiers`, `cells`, and `events` with `previous`, `told` and `length`."""
+"""The index for models without or with control packets and faults. Both have `frontiers`, `cells` and `events`."""
 
 
 @kernel
@@ -204,6 +207,9 @@ def frontier_after(frontiers: Frontiers, pasts: Pasts, sends: Sends, event: int)
 def index_locals(index: Index, space: SpaceTables, symmetry: Symmetry, begin: int, end: int, max_frontiers: int) -> int:
     """Index the local states `begin` to `end - 1` by frontier, except those that symmetry reduction drops.
 
+    A local state that knows as many sends as the bound allows is SATURATED, and needs no frontier. Symmetry reduction
+    keeps only some of those, and a sample of the others to test the model's symmetry (CHECK_ONLY).
+
     Stops early if cells may run out or there are `max_frontiers` frontiers. Returns the first unprocessed local state.
     """
     frontiers, cells, entries = index.frontiers, index.cells, index.locals
@@ -223,6 +229,7 @@ def index_locals(index: Index, space: SpaceTables, symmetry: Symmetry, begin: in
             needed = 2 * frontiers.size[0] + symmetry.most_sends
             if cells.size[0] + needed > len(cells.item) or frontiers.size[0] >= max_frontiers:
                 return local
+            # The step that first led to this local state began at the frontier `origin`, and received this event.
             received = entries.received[local]
             sender = frontier_after(frontiers, pasts, sends, received) if received > 0 else 0
             frontier = add_frontier(frontiers, owner, newest, sends.number, hash)
@@ -250,8 +257,8 @@ def index_events(index: Index, pasts: Pasts, sends: Sends, begin: int, end: int)
 def index_packets(index: Index, space: SpaceTables, begin: int, end: int, first_event: int) -> int:
     """Index the packets `begin` to `end - 1` by send event and by the sender's frontier.
 
-    Returns the number of *late* packets: those whose event has a representative from an earlier round, that is, before
-    `first_event`.
+    Returns the number of *late* packets: those whose representative is older than `first_event`, the first event of
+    this round of the search. They are also listed under that representative, by destination.
     """
     frontiers, entries, events = index.frontiers, index.packets, index.events
     pasts, sends, packets = space.pasts, space.sends, space.packets

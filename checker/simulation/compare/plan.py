@@ -64,6 +64,7 @@ def _load_candidate(name: str) -> LoadedModel:
 
 def choose_load(models: dict[str, LoadedModel], requested: str | None) -> str:
     """Return the requested load; by default unicast, or broadcast if a model needs it. Raises UsageError."""
+    # The loads that some model needs, each with the name of such a model.
     only = {loaded.model.load: name for name, loaded in models.items() if loaded.model.load in ("unicast", "broadcast")}
     if len(only) > 1:
         conflict = f"{only['unicast']} is made for unicast and {only['broadcast']} for broadcast"
@@ -151,7 +152,7 @@ _cached_schedule = lru_cache(maxsize=1)(generate_schedule)
 
 
 class Task(NamedTuple):
-    """One run of one model. `engine` is "kernel" or "model"."""
+    """One run of the model `loaded`, called `name`, under the workload `load`. `engine` is "kernel" or "model"."""
 
     name: str
     loaded: LoadedModel

@@ -1,7 +1,7 @@
 """Run Spark jobs so that limits and Ctrl-C can cancel them, and report their failures in one line.
 
 The search of `precede explore` uses `Jobs` for all its work on Spark. A *share* is the input of one task. While a job
-runs, a second thread watches the search's time and memory limits (`watch`), and reports progress.
+runs, a second thread watches for the time limit and Ctrl-C (`watch`), and reports progress.
 """
 
 from __future__ import annotations

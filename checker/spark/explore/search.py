@@ -12,6 +12,10 @@ so one level takes these stages:
 The *driver* is this process. A *fingerprint* is the 128-bit hash that names a state, and an *action* is the number of a
 transition out of a state. States store no parents: `find_paths_to` rebuilds a counterexample by searching each earlier
 level for a predecessor.
+
+A survey is a table of rows of several kinds, each with its main value in the column "first". A *batch* of the journal
+lists steps to compute (`STEP_KINDS`): receipts ("pairs"), and the local states whose sends ("locals") or other steps
+("others") are missing. It also lists the local states ("local") and packets ("packet") that a run has reached.
 """
 
 from __future__ import annotations
@@ -199,6 +203,7 @@ class SparkSearch(Search):
         hashes = fingerprint_states(self.initial[None], self.space, self.fingerprints.locals, self.fingerprints.packets)
         batch = vectors_to_batch(self.initial[None], hashes, self.space)
         path = self.folder.make_staging_dir("states")
+        # The column "ways" counts the transitions that lead to a state.
         table = pa.Table.from_batches([batch]).append_column("ways", pa.array([0], pa.int64()))
         write_states(table, path / "part-0.parquet")
         self.folder.commit(LevelRecord(0, 1, 0, {}, self.fingerprints.digest(), round(self.watch.seconds, 3), 1))
@@ -259,6 +264,7 @@ class SparkSearch(Search):
             expected = self.sizes[number] * self._last_transitions // self.sizes[number - 1]
             with suspend_deadlines():
                 parts = self._choose_task_count(expected + (self.states if earlier else 0))
+                # With enough local states, partition the successors by local state; otherwise by fingerprint.
                 by_newest = int(self.space.locals.size[0]) >= parts * MIN_LOCALS_PER_PARTITION
                 expansion = Expansion(self._worker_context(), parts, target, name, by_newest)
                 reports = self.jobs.shuffle(self._split_files(number, earlier), expansion)
@@ -275,6 +281,7 @@ class SparkSearch(Search):
         return max(1, min(states // MIN_STATES_PER_TASK, cores * rounds))
 
     def _split_files(self, number: int, earlier: list[int]) -> list[TaskFiles]:
+        """Deal the files of a level, and those of the `earlier` levels, out to the tasks."""
         files, others = self._state_files([number]), self._state_files(earlier)
         states = sum(self.sizes[level] for level in (number, *earlier))
         tasks = min(self._choose_task_count(states), max(1, len(files), len(others)))
@@ -288,6 +295,7 @@ class SparkSearch(Search):
         return DriverContext(self.space, self.fingerprints, self._capacity())
 
     def _worker_context(self) -> WorkerContext:
+        """Broadcast what the workers still lack, and return the handles from which they build their tables."""
         if self._setting is None:
             space = self.space
             setting = Setting(space.processes, space.words, space.system, space.script, space.rules)

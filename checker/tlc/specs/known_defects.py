@@ -65,7 +65,9 @@ CHOICES = ("$IfThenElse", "$Case", "$Pair", "$Except", "$Nop", "'")
 FUNCTIONS = ("$FcnConstructor", "$NonRecursiveFcnSpec", "$RecursiveFcnSpec")
 """`[x \\in S |-> e]`, and the two kinds of `f[x \\in S] == e`."""
 CONSTRUCTORS = ("$Tuple", "$RcdConstructor", "$SetEnumerate", "$SetOfAll", *FUNCTIONS)
+"""The operators that build a tuple, record, set or function from parts."""
 SELECTORS = ("$FcnApply", "$RcdSelect")
+"""`f[x]` and `r.field`."""
 SET_OPERATORS = ("\\union", "\\intersect", "\\")
 LAZY_SETS = ("SUBSET", "$SetOfRcds", "$CartesianProd", "$SetOfFcns")
 """The sets that TLC compares by comparing their operands."""
@@ -130,6 +132,10 @@ class _ValueFlow:
 
     It may find too much: it merges all calls of an operator, and takes a construct that it does not know to hand on
     any of its parts.
+
+    It reads the tree through `formulas`. `symbol_of(node)` is the operator, variable or parameter that a node applies,
+    `meanings(symbol)` the expressions for which that stands, and `origin(node)` the (module, name) of its definition.
+    `walk(roots, expand)` yields all nodes that `expand` leads to; by default, all parts and meanings.
     """
 
     def __init__(self, formulas: CheckedFormulas) -> None:
@@ -137,6 +143,7 @@ class _ValueFlow:
         self.nodes = list(formulas.walk(formulas.checked))
         self.inputs: dict[Node, list[tuple[Node, int]]] = defaultdict(list)
         """For a parameter or variable, the expressions that it can equal (0) or be a member of (1)."""
+        # An OpArgNode is an operator that is passed as an argument.
         passed = [symbol for node in self.nodes if node.tag == "OpArgNode" for symbol in self._list_called(node)]
         for node in self.nodes:
             self._record_inputs(node, passed)
@@ -158,6 +165,7 @@ class _ValueFlow:
             parameters = tree.follow_all(definition, "params/*/FormalParamNodeRef")
             for parameter, operand in zip(parameters, operands, strict=False):
                 self.inputs[parameter].append((operand, 0))
+        # A `bound` is the `x \in S` of a quantifier; its last child is S.
         for bound in node.iterfind("boundSymbols/bound"):
             for parameter in tree.follow_all(bound, "FormalParamNodeRef"):
                 self.inputs[parameter].append((bound[-1], 1))
@@ -170,12 +178,13 @@ class _ValueFlow:
         """
 
         def expand(part: Node) -> list[Node]:
+            """Return what a part of the left side may stand for, looking through primes, definitions and parameters."""
             symbol = self.formulas.symbol_of(part)
             if builtin := self.tree.builtin_of(part):
                 return operands_of(part) if builtin == "'" else []
             inputs = [] if symbol is None or is_variable(symbol) else self.inputs.get(symbol, [])
             meanings = [] if symbol is None else self.formulas.meanings(symbol)
-            return [*part.findall("body/*"), *meanings, *(source for source, more in inputs if not more)]
+            return [*part.findall("body/*"), *meanings, *(source for source, is_member in inputs if not is_member)]
 
         if (builtin := self.tree.builtin_of(node)) in ("=", "\\in", "\\subseteq"):
             left, right = operands_of(node)
@@ -204,8 +213,9 @@ class _ValueFlow:
     def _find_function_sets(self, start: Node, selections: int) -> set[Node]:
         """Return the expressions `[S -> T]` whose value can be in that of `start`, after so many `selections`.
 
-        A selection takes a part of a value: a member of a set, a field, or an entry of a function. For `start` = `<<[S
-        -> T]>>[1]` and no selection, the walk reaches the tuple with one, and then `[S -> T]` with none.
+        A selection takes a part of a value: a member of a set, a field, or an entry of a function. For example, the
+        value of `pair[1]` with no selection is a value of `pair` with one. If `pair == <<[S -> T], 0>>`, the tuple uses
+        up that selection, and `[S -> T]` is reached with none.
         """
         found, seen, pending = set(), set(), [(start, selections)]
         while pending:
@@ -220,8 +230,7 @@ class _ValueFlow:
         return found
 
     def _list_sources(self, node: Node, count: int) -> list[tuple[Node, int]]:
-        """Return the expressions from which a node takes its value, each with the selections that are then left to
-        make.
+        """Return the expressions from which a node takes its value, each with the selections that are then left.
 
         `count` selections are to be made from the node's own value. A selector adds one, and a constructor uses one up.
         """
@@ -231,6 +240,7 @@ class _ValueFlow:
             return []
         if builtin in CHOICES:
             return [(operand, count) for operand in operands]
+        # To compare such sets is to compare their operands. Their members are built from those of the operands.
         if builtin in LAZY_SETS or self.formulas.origin(node) == ("Sequences", "Seq"):
             return [(operand, max(count - 1, 1) if count else 0) for operand in operands]
         if builtin in CONSTRUCTORS:
@@ -238,12 +248,15 @@ class _ValueFlow:
             return [(part, max(count - 1, 0)) for part in parts]
         if builtin in SELECTORS:
             return [(operands[0], count + 1)]
+        # A union or the like is a new set, which takes only the members of its operands.
         if builtin in SET_OPERATORS:
             return [(operand, max(count, 1)) for operand in operands]
+        # `CHOOSE x \in S : p` is a member of S, and `{x \in S : p}` has members of S.
         if builtin in ("$BoundedChoose", "$SubsetOf"):
             return [(domains[-1], count + 1 if builtin == "$BoundedChoose" else max(count, 1))]
         if builtin or self.formulas.origin(node)[0] in ("Sequences", "Bags", "TLC"):  # TLC ignores their definitions
             return [(part, 0) for part in (*operands, *domains)]
+        # What is left is a LET or a label, or else a name, whose value is its definition or one of its inputs.
         if (symbol := self.formulas.symbol_of(node)) is None:
             return [(body, count) for body in node.findall("body/*")]
         sources = [(meaning, 0) for meaning in self.formulas.meanings(symbol)] + self.inputs.get(symbol, [])

@@ -34,7 +34,8 @@ from .syntax_tree import (
 
 NEGATION = "\\lnot"
 CONNECTIVES = ("=>", "$IfThenElse", "$BoundedExists", "$BoundedForall", NEGATION, *CONJUNCTIONS, *DISJUNCTIONS)
-"""The operators that leave their operands to speak of the first state, where one can make the others irrelevant."""
+"""The logical operators. An operand of theirs without `[]` or `<>` speaks of the first state only, and can make the
+others irrelevant, as P does in `P => <>Q`."""
 
 
 class Role(Enum):
@@ -132,6 +133,7 @@ class PropertyReader:
             return [Part(Role.CONSTANT, node)]
         if self._level(term) <= Level.STATE:
             return [Part(Role.STATE_PREDICATE, node)]
+        # A formula of an INSTANCE, whose constants and variables stand for other expressions.
         if node.tag == "SubstInNode":
             pairs = node.iterfind("substs/Subst")
             substituted = {tree.follow(declared): _Term(value, bindings) for declared, value in pairs}
@@ -188,7 +190,10 @@ class PropertyReader:
     def _iter_atoms(
         self, term: _Term, is_negated: bool, entered: tuple[Node, ...] = ()
     ) -> Iterator[tuple[_Term, bool]]:
-        """Yield the formulas that `CONNECTIVES` join to a temporal one, each with whether it stands negated."""
+        """Split a temporal formula at its `CONNECTIVES`, and yield each piece (*atom*) with whether it stands negated.
+
+        `P => <>Q` gives P, negated, and `<>Q`.
+        """
         builtin = self.tree.builtin_of(term.node)
         if self._level(term) < Level.TEMPORAL:
             yield term, is_negated

@@ -7,8 +7,11 @@ are kept.
 
 A *probe* is these questions about one step. The model checker TLC answers them in numbered *trials*, for which
 `probe_module` writes the TLA+. Trial 0 repeats the step, and prints the calls of each *way* to take it. Trial 1 repeats
-it without any message, and trial k + 1 without message k. A *container* is a set, bag or sequence in the state that may
-hold messages.
+it without any message, and trial k + 1 without the k-th *candidate*, a message that the step may need.
+
+A *container* is a set, bag or sequence (queue) in the state. Its `differences` say which `member` each `step` adds or
+removes (`change` is positive or negative). Of the definitions below Next, one that `is_choice` is a disjunction of its
+`choices`, and one that `assigns` gives a variable its next value itself.
 
 Nothing here affects the verdict: a step that TLC cannot repeat just has no details.
 """
@@ -34,16 +37,18 @@ from .spec_tools import Search, Tools
 from .syntax_tree import parse_module, span_of
 
 MAX_STEPS = 300
-"""No longer run is drawn as a picture."""
+"""Longer runs are not drawn as pictures, and so are not probed."""
 MAX_CANDIDATES = 100
+"""Only this many of the newest messages are tried for each step."""
 MAX_RUNS = 8
-"""An evaluation error ends TLC, which then starts again after that trial."""
+"""The most starts of TLC. An evaluation error ends it, and it then starts again after that trial."""
 PATIENCE_SECONDS = 60
 MAX_ARGUMENT = 20
+"""In the name of a step, an argument of more characters is replaced by the name of its parameter."""
 MAX_ALTERNATIVES = 3
 PRINTED_ANSWER = re.compile(r'<<\s*"precede begins",(.*?),\s*"precede ends"\s*>>', re.DOTALL)
 AS_COUNTER = r"(?:\|->|\+|==)\s*(?:Bag)?Cardinality\(\s*{0}\s*\)(?!\s*[<>=#\\*])|Cardinality\(\s*{0}\s*\)\s*\+"
-"""A variable whose size numbers the new messages. A send then needs all earlier ones, without reading any."""
+"""Matches where the size of the variable {0} numbers new messages. A send then needs all old ones, but reads none."""
 INCOMPARABLE = re.compile(r"Attempted to (?:check equality|compare)")
 
 
@@ -86,6 +91,7 @@ def _probe_steps(tools: Tools, search: Search, trace: TlaTrace, locate: Locate) 
         return trace
     # A queue shows by itself who takes a message. The candidates of a step are the members of the other containers.
     sets = [one for one in containers if not one.is_queue and (one.is_named or one.has_compound_members)]
+    # If the size of a container numbers its messages, the trials say nothing about the steps that add to it.
     counted = {one.variable for one in sets if search.workspace.mentions(AS_COUNTER.format(one.variable))}
     owners = {difference.member: one for one in sets for difference in one.differences}
     probes = []
@@ -106,6 +112,11 @@ def _probe_steps(tools: Tools, search: Search, trace: TlaTrace, locate: Locate) 
 
 
 def _may_hold_messages(container: Container, trace: TlaTrace) -> bool:
+    """Follow the user's --messages, or else guess.
+
+    A container qualifies if it is named like a channel. Unless it is named like a log (`is_store`), it also does if it
+    holds records or tuples, or is one queue for each process, from which members leave.
+    """
     if trace.hints.variable:
         return bool({container.variable, container.name} & set(trace.hints.variable.replace(" ", "").split(",")))
     is_inbox = EACH in container.path and container.is_queue and container.is_consumed
@@ -143,12 +154,13 @@ def _run_probes(tools: Tools, writer: ProbeWriter, probes: Sequence[StepProbe]) 
         # An evaluation error has ended TLC in this trial. Go on from its step, and avoid the error.
         step, trial = last_trial
         pending = [probe for probe in pending if probe.number >= step]
+        # TLC cannot compare values of different types, but it can compare their texts.
         if not writer.compares_texts and any(map(INCOMPARABLE.search, process.output.errors)):
             writer.compares_texts = True
         elif trial == 0:
             del answers[pending.pop(0).number]
         else:
-            for probe in pending if trial == 1 else pending[:1]:  # trial 1 is only a short cut
+            for probe in pending if trial == 1 else pending[:1]:  # trial 1 only saves time, so all can skip it
                 probe.skipped.add(trial)
     return answers
 
@@ -178,6 +190,7 @@ def _nest_calls(entries: Sequence[tuple[Value, ...]]) -> tuple[Call, ...]:
 
     A definition that TLC evaluated as a mere condition, and found false, has a start without an end.
     """
+    # A stack of the calls that have begun: the name of each, and the calls that have ended inside it.
     names, levels = [""], [list[Call]()]
     for name, *arguments in entries:
         if not arguments:
@@ -201,8 +214,11 @@ def _list_needed(probe: StepProbe, answer: _Answer) -> tuple[Member, ...] | None
 
 
 def _follow_choices(calls: Sequence[Call], label: str, definitions: Mapping[str, ActionDefinition]) -> list[Call]:
-    """Return the calls from the outermost to the action of the step: past TLC's own `label`, and then on while a
-    definition only chooses among others. Helpers such as Send are not reached, since their callers assign variables."""
+    """Return the chain of calls from the outermost one to the action after which the step is to be named.
+
+    It leads to `label`, TLC's own name for the step, and then on while a definition only chooses among others. So it
+    never reaches a helper such as Send, whose caller assigns variables.
+    """
     path = _find_call(calls, label) or list(calls[:1])
     # TLC sees through Prepare(b) == Send(...), but the outer name says more.
     while path[1:] and path[-2].arguments and not definitions[path[-2].name].is_choice:

@@ -66,7 +66,7 @@ def address_message(
     """
     by_index = {f"index{number}": index for number, index in enumerate(indices, 1)}
     guesses = _guess_fields(member)
-    # Each of these three lists has an entry for the sender, and then one for the receiver.
+    # Each of these three lists has an entry for the sender, and then one for the receiver, as `hints[1:]` has.
     ends, is_field = [], []
     paths = [tuple(hint.split(".")) if hint else guess for hint, guess in zip(hints[1:], guesses, strict=True)]
     for hint, path in zip((hints.sender, hints.receiver), paths, strict=True):
@@ -87,8 +87,10 @@ def address_message(
 
 
 def address_hop(member: Value, indices: tuple[Value, ...], indexing: Indexing) -> Addressed:
-    """Address a member by the indices of its queue, since its receiver field means something else, such as the end of a
-    route. That field stays in the content."""
+    """Like `address_message`, for a message whose receiver field means something else, such as the end of a route.
+
+    The indices of its queue give the receiver of this hop, and that field stays in the content.
+    """
     path, _ = _guess_fields(member)
     named = _select_field(member, path) if path and len(indices) == 1 else None
     sender, receiver = _complete_ends(None if isinstance(named, frozenset) else named, None, indices, indexing)
@@ -147,7 +149,8 @@ def _complete_ends(
         return sender, receiver
     if len(indices) == 1 and indexing is Indexing.SENDER_LAST and receiver is None:
         return indices[0] if sender is None else sender, None
-    if len(indices) == 2 and receiver is None and sender not in indices:  # a sender field names the first origin
+    # If the sender field is neither index, it names where the message began, and the indices are the ends of this hop.
+    if len(indices) == 2 and receiver is None and sender not in indices:
         first, second = indices
         return (second, first) if indexing is Indexing.SENDER_LAST else (first, second)
     if receiver is None:

@@ -22,13 +22,14 @@ from .tla_trace import TlaTrace, changed_variables
 OTHERS = "(others)"
 """The line for all steps that belong to no process, role or argument."""
 PROCESS_PARAMETER = re.compile(r"(?i:self|[pqijn]|pid|node|proc|process|rm|acc|server|replica|client|src|sender|from)|")
-"""The names of parameters that usually stand for a process, or no name. The next pattern has those for data."""
+"""The names of parameters that usually stand for a process. The empty name matches too."""
 VALUE_PARAMETER = re.compile(r"(?i:[dvxmk]|val|value|msg|cmd|key|data|text|op)\d*")
+"""The names of parameters that usually stand for data."""
 PARTY_PARAMETER = re.compile(
     r"(?i:[acijlnpqrsw]\d*|[cp]?id|rm|src|from|self"
     r"|.*(?:node|proc|serv|client|acc|propos|learn|lead|repl|send|recv|receiv|coord|work|peer|party|partic|user|host).*)"
 )
-"""A name in such a parameter is a party even if it has no variables. In any other it may be data."""
+"""The parameters whose argument, such as n1, is taken for a party even if no table has an entry for it."""
 ROUND_PARAMETER = re.compile(r"(?i:b|bal|ballot|r|rnd|round|term|view|epoch)")
 BALLOT_PARAMETER = re.compile(r"(?i:b|bal|ballot)")
 """In Paxos, a ballot stands for its leader."""
@@ -44,14 +45,17 @@ class _Changes(NamedTuple):
 
 
 class Actors:
-    """The actors of a run's steps, which count from 1. `processes` are the indices of the processes' variables.
+    """The evidence on who takes each step of a run. Steps count from 1, and processes are given by their names.
 
-    `channels` are the paths of the containers that may hold messages. `addresses` are the processes that those name.
+    A *path* leads to a part of the state: a variable, then fields or indices, with EACH for any index. `channels` are
+    the paths of the containers that may hold messages, and `addresses` the processes that those name. `processes` adds
+    the indices of all tables. `by_state` is the best guess, then `by_argument`; `name_outsider` is for other parties.
     """
 
     def __init__(self, trace: TlaTrace, channels: Collection[tuple[str, ...]], addresses: set[str]) -> None:
         self.trace, self.channels, self.addresses = trace, set(channels), addresses
         steps = range(1, len(trace.states))
+        # The (parameter, value) pairs of each step's action.
         self._arguments = {step: trace.list_arguments(step) for step in steps}
         self._tables = self._find_tables()
         self.processes = addresses.union(*self._tables.values())
@@ -64,8 +68,8 @@ class Actors:
         """The parameters that have held the actor of some step, as its changes show it."""
         roles = {step: find_role(trace, step) for step in steps}
         self._global_roles = {roles[step] for step in steps if self._changes[step].is_global} - {""}
-        """The roles whose steps change only global variables, and which are therefore none of the processes."""
         self._global_roles -= {roles[step] for step in steps if self._changes[step].processes}
+        """The roles whose steps change only global variables, and which are therefore none of the processes."""
 
     def by_state(self, step: int) -> str:
         """Return the process whose variables change in a step; "" if there is none, or no single one."""
@@ -98,7 +102,10 @@ class Actors:
         return ""
 
     def name_outsider(self, step: int, excluded: str = "") -> str:
-        """Return the line for a step that changes no process, never `excluded`; "" if it may be some process's step."""
+        """Return the name of the party that takes a step which changes no process; "" if it may be some process's step.
+
+        It is an argument other than `excluded`, as in "n1" or "ballot=2"; else the action's role; else OTHERS.
+        """
         if self._changes[step].processes:
             return ""
         role = find_role(self.trace, step)
@@ -113,6 +120,7 @@ class Actors:
                 return str(value)
             if type(value) is int and any(one.fullmatch(parameter) for one in (ROUND_PARAMETER, PARTY_PARAMETER)):
                 return f"{parameter}={value}"
+        # A step that is called just Next, and changes only channels, may be anybody's.
         is_anonymous = Effect.UNKNOWN in list_effects(self.trace, step) and not self._changes[step].is_global
         return role or ("" if is_anonymous else OTHERS)
 
@@ -127,7 +135,8 @@ class Actors:
             domain = _domain(value)
             if not domain or domain != _domain(later):
                 return False
-            # TLC prints a function of strings like a record.
+            # TLC prints a function of strings like a record. So a record is a table only if its fields look like
+            # processes or, where no message names any, if another variable has the same fields.
             has_names = domain & known or all(map(NUMBERED_NAME.fullmatch, domain))
             return not is_record(value) or bool(has_names) or (domains[domain] > 1 and not self.addresses)
 
@@ -144,6 +153,7 @@ class Actors:
         return tables
 
     def _find_changes(self, step: int) -> _Changes:
+        """Attribute each change of a step to the owner of a table's entry, or else call it global."""
         before, after = self.trace.states[step - 1 : step + 1]
         changed: dict[tuple[str, ...], set[str]] = {}
         is_global = False
@@ -161,8 +171,12 @@ class Actors:
         return _Changes(frozenset().union(*(named or changed.values())), is_global)
 
     def _find_owner(self, step: int, domain: frozenset[str], keys: Sequence[str]) -> str:
-        """Return the process to which a changed entry belongs: its first key, unless the action is that of a process
-        of another kind. Then it is that process if the entry has it as a later key, as in state[slot][acceptor]."""
+        """Return the process to which a changed entry of a table belongs, or "". `keys` lead to it from the table.
+
+        That is usually its first key. But in Accept(a), the entry state[slot][a] is a's: the action has an argument
+        that is *foreign* to the table's `domain`, and a later key names it. If none does, and such an argument is a
+        known process, the entry has no owner.
+        """
         arguments = {name_of(value): parameter for parameter, value in self._arguments[step]}
         if not keys or keys[0] in arguments or domain & self.addresses:
             return keys[0] if keys else ""
@@ -177,6 +191,7 @@ class Actors:
         if old == new or any(len(channel) == len(path) for channel in around):
             return
         olds, news = _entries(old), _entries(new)
+        # Three parts reach any process's entry (variable, field, process). Go deeper only to leave out a channel.
         if (len(path) > 2 and not around) or not olds or olds.keys() != news.keys():
             yield path
             return

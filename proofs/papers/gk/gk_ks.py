@@ -3,14 +3,15 @@
 Semantic order delivers a message only after those on which its send *depends*, not after its whole causal past. A log
 lists, for each known message, the destinations that it must still reach. Each process has two: LOG for its causal past,
 and PREV for the part that receivers must wait for. Example: P1 sends a to P2, which enters LOG. If its next send b
-depends on a (the test g1), PREV becomes LOG, and b tells its receiver that a must come first at P2.
+depends on a (the test g1), PREV becomes LOG, and b tells its receiver that a must come first at P2. A message
+carries both logs of its sender, as SP (PREV) and SL (LOG).
 
 The second theorem says what a copy (a message to one destination) must wait for under semantic order in any protocol.
 Both theorems are ours; they answer a suggestion in Section 3.2 of Gambhire and Kshemkalyani.
 
-The number of processes and the outcome of g1 are arbitrary. MCV is the last send of a process at which g1 was true.
-Each channel delivers in order, so a comparison with the model's delivery counter becomes a test whether a message is
-delivered.
+The number of processes and the outcome of g1 are arbitrary. The paper's vector MCV, which bounds what a send may
+depend on, appears here as the last send of a process at which g1 was true. Each channel delivers in order, so a
+comparison with the model's delivery counter becomes a test whether a message is delivered.
 
 Notation:
 
@@ -177,9 +178,11 @@ def receive(s: GKKS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
 
 
 def facts_of_log(s: GKKS, name: str, owner: z3.ExprRef, has_log: z3.BoolRef) -> list[tuple[str, z3.BoolRef]]:
-    """Return the Propagation Constraints of KS for a log: it lists d for a known message to d unless that message is
-    delivered, or is covered by a known message to d that follows it in the `enforced` order. `has_log` is the condition
-    under which the owner has the log."""
+    """Return what a log must contain (the Propagation Constraints of KS), whenever `has_log` says that it exists.
+
+    It lists d for each known message to d, unless that message is delivered or *covered*: a known message to d follows
+    it in the `enforced` order, and so waits for it.
+    """
     knows, D = s.log(name, owner)
     covers = And(knows(n), s.enforced(m, n), dest(n, d))
     left_out = And(has_log, knows(m), dest(m, d), Not(D(m, d)), Not(s.has(d, m)))

@@ -168,7 +168,8 @@ def same_as_bss(steps: Steps) -> Iterable[Condition]:
     # In BSS, V is the vector clock of a process. The timestamp T of a message also counts that message.
     vector = If(a == sender(M), bss.S.T(M, a) - 1, bss.S.T(M, a))
     pairs = [("O_M", S.O(M, a), "T", vector), ("LOG", S.LOG(p, a), "V", bss.S.V(p, a))]
-    # Equality is proved as two inequalities, so each pair is taken in both directions.
+    # Each pair has the name and the value of a clock of KS, then those of BSS. Equality is proved as two inequalities,
+    # so each is also taken with its sides exchanged.
     for left, clock, right, other_clock in [*pairs, *((r, t, l, o) for l, o, r, t in pairs)]:
         given = (*KS_CLOCK_FACTS, *BSS_CLOCK_FACTS, S.pasts.sent(M), clock >= 1)
         last_is_M1 = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == clock)

@@ -111,6 +111,7 @@ class Effects:
     """What the code of one model may change. The constructor raises NotAnalysable."""
 
     def __init__(self, reachable: ReachableObjects) -> None:
+        # `reachable` has the `functions` and `classes` of the model, and the objects of the `library` that they use.
         self.scopes = [*{id(source.function): Scope(source) for source in reachable.functions}.values()]
         """One scope for each function that the model can reach."""
         self.function_names = {scope.function.__name__ for scope in self.scopes}
@@ -138,7 +139,8 @@ class Effects:
             or _has_inexact_values(reachable)
             or any(_catches_or_rounds(node) for scope in self.scopes for node in scope.nodes)
         )
-        """Whether a loop without effects can be recognised, and hides its order."""
+        """Whether any loop can be order-free. If not, the code has hidden effects, or may round numbers or catch
+        exceptions, so that even a loop without visible effects could show its order."""
 
     def _find_impure_functions(self) -> None:
         """Add the functions with an effect to `_impure`, and then their callers, until there are no more."""
@@ -209,7 +211,7 @@ class Effects:
         return False
 
     def is_known(self, scope: Scope, callee: ast.AST) -> bool:
-        """Return whether the name of what is called tells whether it has an effect."""
+        """Return whether the analysis can tell what `callee` is. It cannot for a function that is in a variable."""
         if (value := scope.resolve(callee)) is not UNKNOWN:
             if getattr(value, "__name__", "") in ("accumulate", "groupby", "starmap"):  # these call an argument
                 return False
@@ -524,12 +526,12 @@ def assigned_value(node: ast.AST) -> ast.expr | None:
 
 
 def is_label_code(node: ast.AST) -> bool:
-    """Return whether a statement was inserted to measure label coverage."""
+    """Return whether a statement is not the model's, but was inserted to count which labelled statements run."""
     return hasattr(node, "measures_coverage")
 
 
 def walk(root: ast.AST) -> Iterator[ast.AST]:
-    """Yield the nodes of a tree that run: not annotations, label coverage, or the decorators of the root."""
+    """Yield the nodes of a tree that run: not annotations, inserted statements, or the decorators of the root."""
     nodes = [root]
     for node in nodes:
         yield node

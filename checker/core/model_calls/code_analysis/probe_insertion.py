@@ -222,12 +222,15 @@ class _ProbePlanner:
         """Plan a call that shows little or nothing of its argument's order; return False for any other call."""
         scope, node, only = self._scope, call.node, call.only_argument
         keys = [keyword.value for keyword in node.keywords if keyword.arg in ("key", None)]  # None stands for `**`
+        # `set(items)` or `a.union(items)`: a comprehension among the arguments needs no probe.
         if scope.calls(node, set, frozenset) or (call.function is UNKNOWN and call.name in self._unordered_methods()):
             self._consumer_probes |= dict.fromkeys(map(id, node.args))
         elif scope.calls(node, any, all, sum) and isinstance(only, Comprehension) and not node.keywords:
+            # `any`, `all` and `sum` hide the order of a comprehension, except that a sum of floats is rounded.
             is_rounded = call.function is sum and not self._effects.has_exact_sums
             self._consumer_probes[id(only)] = probes.ordered if is_rounded else None
         elif scope.calls(node, sorted, min, max) and only and self._shows_only_ties(keys):
+            # These are replaced by versions that record the order only if two items tie.
             replacement = {"sorted": probes.sort, "min": probes.minimum, "max": probes.maximum}[call.name]
             self._edit(node.func, lambda _: _constant(replacement))
             self._probe_all(keys, probes.ordered)
@@ -334,9 +337,11 @@ class _ProbePlanner:
     def _plan_short_circuit(self, call: ast.AST, generator: ast.GeneratorExp) -> Any:
         """Plan what follows if this call of `any` or `all` stops early, and return the probe for the iterables.
 
-        A simple generator is then evaluated on all its items, which costs less than to repeat the model's call.
+        A skipped item might have raised an exception. A simple generator is therefore evaluated again on all its items,
+        which costs less than to repeat the model's call. For any other, the early stop is recorded.
         """
         is_simple = len(generator.generators) == 1 and all(map(self._is_simple, [*walk(generator)][1:]))
+        # `any(g)` becomes `any(g) and on_early_stop`, and `all(g)` becomes `all(g) or not on_early_stop`.
         on_early_stop = _call(probes.left_early)
         if is_simple:
             copy = deepcopy(generator)

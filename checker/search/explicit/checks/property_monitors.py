@@ -7,10 +7,16 @@ computed, and sets their bits. `GlobalMonitor` evaluates the properties that spa
 property reads (`needs`), and count its evaluations as `Evidence`: a property that was never evaluated must not be
 reported to hold.
 
-A *local state* is the number of a model state with its causal past, and a *timeline* the number of one process's list
-of events. TotalOrder says that processes deliver common messages in the same order, and Agreement that a message
-delivered at one destination reaches all live ones. A state is *quiescent* if only faults and optional sends can happen
-in it. A *signal* is a control message, and a *joint step* changes all processes at once.
+The search knows everything by its index in the tables of `space`, and the `decoder` gives the Python values:
+
+- A *local state* is a state of the model (`locals.model`, or CRASHED_ID) with a causal `past`. The `timeline` of a past
+  is the list of its process's own events.
+- A packet is the model's own packet (`copy`) with its send `event`, which is 0 for a *signal* (a control message).
+- A step leads to the local state `next`, transmits `length` packets (in `local_packets`, from `first` on), and links to
+  the model's next `alternative` (-1: none). A *joint step* changes all processes at once.
+
+TotalOrder says that processes deliver common messages in the same order, and Agreement that a message delivered at one
+destination reaches all live ones. A state is *quiescent* if only faults and optional sends can happen in it.
 """
 
 from __future__ import annotations
@@ -91,7 +97,8 @@ class GlobalMonitor:
         self.items = {bits[property_name(item)]: item for item in properties if is_global(item)}
         self.pending: set[int] = set()
         self._max_senders = 0
-        """The most senders among two or more messages that two processes have both delivered, until it exceeds 1."""
+        """How much TotalOrder had to compare: 0 if no two processes shared two messages, 1 if those always had one
+        sender, and more otherwise."""
         self._cache: dict[int, dict[bytes, int]] = {bit: {} for bit in self.items}
         """For each property, and each combination of the values that it reads: 0, its bit, or FAILED."""
         self._sequences: dict[tuple[tuple[Message, ...], frozenset[int]], int] = {}
@@ -214,7 +221,8 @@ class SignalChecks:
 class PropertyMonitor:
     """Evaluates a user's properties on new local states, packets and steps, once for each distinct argument list.
 
-    Some of these may be in no run. So an exception becomes the flag FAILED, if the search defers failures.
+    Some of these are computed ahead, and may be in no run. So a search may `defer` the exception of a property: it
+    then only sets the flag FAILED, which counts once a run gets there.
     """
 
     def __init__(self, decoder: Decoder, properties: Properties) -> None:
@@ -321,13 +329,18 @@ class PropertyMonitor:
         self._packets = int(space.packets.size[0])
 
     def check_new_steps(self, missing: MissingSteps) -> None:
-        """Check the newly computed local steps, with their local states and packets."""
+        """Check the steps that the search had listed as `missing` and that are now computed, with what they lead to.
+
+        `missing` has receipts as (local state, packet) `pairs`, the `locals` that send, and the `others` that take
+        internal steps or suffer faults.
+        """
         self.check_new_objects()
         known = self.space.known_steps
         for local, packet in missing.pairs[: missing.pair_count[0]].tolist():
             self._check_step(local, packet, int(known.values[find_slot(known.keys, pair_key(local, packet))]))
         senders, others = missing.locals[: missing.local_count[0]], missing.others[: missing.other_count[0]]
         self.check_sends_and_internals(senders, others)
+        # A new joint step violates whatever one of its next local states violates.
         joint = self.space.joint_steps
         new, self._joint_steps = slice(self._joint_steps, int(joint.size[0])), int(joint.size[0])
         for after in joint.next[new].T:
@@ -343,7 +356,9 @@ class PropertyMonitor:
                 space.steps.flags[fault] |= space.locals.flags[space.steps.next[fault]]
         for local in senders.tolist():
             process = int(space.pasts.owner[space.locals.past[local]])
+            # The model numbers its messages from 1 again after a restart; `earlier` counts those before it.
             number = int(space.locals.sent[local] - space.locals.earlier[local]) + 1
+            # `choices` has the destination sets that a process may choose, padded with -1.
             for choice, dests in enumerate(space.choices[process].tolist()):
                 if dests >= 0 and (space.scenario is None or choice == space.scripted_choice(local)):
                     message = Message(process + 1, number, space.sets[dests])
@@ -373,6 +388,7 @@ class PropertyMonitor:
             step = int(space.steps.alternative[step])
 
     def _state_arguments(self, number: int) -> Arguments:
+        """Return the arguments for a property of this local state. The next two methods do so for packets and steps."""
         locals_, pasts = self.space.locals, self.space.pasts
         model, past = int(locals_.model[number]), int(locals_.past[number])
         process = int(pasts.owner[past]) + 1

@@ -1,14 +1,15 @@
 """Kernels (compiled functions) that compute the successors of a state under partial-order reduction.
 
 `expand_reduced` is the entry point: it lists a state's enabled actions (`list_moves`), and takes them (`take_moves`).
-In each successor it *absorbs* the packets whose receipt changes nothing: it receives them at once (`absorption`).
-Faults are taken only where they matter; docs/internals/reduction.md has the argument.
+Two things make the states fewer (docs/internals/reduction.md has the argument). First, a packet whose receipt changes
+nothing, such as a repeated acknowledgement, is *absorbed*: received at once, within the same transition. Second, faults
+are postponed until they matter:
 
 - A packet is lost only to unblock its FIFO queue or to make a state stuck.
 - On an unordered channel a packet is duplicated only as it is received: the action that duplicates it also receives it.
-- A crash that cuts a step short follows that step at once, in the same transition. `cut` is the bit mask of the step's
-  packets that are never transmitted. So the stored local states need not remember the packets of their last step
-  (`StepUses.after`).
+- A crash that keeps some packets of a step from leaving (*cuts* them off) follows that step in the same transition.
+  `cut` is the bit mask of these packets. So a stored local state need not remember the packets of its last step, and
+  `search.uses.after[step]` is the next local state without them.
 
 A `row` is a state vector: the local state of each process, and from index `head` on the `count` packets in transit.
 `number` is its index in `search.states`. A `step` is the index of one process's cached reaction in `space.steps`; if it
@@ -67,7 +68,7 @@ from .reduced_tables import ALL_EDGES, NO_STEP, TAKEN, UNDELIVERED_EDGES, Moves,
 
 @inlined
 def intern_state(states: ReducedStates, parent: int, action: int, cut: int) -> int:
-    """Intern the state vector that was written at index `size`, and return its number."""
+    """Return the number of the state vector that was written at index `size`. Keep it there only if it is new."""
     new = states.size[0]
     hash = np.uint64(0)
     for place in range(states.row.shape[1]):
@@ -91,7 +92,10 @@ def intern_state(states: ReducedStates, parent: int, action: int, cut: int) -> i
 
 @inlined
 def list_move(moves: Moves, place: int, step: int, process: int, index: int, fault: int) -> None:
-    """Append a move; see `Moves`."""
+    """Append a move, in which `process` takes `step` on the packet at `index`, and which uses up a `fault`.
+
+    NO_STEP, NO_PACKET and NO_FAULT stand for none.
+    """
     new = moves.size[0]
     moves.place[new] = place
     moves.step[new] = step
@@ -187,7 +191,7 @@ def can_get_stuck(space: SpaceTables, scratch: Scratch, row: Int32s, count: int)
             spare_losses -= 1
             if spare_losses < 0 or is_crash_notice(space, row[system.head + index]):
                 return False
-            if system.queued and is_followed(space, row, count, index):  # its loss is a transition
+            if system.queued and is_followed(space, row, count, index):  # `list_packet_moves` explores this loss
                 return False
     return True
 
@@ -270,7 +274,8 @@ def take_step(
 ) -> int:  # fmt: skip
     """Store the successors of a state by one alternative of a move: the whole step, and each crash within it.
 
-    Return how many transitions they are; -1 if any lacks.
+    Return the number of these transitions, or -1 if a local step is missing or the state vector is too short. With
+    `is_recorded`, they are also added to `search.edges`.
     """
     states, edges = search.states, search.edges
     row = states.row[number]
@@ -299,6 +304,7 @@ def take_step(
 @kernel
 def list_pending(space: SpaceTables, search: ReducedTables, row: Int32s) -> int:
     """Return the bits of the liveness properties that are violated if a run stays among states like `row`."""
+    # DEADLOCK is the bit of Delivery. `rules.agreement` is that of Agreement, or 0 if that is not checked.
     bits = DEADLOCK if has_undelivered(space, row) else 0
     if search.rules.agreement != 0 and has_disagreement(space, row):
         bits |= search.rules.agreement
@@ -307,9 +313,10 @@ def list_pending(space: SpaceTables, search: ReducedTables, row: Int32s) -> int:
 
 @inlined
 def take_moves(space: SpaceTables, search: ReducedTables, number: int, count: int) -> int:
-    """Store the successors of a state by its listed moves. Return how many transitions they are; -1 if any lacks."""
+    """Store the successors of a state by all its listed moves. The result is as in `take_step`."""
     moves, recorded, row = search.moves, search.rules.edges, search.states.row[number]
     transitions, is_complete = 0, True
+    # The graph of transitions is kept in full, only where a liveness property is still unmet, or not at all.
     is_recorded = recorded == ALL_EDGES or (recorded == UNDELIVERED_EDGES and list_pending(space, search, row) != 0)
     for move in range(moves.size[0]):
         action, step = moves.place[move] * MAX_ALTERNATIVES, moves.step[move]
@@ -330,12 +337,14 @@ def expand_reduced(space: SpaceTables, search: ReducedTables, numbers: Int32s) -
         row = search.states.row[number]
         count = count_packets(row, space.system.head)
         first_edge, transitions = search.edges.size[0], -1
+        # The tables must have room for all successors and edges of one more state.
         has_room = search.states.size[0] <= search.last_start and first_edge <= search.last_edge
         if has_room and list_moves(space, search, row, count):
             record_needless_delays(space, search.found, search.scratch, row, number, count)
             if can_get_stuck(space, search.scratch, row, count):
                 record_bits(search.found, list_pending(space, search, row), number, -1)
             transitions = take_moves(space, search, number, count)
+        # Absorption did not end, since each absorbed packet brought on another.
         if rules.is_endless[0]:
             return
         if transitions >= 0:

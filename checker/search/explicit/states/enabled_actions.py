@@ -2,15 +2,17 @@
 
 `row` is the state vector: the number of each process's local state, then the packets in transit. A *local step* is one
 process's reaction to a send, a packet or an internal event; a *joint step* changes all processes at once. A *slot* is a
-message's bit in a mask of 64-bit words. WAITS means that the model cannot receive the packet yet.
+message's bit in a mask of 64-bit words. WAITS means that the model cannot receive the packet yet, and WAITS_NEEDLESSLY
+that it refuses although causal order allows the delivery. `pasts.known[past, d]` is the mask of the messages to d in a
+causal past, and `pasts.own[past]` that of the messages which its process has delivered.
 
 The model is not called here. Its reactions are cached, and the `look_up_*` kernels find those that a state needs. If Q
 has never been offered the packet x in its present local state, that pair goes into `missing`; Python then calls the
 model, and the search tries the state again. A FIFO channel (a *queue*) offers a packet only if all packets ahead of it
 wait; under FIFO_DELIVERY, only if there are none.
 
-Only the receipts that the channel offers are listed as missing, so the model gets no call that no run makes. What else
-a state must know is listed as a *query*, which `speculative_calls` answers without building a step.
+Only the receipts that the channel offers are listed as missing, so the model gets no call that no run makes. Whether a
+packet further back in a queue would be refused is listed as a *query*, which Python answers without building a step.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -30,6 +32,7 @@ from ..storage.step_tables import MissingSteps
 from ..storage.tables import CRASHED_ID, UNKNOWN, IntMap, SpaceTables, find_slot, mix, pair_key
 from .state_vectors import CRASHES, RESTARTS, Scratch, faults_used
 
+# No index in this module is negative, which lets the compiler emit faster code.
 NEGATIVE_INDICES = False
 
 UNORDERED = 0
@@ -204,6 +207,7 @@ def has_undelivered(space: SpaceTables, row: Int32s) -> bool:
     """Return whether some message is undelivered at a destination that has not crashed."""
     system, pasts, locals = space.system, space.pasts, space.locals
     for process in range(system.processes):
+        # With --partial-sends, a message that only crashed processes know need not be delivered.
         if system.partial_sends and locals.model[row[process]] == CRASHED_ID:
             continue
         past = locals.past[row[process]]

@@ -2,8 +2,9 @@
 
 If two states share a fingerprint, the search misses one of them. `omission_probability` bounds that risk.
 
-The breadth-first search splits each level into two *halves* by the top bit of the fingerprint. A *state vector* is a
-global state as integers. Its *orbit* is the set of states that differ from it only by a permutation of processes.
+A *level* has the states at one depth of the breadth-first search, and is split into two *halves* by the top bit of the
+fingerprint. A *state vector* is a global state as integers. Its *orbit* is the set of states that differ from it only
+by a permutation of processes.
 
 `hash_compaction` calls `insert_new_states` for each block of successors. A successor whose fingerprint is in the set is
 dropped. Any other is added, and its vector goes into `NewStates`, from where it is written to a file.
@@ -27,16 +28,16 @@ class FingerprintSet(NamedTuple):
     """A set of fingerprints (never 0), by open addressing."""
 
     names: Words  # the slots; 0 marks a free one
-    size: Int64s
+    size: Int64s  # the count, in an array of one element, which compiled code can change
 
 
 class NewStates(NamedTuple):
     """Newly discovered state vectors, each preceded by the size of its orbit under process symmetry."""
 
-    row: Int32s  # (1 + length of a state vector)
-    origin: Int32s  # (2): the parent and the action
-    size: Int64s
-    returns: Bools  # (1): set if a step led to the current or an earlier level
+    row: Int32s  # [state]: the size of its orbit, then its vector
+    origin: Int32s  # [state]: its parent, and the number of the transition (action) from there
+    size: Int64s  # [0]: how many states there are
+    returns: Bools  # [0]: set if a step led to the current or an earlier level
 
 
 def new_fingerprint_set(capacity: int) -> FingerprintSet:
@@ -112,8 +113,8 @@ def insert_new_states(
     """Add to `fresh` the successors that belong to `half` and were not visited before, and add them to `seen`.
 
     `seen` has the fingerprints of the level being filled, and `earlier` those of previous levels. `orbits` has the size
-    of each successor's orbit. The parents of the successors are numbered within their block: entry i of half h, which
-    has the number 2 i + h, is entry `offsets[h]` + i of that half of the level.
+    of each successor's orbit. State i of half h has the number 2 i + h. The successors count their parents from the
+    start of the block, which is at `offsets[h]` in half h; `fresh` counts them from the start of the level.
     """
     for index in range(successors.size[0]):
         fingerprint = successors.hash[index]

@@ -9,7 +9,9 @@ are in transit. Sorting gives equal states equal vectors. The hash is a sum with
 that edits a vector returns the change of the hash, and the caller adds it to the hash of the parent.
 
 `head` is the index of the first packet. A *local state* is one process's model state with its causal past, and a *local
-step* is that process's reaction to an event. An *action* is the number of a transition.
+step* is that process's reaction to an event. An *action* is the number of a transition. A crash may *cut off*
+packets of the process's last step, so that they never leave. A `size` is an array of one element, which a kernel can
+change.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -27,6 +29,7 @@ from ..storage.settings import SystemConfig
 from ..storage.step_tables import MissingSteps
 from ..storage.tables import CRASHED_ID, LocalSteps, Packets, Pool, SpaceTables, mix
 
+# No index in this module is negative, which lets the compiler emit faster code.
 NEGATIVE_INDICES = False
 
 FAULT_BITS = 7
@@ -185,7 +188,7 @@ def cut_packets(space: SpaceTables, row: Int32s, first: int, count: int, cut: in
 
 @kernel
 def may_be_cut(packet: int, crash: int, steps: LocalSteps, local_packets: Pool) -> bool:
-    """Return whether the step `crash` of a live process may cut off this packet; see `build_crash`."""
+    """Return whether the step `crash` of a live process may cut off this packet. It lists those negated."""
     for item in range(steps.first[crash], steps.first[crash] + steps.length[crash]):
         if local_packets.items[item] == -packet:
             return True
@@ -215,7 +218,7 @@ def transmit(space: SpaceTables, missing: MissingSteps, row: Int32s, step: int) 
 def set_local(space: SpaceTables, row: Int32s, process: int, before: int, after: int) -> Word:
     """Move a process from the local state `before` to `after`; return the change of the state's hash.
 
-    The caller passes `before`, since reading it from a fresh copy would have to wait until that is written.
+    The caller passes `before`, since `row` has just been copied, and reading it back would stall the processor.
     """
     row[process] = after
     mark_reached(space.locals.reached, after)
@@ -264,7 +267,7 @@ def start_successor(row: Int32s, successors: Successors) -> Int32s:
 
 @inlined
 def start_without_packet(row: Int32s, index: int, successors: Successors) -> Int32s:
-    """Like `start_successor` and `remove_packet`. Reading the copy would have to wait until it is written."""
+    """Like `start_successor` and then `remove_packet`, but faster, since it never reads the fresh copy."""
     new = start_successor(row, successors)
     new[index : len(row) - 1] = row[index + 1 :]
     new[len(row) - 1] = 0

@@ -4,9 +4,19 @@ A state (`row`) lists the local state of each process, then the packets in trans
 *local step*, the reaction of one process: if Q in local state b receives packet x, goes to c and transmits y, then [a,
 b, x] becomes [a, c, y]. Where the model may react in several ways, each way is an *alternative*.
 
-A transition is recorded as an *action*, which has a *place* (see `actions`). The kernels read the tables in `space`,
-and write into `buffers`. They get a state as `row`, with its `number` in the search, its `count` of packets, and its
-hash `base`.
+A transition is recorded as an *action*, `place * MAX_ALTERNATIVES + alternative`. The *place* numbers what happens,
+such as "Q sends to its second destination set" or "the first packet is lost". A step's `flags` are the bits of the
+properties that it violates; `record_bits` keeps the first violation of each.
+
+The functions get a state as `row`, with its `number` in the search, its `count` of packets (from index `system.head`
+on), and its hash `base`. They write into `buffers`, and read the tables in `space`:
+
+- `steps`: a step leads to the local state `next`, transmits `length` packets (in `local_packets`, from `first` on), and
+  links to its next `alternative` (-1: none).
+- `locals`: a local state has `sent` so many messages, and has the steps `sends`, `internal` and `fault` (its crash or
+  restart).
+- `packets`: a packet goes `to` a process, and belongs to a send `event` (0 for a *signal*, a control message).
+- `system` has the bounds, and `script` the scenario, if any, which prescribes the sends and some orders of arrival.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -72,6 +82,7 @@ from .state_vectors import (
     use_fault,
 )
 
+# No index in this module is negative, which lets the compiler emit faster code.
 NEGATIVE_INDICES = False
 
 CACHED_SLOTS = 1 << 14
@@ -141,7 +152,10 @@ def add_alternatives(
 
 @inlined
 def add_receives(space: SpaceTables, buffers: ThreadBuffers, row: Int32s, number: int, count: int, base: Word) -> None:
-    """Add the successors by the receipts that the channel and the scenario allow."""
+    """Add the successors by the receipts that the channel and the scenario allow.
+
+    For each packet, `scratch.status` has the step that receives it, and `scratch.allowed` whether that is enabled.
+    """
     system, scratch = space.system, buffers.scratch
     for index in range(count):
         if not scratch.allowed[index]:
@@ -291,13 +305,17 @@ def add_joint_steps(space: SpaceTables, buffers: ThreadBuffers, row: Int32s, num
 def add_process_fault(
     space: SpaceTables, buffers: ThreadBuffers, row: Int32s, number: int, base: Word, process: int, kind: int
 ) -> None:
-    """Add the successors by the crash or the restart (`kind`) of a process: one for each set of packets cut off."""
+    """Add the successors by the crash or the restart (`kind`) of a process.
+
+    A crash may *cut off* packets of the process's last step, so that they never leave: each subset gives a successor.
+    The crash step lists these packets first, negated, and then the *notices* that tell the other processes of it.
+    """
     system, steps, items = space.system, space.steps, space.local_packets.items
     place = (system.places.crash if kind == CRASHES else system.places.restart) + process
     step = space.locals.fault[row[process]]
     first, end = steps.first[step], steps.first[step] + steps.length[step]
     cuttable = 0
-    while first + cuttable < end and items[first + cuttable] < 0:  # see `build_crash`
+    while first + cuttable < end and items[first + cuttable] < 0:
         cuttable += 1
     for cut in range(1 << cuttable):
         new = start_successor(row, buffers.successors)
@@ -330,7 +348,7 @@ def add_packet_faults(
         sender = space.packets.channel[packet] // system.processes
         crash = space.locals.fault[row[sender]]
         if system.partial_sends and may_be_cut(packet, crash, space.steps, space.local_packets):
-            # The packet has left, so its step can no longer be cut short; see `build_crash`.
+            # The packet has left, so a crash can no longer cut it off. Step `crash + 1` makes the sender forget it.
             hash += set_local(space, new, sender, row[sender], space.steps.next[crash + 1])
         add_successor(successors, hash, number, (place + DUPLICATION) * MAX_ALTERNATIVES)
     if faults_used(row, system, LOSSES) < system.losses:
@@ -363,11 +381,11 @@ def add_others(space: SpaceTables, buffers: ThreadBuffers, row: Int32s, number: 
 def record_needless_delays(
     space: SpaceTables, found: FirstViolations, scratch: Scratch, row: Int32s, number: int, count: int
 ) -> None:
-    """Record it if a packet in transit waits needlessly, or a process holds back a message needlessly."""
+    """Record it if a message waits, in transit or at its process, although causal order allows its delivery."""
     for index in range(count):
         if scratch.status[index] == WAITS_NEEDLESSLY:
             record_bits(found, NEEDLESS_DELAY, number, -1)
-    if not space.system.direct:  # a direct model holds no messages
+    if not space.system.direct:  # a direct model has no buffers
         for process in range(space.system.processes):
             record_bits(found, space.locals.flags[row[process]] & NEEDLESS_DELAY, number, -1)
 
@@ -392,6 +410,7 @@ def expand_state(space: SpaceTables, buffers: ThreadBuffers, row: Int32s, number
         prefetch(space.locals.reached, space.steps.next[max(scratch.status[index], 0)])
     record_needless_delays(space, buffers.found, scratch, row, number, count)
     receivable = select_receives(space, scratch, row, count)
+    # A deadlock: a message is undelivered, and no receipt, forced internal step or joint step is enabled.
     may_be_stuck = receivable == 0 and (count > 0 or not system.direct)
     is_stuck = may_be_stuck and not has_spontaneous_step(space, row) and has_undelivered(space, row)
     first, base = successors.size[0], hash_state(row, system.head)
@@ -421,7 +440,7 @@ def select_row(even: Int32s, odd: Int32s, number: int) -> Int32s:
 def expand_states(space: SpaceTables, buffers: ThreadBuffers, even: Int32s, odd: Int32s, numbers: Int32s) -> None:
     """Expand the states `numbers`; list in `buffers.missing.rows` those that need steps not computed yet.
 
-    The states lie in two arrays, the halves of a level: state 2 i is even[i], and 2 i + 1 is odd[i].
+    The states of one depth of the search lie in two arrays: state 2 i is even[i], and 2 i + 1 is odd[i].
     """
     missing, last = buffers.missing, len(numbers) - 1
     is_cached = len(space.known_steps.keys) <= CACHED_SLOTS

@@ -6,6 +6,9 @@ A message's `tag` is its incarnation, or negative if it has none; NAME_ONLY mean
 
 `find_event` is the entry point. The *candidates* are the sends that the process can know of: the message of the current
 step, the messages that it *holds* (received, and not delivered), and the sends in its causal past or in that message's.
+
+Everything is an index into a table of arrays: a `message` as the model has named it, a send `event` (0: none), and a
+causal `past`. `pasts.newest[past, p]` is the latest send of p in a past, and `sends.past[event]` that before a send.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -101,8 +104,9 @@ def find_event(
 ) -> int:
     """Return the send event that `message` refers to, 0 if there is none, or WRONG_DESTINATIONS.
 
-    `in_step` is the event that the step sends or receives, or 0; `items` lists the held messages. `delivers` says that
-    the message is delivered, by a step other than a send.
+    `past` is that of the acting process, and `items` the linked list of its held messages (0: empty). `in_step` is the
+    event that the step sends or receives, or 0. `delivers` says that the message is delivered, by a step other than a
+    send.
     """
     is_current = (
         in_step > 0

@@ -61,7 +61,7 @@ def prefetch_arguments(work: StepBatch, index: int, sends: Sends, locals: LocalS
 
 @inlined
 def prefetch_past(pasts: Pasts, past: int) -> None:
-    """Start loading what a causal past knows of sends."""
+    """Start loading the fields in which a causal past records the sends that it knows."""
     prefetch(pasts.newest, past)
     prefetch(pasts.known, past)
     prefetch(pasts.cover, past)
@@ -69,7 +69,11 @@ def prefetch_past(pasts: Pasts, past: int) -> None:
 
 @inlined
 def predict_past_hash(pasts: Pasts, sends: Sends, slots_per_process: int, past: int, delivered: int, sent: int) -> Word:
-    """Return the hash of the past after delivering the event `delivered`, or if that is 0, after sending `sent`."""
+    """Return the hash of the past after delivering the event `delivered`, or if that is 0, after sending `sent`.
+
+    It repeats the hash with which pasts are interned: of the process, its list of events (`timeline`), the `newest`
+    known send of each process, and the mask of its `own` deliveries, in which each message has one bit (`slot`).
+    """
     owner = pasts.owner[past]
     hash = fold(fold(np.uint64(1), owner), pasts.timeline[past])
     for process in range(pasts.newest.shape[1]):
@@ -101,6 +105,7 @@ def prefetch_slots(space: SpaceTables, model: ModelTables, work: StepBatch, inde
     work.past_slot[index] = prefetch_slot(pasts.table, past_hash)
     local_hash = hash_local(past_hash, answers.rows[answer, STATE], locals.held[local], earlier)
     work.local_slot[index] = prefetch_slot(locals.table, local_hash)
+    # A send also looks up its event, and each packet (copy) in the model's answer.
     if event == 0:
         prefetch_slot(sends.table, hash_send(past, work.dests[index], answers.rows[answer, DEPENDS], earlier))
         first = answers.rows[answer, FIRST_COPY]
@@ -134,6 +139,7 @@ def prefetch_entries(space: SpaceTables, model: ModelTables, work: StepBatch, in
         prefetch_past(pasts, sends.past[work.event[ahead]])
         answer = work.answer[ahead]
         prefetch(model.delivered.items, answers.rows[answer, FIRST_DELIVERY])
+        # What the next model state says must still be delivered, which the property Minimality reads.
         prefetch(model.state_facts.strange, answers.rows[answer, STATE])
         prefetch(model.state_facts.asserted, answers.rows[answer, STATE])
     ahead -= STAGE_DISTANCE
