@@ -200,54 +200,54 @@ class Session:
     def _select_evidence(self, evidence: Iterable[Evidence]) -> list[Evidence]:
         return [one for one in evidence if one.quick or not self.quick]
 
-    def _load_cached(self, runs: dict[object, SharedTask]) -> None:
+    def _load_cached(self, tasks: dict[object, SharedTask]) -> None:
         """Load the cached results of these tasks."""
-        self.runs = len(runs)
-        for key, run in runs.items():
-            result = self.kept.get(run.task, tuple(run.names), self.tools) if self.kept else None
+        self.runs = len(tasks)
+        for key, shared in tasks.items():
+            result = self.kept.get(shared.task, tuple(shared.names), self.tools) if self.kept else None
             if result is not None:
                 self._results[key] = result
                 self.taken_over += 1
 
     @contextmanager
-    def _executor(self, runs: dict[object, SharedTask]) -> Iterator[Callable[[SharedTask], TaskResult]]:
+    def _executor(self, tasks: dict[object, SharedTask]) -> Iterator[Callable[[SharedTask], TaskResult]]:
         """Provide a function that returns the result of a task, computed here or by worker processes."""
-        pending = {key: run for key, run in runs.items() if key not in self._results}
+        pending = {key: shared for key, shared in tasks.items() if key not in self._results}
         count = worker_count(len(pending)) if self.side_by_side else 1
         if count == 1:
             yield self._execute_and_store
             return
         jobs = []
-        for run in pending.values():
-            trace_of = partial(recompute_trace, run.task, context=self.tools)
-            jobs.append(Job(run.evidence.run, partial(self._execute, run), trace_of, run.group))
+        for shared in pending.values():
+            trace_of = partial(recompute_trace, shared.task, context=self.tools)
+            jobs.append(Job(shared.evidence.run, partial(self._execute, shared), trace_of, shared.group))
         numbers = {key: number for number, key in enumerate(pending)}
         ordered = list(pending.values())
         with WorkerPool(jobs, count, self.tools.show_text, lambda i, found: self._store(ordered[i], found)) as workers:
-            yield lambda run: workers.wait_for(numbers[run.task.key])
+            yield lambda shared: workers.wait_for(numbers[shared.task.key])
 
-    def _result_of(self, run: SharedTask, execute: Callable[[SharedTask], TaskResult]) -> TaskResult:
-        if run.task.key not in self._results:
-            result = execute(run)
+    def _result_of(self, shared: SharedTask, execute: Callable[[SharedTask], TaskResult]) -> TaskResult:
+        if shared.task.key not in self._results:
+            result = execute(shared)
             raise_if_interrupted(result.stopped)
-            self._results[run.task.key] = result
-        return self._results[run.task.key]
+            self._results[shared.task.key] = result
+        return self._results[shared.task.key]
 
-    def _store(self, run: SharedTask, result: TaskResult) -> None:
+    def _store(self, shared: SharedTask, result: TaskResult) -> None:
         """Cache the result of a task, unless it ended early with something undecided."""
         undecided = any(outcome.verdict in ("failed", "incomplete") for outcome in result.outcomes.values())
         if self.kept and not (result.stopped is not None and undecided):
-            self.kept.put(run.task, tuple(run.names), self.tools, result)
+            self.kept.put(shared.task, tuple(shared.names), self.tools, result)
 
-    def _execute_and_store(self, run: SharedTask) -> TaskResult:
-        result = self._execute(run)
-        self._store(run, result)
+    def _execute_and_store(self, shared: SharedTask) -> TaskResult:
+        result = self._execute(shared)
+        self._store(shared, result)
         return result
 
-    def _execute(self, run: SharedTask) -> TaskResult:
-        names = tuple(run.names)
+    def _execute(self, shared: SharedTask) -> TaskResult:
+        names = tuple(shared.names)
         try:
-            return run.task.run(names, self.tools)
+            return shared.task.run(names, self.tools)
         except PrecedeError as error:  # a failing task must not abort the others
             failed = {name: Outcome("failed", explanation=str(error)) for name in names}
-            return TaskResult(run.evidence.engine, failed, run.task.bound, 0.0, stopped=str(error))
+            return TaskResult(shared.evidence.engine, failed, shared.task.bound, 0.0, stopped=str(error))

@@ -1,10 +1,15 @@
 """Adapts an external program to the `Model` interface, so that every search can explore it.
 
-A state (`Node`) is the sequence of inputs that a process has been given.
+The program implements one process. It reads lines of JSON (`init`, `send`, `receive` or `timer`), and answers each with
+a *reply*: the packets that it transmits, the messages that it delivers, and whether it wants a timer. Its memory cannot
+be copied, so a state (`Node`) is the sequence of inputs that a process has been given, with the last `reply`. An
+`Input` is a message to send, a packet to receive, or None for the timer.
 
 Each method of the model writes one input to the program, and turns the reply into a step (`ReplyCache`). The program
 runs on a virtual clock, which hardly moves between inputs. To reach code that depends on a timeout, a step that reads
 the clock gets alternatives in which the clock first *jumps* ahead, by a year or less (`Program._take`).
+
+Maelstrom is Jepsen's workbench for distributed algorithms. An adapter lets its nodes run as programs.
 """
 
 from __future__ import annotations
@@ -42,9 +47,9 @@ class Program(ExternalProgram):
     variables (`state_reading`). The steps raise ProgramError. Use it in a `with` block to terminate its processes.
     """
 
-    direct = False
-    load = "broadcast"
-    claims = ("CausalOrder", "Delivery", "Integrity")
+    direct = False  # it may buffer messages, and send packets of its own
+    load = "broadcast"  # to whom messages go by default
+    claims = ("CausalOrder", "Delivery", "Integrity")  # the properties to check by default
 
     command: str
     merge_states: bool = False
@@ -122,6 +127,7 @@ class Program(ExternalProgram):
         """Prefetch the replies to these (state, input) pairs in one batch, which is much faster than one by one."""
         pairs = [(n, e) for n, e in wanted if n.reply.error is None and (e is not None or self.may_fire(n))]
         self.answers.prefetch(pairs, interrupted)
+        # If the program has ever read the clock, also ask for the same inputs after each jump.
         if CLOCK in self.answers.remarks and not interrupted():
             pairs = [(node, event) for node, event in pairs if self._may_jump(self.answers.step(node, event))]
             jumps = [(node, jump) for node, event in pairs for jump in (Jump(event), *_list_short_jumps(event))]
@@ -168,6 +174,7 @@ class Program(ExternalProgram):
         return effect not in known_effects
 
     def _may_jump(self, step: Step) -> bool:
+        """Return whether the step has read the clock, a jump is left, and the program accepts times in its inputs."""
         node = node_of(step)
         return node.reads_clock and len(node.jumps) < self.timers and self.answers.has_stamps
 

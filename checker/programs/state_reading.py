@@ -1,6 +1,9 @@
 """Tests a Python program on all input sequences of an automaton (`conformance`) by reading its state.
 
-The automaton has the replies that precede expects of one process. Sending each of its paths to the program takes long.
+The program implements one process, and answers each line of input with one line. The automaton has the replies that
+precede expects: a state (`Continuations`) lists its `inputs` as pairs of a `Node` and the next state, and a node has an
+input (`event`, as text `line`) with the expected `reply`. Sending each path to the program takes long.
+
 The code that precede injects into the program computes a *digest* of all that the program remembers
 (injected/precede_state.py). Sequences with the same digest have the same future, so each input is tried only once on
 each digest. Billions of sequences then take some thousand requests. Unlike the "state" that a program reports for
@@ -82,6 +85,7 @@ class StateReader:
         This is a breadth-first search of the pairs of a state of the automaton and a digest. Each pair has a sequence
         that leads to it, which may differ from the one by which the program is brought into that state.
         """
+        # Each entry is (state of the automaton, digest, sequence). A pair is `seen` under the address of its state.
         level = [(automaton, outcome.digest, inputs) for inputs, outcome in self._ask(iter([(root,)]))]
         seen: set[tuple[int, bytes]] = set()
         while level:

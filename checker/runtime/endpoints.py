@@ -1,4 +1,9 @@
-"""The addresses of the members, and the means by which they authenticate each other. Raises SetupError throughout."""
+"""Validates the network settings of a node: the addresses of its group, and how members authenticate each other.
+
+A *node* is one running process of a group whose members exchange messages over TCP. The user starts it with `connect`,
+which calls `build_endpoints`. Unless all addresses are on this machine, a shared secret or mutual TLS must keep
+strangers out. Every mistake raises SetupError.
+"""
 
 from __future__ import annotations
 
@@ -93,7 +98,11 @@ def build_endpoints(
     tls: AnyTls | None,
     insecure: bool,
 ) -> Endpoints:
-    """Validate the arguments of `connect` that have these names."""
+    """Validate the arguments of `connect`.
+
+    `peers` has the address of every member, `me` included. `listen` replaces the own address, and `via` that of a peer,
+    as behind a proxy. `insecure` allows other machines without a secret or TLS.
+    """
     if not isinstance(peers, Mapping) or set(peers) != set(range(1, len(peers) + 1)) or len(peers) < 2:
         raise SetupError("peers must map the numbers 1, 2, ... of all processes, this one included, to their addresses")
     if me not in peers:

@@ -1,10 +1,15 @@
 """A reliable FIFO channel in each direction between a node and one peer, over frames that may be lost, repeated and
 reordered: sequence numbers, cumulative acknowledgements, resending, and a window for back-pressure.
 
-Packets are numbered from 1. Every frame also carries its sender's *status*: up to which number it has received, how
-much it has *released*, and whether it is busy. A packet is released when it no longer waits at its receiver. The window
-counts the *weight* (`weigh`) of the packets that are sent and not yet released. A link does no input or output itself:
-its owner passes frames in, and takes the due ones out.
+Packets are numbered from 1. A *frame* is what the transport carries: some packets, and its sender's *status*. That says
+up to which number the sender has received, how much it has *released*, and whether it is *busy* (it wants no new
+messages). A packet is released when it no longer waits at its receiver. The window counts the *weight* (`weigh`) of the
+packets that are sent and not yet released.
+
+A link does no input or output itself. Its owner gives each frame from the peer to `read_status` and `put_in_order`,
+adds packets with `enqueue`, calls `tick` regularly, and transmits what `take_frames` returns. A node that must survive
+a restart has a `Journal`, a key-value store for the unacknowledged packets, and saves the `Counters` before it
+transmits.
 """
 
 from __future__ import annotations
@@ -19,7 +24,9 @@ from .journal import Journal, list_records
 
 UNIT_BYTES = 4096
 CONGESTED_PACKETS = 16
+"""A full link counts as congested from this many unacknowledged packets on."""
 PROBE_SECONDS = 0.5
+"""The time after which a busy peer is first asked for its status, if there is no `resend_after`."""
 MAX_BACKOFF = 16
 """The time between resends doubles up to this multiple while a peer stays silent."""
 
@@ -42,7 +49,10 @@ class Counters(NamedTuple):
 
 
 class Link:
-    """The two channels with `peer`. `limit` is in the unit of `weigh`, and `resend_after` is as in `Core`."""
+    """The two channels with `peer`. `limit` is the size of the window, in the unit of `weigh`.
+
+    Unacknowledged packets are resent after `resend_after` seconds; if that is None, only when the owner calls `resend`.
+    """
 
     def __init__(self, peer: int, limit: int, resend_after: float | None, journal: Journal | None) -> None:
         self.peer, self._limit, self._resend_after, self._journal = peer, limit, resend_after, journal
@@ -50,6 +60,7 @@ class Link:
         self._in_flight: deque[bytes] = deque()
         """The packets that are transmitted and not acknowledged; those in `_queued` follow them."""
         self._queued: deque[bytes] = deque()
+        """The packets that `take_frames` has yet to transmit, or to transmit again."""
         self._acknowledged = 0
         """The number of the last packet that the peer has acknowledged."""
         self._transmitted = 0
@@ -64,9 +75,9 @@ class Link:
         self.received = 0
         """The number of the last packet that has arrived in sequence."""
         self.stored_received = 0
-        """The value of `received` in the last output, which the caller has stored."""
+        """The value of `received` that the owner has last saved; it keeps this up to date."""
         self._received_weight = 0
-        """The weight of all packets up to that one. This node has `_released` so much of it."""
+        """The weight of all packets up to `received`. This node has released `_released` of it."""
         self._released = 0
         self._early: dict[int, bytes] = {}
         """Packets that have overtaken others, by number. They are not acknowledged, so they need not be stored."""
@@ -94,7 +105,7 @@ class Link:
 
     @property
     def is_congested(self) -> bool:
-        """Whether the link is full, and not only because packets wait at the peer, which more packets may cure."""
+        """Whether the link is full of unacknowledged packets. If they only wait at the peer, sending more may help."""
         return self.is_full and self.unacknowledged >= min(self._limit, CONGESTED_PACKETS)
 
     @property
@@ -177,7 +188,7 @@ class Link:
             self._deadline = now + interval * self._backoff
 
     def take_frames(self, header: tuple[int, int, int, bytes], is_busy: bool) -> list[Frame]:
-        """Return the frames that are due. `header` has their first four fields."""
+        """Return the frames that are due. `header` has their first four fields, which identify group and members."""
         frames = []
         while self._queued and self._is_verified:
             first = self._acknowledged + len(self._in_flight) + 1
@@ -190,7 +201,7 @@ class Link:
         return frames
 
     def build_greeting(self, header: tuple[int, int, int, bytes]) -> Frame:
-        """Return a frame that tells nothing which is not stored yet, since it is transmitted outside `take_frames`."""
+        """Return a frame without packets to open a connection. It reports only what the owner has already saved."""
         _, released, is_busy = self._reported
         return Frame(*header, self.stored_received, released, is_busy, False, self._acknowledged, 1, ())
 

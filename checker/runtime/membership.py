@@ -1,7 +1,10 @@
-"""Decides whether a frame comes from a member of this group, in the same life in which it was first heard of.
+"""Decides whether a frame comes from a member of this group that still has its state.
 
-A node draws a random *instance* number when its state is created. Every frame lists the instances that its sender
-knows, of all members. So a node that has lost its state is refused even by a peer that knew it only through others.
+A *node* is one running process of the group, and a *frame* what it sends to another over the network. A node that comes
+back without its state would use its message numbers again, so it must be refused.
+
+Each node therefore draws a random *instance* number when its state is created. Every frame lists the instances that its
+sender knows, of all members. So a node with a new number is refused even by a peer that knew it only through others.
 """
 
 from __future__ import annotations
@@ -16,7 +19,10 @@ _UNKNOWN = bytes(INSTANCE_BYTES)
 
 
 class Membership:
-    """What process `me` knows of the members. `description` is the text that must be equal at all of them."""
+    """What process `me` knows of the members. `instance` is its own number; None draws a new one.
+
+    `description` names the algorithm and the number of processes. Frames carry its checksum as their `configuration`.
+    """
 
     def __init__(self, description: str, me: int, processes: int, instance: int | None) -> None:
         self._description, self._me, self._processes = description, me, processes

@@ -94,7 +94,8 @@ class _Schedule:
         if self._on_progress is not None:
             self._on_progress(progress)
         series, elapsed = self._series, self._elapsed()
-        if series.running_sends or (self._progress.engine and not progress.engine):  # a trial, or a follow-up search
+        # Only the main search of the whole bound names its engine. Never pause a small search, or one that follows up.
+        if series.running_sends or (self._progress.engine and not progress.engine):
             return
         self._progress, self._own_seconds = progress, elapsed - series.extension_seconds
         if progress.memory_bytes > self._pause_memory:
@@ -119,6 +120,7 @@ class _Schedule:
         series = self._series
         if stopped.is_aborted:  # a call hangs, or the user has pressed Ctrl-C twice
             return
+        # Choose their time, their engine ("" for no preference), and the test of whether a bound is worth trying.
         if stopped.reason is StopReason.INTERRUPT:
             seconds, engine, is_worth = SECONDS_AFTER_STOP, self._progress.engine, self._fits_in_time
         elif stopped.reason is StopReason.TIME_LIMIT:
@@ -139,6 +141,7 @@ class _Schedule:
         """Return the `count` of the search with `sends` sends, as a multiple of that of the check so far."""
         engine = self._progress.engine
         finished = self._series.list_finished(engine) or self._series.list_finished()
+        # `peaks` has the final counts of a small search, for each engine that took part.
         counts = [count(small.peaks.get(engine) or small.peaks[small.result.engine]) for small in finished]
         return extrapolate_count(counts[:sends], sends) / max(1, count(self._progress))
 

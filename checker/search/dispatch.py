@@ -1,19 +1,26 @@
 """Model-checks a problem: chooses the engine, runs it, and merges the results if both engines were needed.
 
-There are two engines. The *state engine* enumerates global states. *Histories* computes the reachable local states of
-each process (thread-modular reachability using causal pasts); it is often faster, but does not always apply.
+There are two engines. The *state engine* enumerates global states. The *histories* engine lists only the states of
+single processes, each with its *causal past*, the sends that it knows of. It is often faster, but does not always
+apply.
 
 `_choose_engine_and_search` has the decision. With `--engine auto`, a simple problem goes to histories at once. Others
 begin with the state engine, which ends small problems and finds short counterexamples. If many states remain, *trials*
 with fewer sends may be run to tell which engine is faster; they are kept in the `series` of small searches. Properties
 that histories leave undecided go back to the state engine.
 
-A *program* is an external implementation that is checked like a model. `forget_marks` resets the counts of executed
-labelled statements (*marks*), so that those of a search that was given up do not enter the result.
+The state engine may use *partial-order reduction* (`search_states`), or *symmetry reduction*, which keeps one of the
+states that differ only in the names of processes. Histories may call the model in ways that no run does, so an error
+there is *unconfirmed*.
 
-The state engine may use *partial-order reduction* (`search_states`). A *scenario* is a user's script of sends. A model
-is *direct* if it has no buffers, relays or control packets; otherwise histories must track all *transmissions* of
-packets, which costs more. Histories may call the model in ways that no run does, so an error there is *unconfirmed*.
+Other terms:
+
+- A *program* is an external implementation that is checked like a model, and a *scenario* a user's script of sends.
+- A *direct* model has no buffers, relays or control packets (*signals*). For any other, histories must track all
+  *transmissions* of packets, which costs more. A *semantic* model orders only messages that depend on each other.
+- `search.keep` is what the state engine stores: by default "rows", that is, whole states.
+- A property is `empty` if it is incomplete only because no run has put it to the test.
+- *Marks* count the executed statements of the model. `forget_marks` drops those of a search that was given up.
 """
 
 from __future__ import annotations
@@ -245,7 +252,7 @@ class _EngineRunner:
     def _verify_symmetry(self, problem: Problem) -> bool:
         """Return whether causal pasts identify states, and every model call within the bound commutes with renaming.
 
-        The histories engine makes all these calls, and its state space is far smaller than the global one.
+        The histories engine makes all these calls if it keeps FULL pasts, and has far fewer states than the other.
         """
         with suppress(UsageError, ModelError), problem.calls.marks_apart():
             closure = explore_histories(
@@ -373,6 +380,7 @@ def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
     Histories count a process state again for each way in which acknowledgements led to it, so either engine may win.
     """
     names = set(map(property_name, problem.properties))
+    # Compare at the first bound that is large enough. `effort` is the work of histories, measured in global states.
     with suppress(ModelError, PropertyError):
         for sends in range(2, problem.bounds.sends) if problem.scenario is None else ():
             trial = engines.run_trial(sends, "states", SMALL_PROBLEM_STATES)
@@ -404,6 +412,7 @@ def _run_histories_then_states(problem: Problem, engines: _EngineRunner, shorter
     if result.stop_reason not in (None, StopReason.UNBOUNDED_HISTORY) or not undecided:
         return result
     calls.forget_marks()  # the histories engine may have counted calls that no run makes
+    # If the pasts grow without bound, the state engine takes over all properties.
     if result.stop_reason is StopReason.UNBOUNDED_HISTORY:
         return search_states(problem, engines.run_states)
     left = tuple(item for item in problem.properties if property_name(item) in undecided)

@@ -4,13 +4,17 @@
 lines, parses each line into a row of `tables.EVENTS`, and checks it in one of two ways:
 
 - Plain sends and deliveries go to a `Monitor`, which checks each event at once with vector clocks.
-- Logs with keys (--key), replicas, failed attempts or *spans* (OpenTelemetry's timed operations) go to a `Window`,
-  which repeats the ordinary audit on the latest lines.
+- Other logs go to a `Window`, which repeats the ordinary audit on the latest lines. It is needed for --key (only
+  messages with one key must be in order), for replicas of a consumer, for failed attempts to handle a message, and for
+  *spans* (OpenTelemetry's timed operations).
 
 Both remember only about the last `window` messages, so the memory is bounded. Violations are printed as they are found,
 and a verdict at the end. "Holds" needs an *ordered pair*: two deliveries that had to be in order. An *execution* is one
 recorded run; a log may interleave several. A *receipt* is the arrival of a message, as opposed to its delivery to the
 application.
+
+A `Finding` is (is a violation, line, text); one that is no violation is a line that could not be checked. The format of
+the log is its `form`, whose *layout* says which fields have each *meaning*, such as "key" or "status".
 """
 
 from __future__ import annotations
@@ -191,7 +195,7 @@ class _Follower:
         self, name: str, options: ReadOptions, window: int, emit: Callable[[str], None], rules: OrderRules
     ) -> None:
         self.name, self.options, self.window, self.emit, self.rules = name, options, window, emit, rules
-        # the format; this one stands for "not detected yet"
+        # A log in the format SHIVIZ cannot be followed, so that format stands for "not detected yet".
         self.form = LogFormat(SHIVIZ, replace(STANDARD_LAYOUT, words=options.words))
         if options.parser:
             self.form = parser_format(options.parser, options)
@@ -211,7 +215,7 @@ class _Follower:
         self.latest: Window | None = None  # the window over the latest lines, once the log needs one
         self.tables: list[pa.Table] = []  # the events in that window
         self.spans: list[Span] = []  # or its spans
-        self.serials = count(1)  # numbers for the spans, of which one line may have many
+        self.serials = count(1)  # numbers the spans, since one line may have many
         self.held = 0  # how many events or spans the window has
         self.analysed = 0  # the last line that the window has analysed
         self.unpaired: list[pa.Table] | None = []
@@ -294,6 +298,8 @@ class _Follower:
 
     def _needs_window(self, table: pa.Table) -> bool:
         """Return whether the rules, the log's fields or its new events need more than the monitors know."""
+        # These fields tell of replicas, failures or the time that handling takes. After the first checked delivery it
+        # is too late to change over.
         meanings = ("instance", "namespace", "status", "end", "duration")
         has_handlers = any(map(self.form.layout.fields.get, meanings)) or table["failed"].null_count < table.num_rows
         return bool(self.latest or self.rules != OrderRules() or (has_handlers and not self.deliveries))
@@ -343,6 +349,7 @@ class _Follower:
         columns = (table[name].to_pylist() for name in ("execution", "text", *Event._fields))
         for execution, text, *fields in zip(*columns, strict=True):
             event = Event(*fields)
+            # BROKEN: an unreadable line. OTHER with a message: a failed attempt. UNCLEAR: an unknown verb.
             if event.kind == BROKEN:
                 self._report([Finding(False, event.line, text)])
             elif event.kind in (SEND, DELIVER, RECEIVE):
@@ -454,7 +461,7 @@ class _Follower:
             yield ONE_PROCESS_HINT
 
     def _describe_coverage(self, evidence: Evidence) -> list[str]:
-        """Return the clauses that end a "holds". A window that has moved counts some pairs twice, so it has none."""
+        """Return what a "holds" has covered. A window that has moved counts some pairs twice, so it gives no count."""
         if self.latest and self.latest.has_dropped:
             _, label = NOT_COMPARED_LABELS["unordered"]
             return [f"not compared: {label.format('pairs')}"] if self.latest.totals["unordered"] else []

@@ -71,7 +71,8 @@ class Window:
         started, table = time.monotonic(), self.read()
         table = table.filter(pc.not_equal(table["kind"], IGNORED))
         table = table.sort_by("line")
-        found: set[tuple[str, str, str]] = set()
+        found: set[tuple[str, str, str]] = set()  # the violations that this analysis sees
+        # A log may interleave several executions (runs). `rows` selects the events of one.
         for name, rows in group_by_execution(table):
             analysis = analyse_execution(name, rows(table), self.words, self.rules)
             yield from self._find_violations(analysis, settle, found)
@@ -90,7 +91,11 @@ class Window:
         self.next_analysis = time.monotonic() + IDLE_FACTOR * (time.monotonic() - started)
 
     def _find_violations(self, analysis: Analysis, settle: int, found: set[tuple[str, str, str]]) -> Iterator[Finding]:
-        """Yield the violations that are not reported yet, and add the identities of all to `found`."""
+        """Yield the violations that are not reported yet, and add the identities of all to `found`.
+
+        `analysis.handlers` has the events as arrays. `pairs` has each wrong delivery (`event`), with the `other` one
+        that it should have waited for; -1 if the window lacks that.
+        """
         if (handlers := analysis.handlers) is None:
             return
         execution = handlers.execution

@@ -45,7 +45,10 @@ def mark_ordered_runs(events: DataFrame, caches: Caches) -> DataFrame:
 
 
 def _check_keys(events: DataFrame) -> DataFrame:
-    """Return the messages of which a delivery `has_failed` the check, or does not itself have the `key_of_send`."""
+    """Return the few messages that need a join with their deliveries, with the columns `has_failed` and `key_of_send`.
+
+    They are those with a delivery that fails the check, or whose own key is not that of its send.
+    """
     from pyspark.sql import Window
     from pyspark.sql import functions as F
 

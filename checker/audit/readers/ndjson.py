@@ -39,7 +39,7 @@ def parse_block(block: str, first_line: int, layout: FieldLayout, file: int, def
 def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tuple[pa.Table, Any] | None:
     """Return a table of the fields and the line number of each row, or None if Arrow rejects the block."""
     paths = _find_paths(layout)
-    if layout.is_wrapped or paths is None:
+    if layout.is_wrapped or paths is None:  # wrapped: the event is a string inside the object, as in Docker's logs
         return None
     # Find the line feeds (byte 10). A line that is nested very deeply would crash Arrow.
     ends = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)
@@ -69,8 +69,9 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
 def _find_paths(layout: FieldLayout) -> dict[str, list[str]] | None:
     """Return the JSON keys that lead to each field; None if only the parser of single lines is sure to find all.
 
-    The field "a.b" may be nested, be a key with a dot, or lie in JSON inside the string `a`. The first lines are
-    trusted to settle that only for the fields that merely describe a record for --sequence, such as its payload.
+    The field "a.b" may be nested, be a key with a dot, or lie in JSON inside the string `a`. Arrow must be told which,
+    and later lines may differ from the first. That risk is taken only for fields that merely describe a record for
+    --sequence, such as its payload. A dot in any other (`essential`) field gives None.
     """
     describing = (*IDENTITY_MEANINGS, "status", "possible_status") if layout.has_sequence else ()
     essential = {name for meaning, names in layout.fields.items() if meaning not in describing for name in names}

@@ -1,13 +1,17 @@
 """`precede audit --sequence FIELD --follow`: check each record of a growing log as its line arrives.
 
-A *record* is one message that a consumer took (a dict with the columns of `rules.RECORDS`), and its *position* is its
-offset or version. Positions must rise within each *ordering group*, such as the records of one consumer, partition and
-key. In 0, 2, 1, 2, 5, the 1 is a *regression*, the second 2 is a *repeat*, and 3 to 4 is a *gap*. A log may not say
-which records share a group, so several groupings (*comparisons*) are checked side by side. A finding in one that is
-only a guess is *undecided*.
+A *record* is one message that a consumer took, as a dict with the columns of `rules.RECORDS`. Its *position* (the
+column `value`) is its offset or version, and its `identity` is equal for the records of one message. Positions must
+rise within each *ordering group*, such as the records of one consumer, partition and key. In 0, 2, 1, 2, 5, the 1 is a
+*regression*, the second 2 is a *repeat*, and 3 to 4 is a *gap*. A log may not say which records share a group, so
+several groupings (*comparisons*) are checked side by side. A finding in one that is only a guess is *undecided*.
 
 `follow_sequences` feeds the lines through `_LineParser` to a `SequenceMonitor`. That gives the same counts as `check`
 does for a whole log, but remembers only the last `window` groups and messages.
+
+The format of the log (`form`) is detected from its first lines. Its *layout* says which fields have each *meaning*,
+such as "key" or "time". A parsed line is an *event*, a row of `tables.EVENTS`; `select_records` takes the records from
+those.
 """
 
 from __future__ import annotations
@@ -198,9 +202,9 @@ class SequenceMonitor:
         if len(seen.position) > 1:
             raise gaps_error(self.rules)
         self.gaps.add(seen)
-        if self.gaps.size - len(self.gaps.runs) > self.window:
+        if self.gaps.size - len(self.gaps.runs) > self.window:  # too many open gaps
             self.close_gaps()
-        if len(self.gaps.runs) > self.window:  # then `has_forgotten` is true as well
+        if len(self.gaps.runs) > self.window:  # too many groups; then `has_forgotten` is true as well
             self.close_gaps()
             self.gaps = _Gaps(self.gaps.columns)
 
@@ -208,6 +212,7 @@ class SequenceMonitor:
         """Add a record to each comparison, and yield its findings with the comparison's guess."""
         for comparison, groups in self.groups.items():
             same, highest, is_known = groups.add(seen)
+            # For the verdict: whether times run against the order of the lines, and whether an old message came again.
             self.counts.has_contrary_times |= self.rules.watches_times and groups.has_falling_times
             self.counts.has_late_repeats |= bool(same and highest and highest.position > seen.position)
             if comparison.columns == self.rules.group_columns:  # the totals are those of the main grouping
@@ -273,12 +278,12 @@ class _LineParser:
         events = build_events_table(entries, self.form.layout, 0, "")
         self.pending, self.stats.log = [], replace(self.stats.log, form=self.form)
         self.stats.add(events)
-        if self.stats.messages > self.stats.sends:
+        if self.stats.messages > self.stats.sends:  # some line is a consumer's
             self.first_layout = self.first_layout or self.form.layout
         return events
 
     def list_late_fields(self, rules: SequenceRules) -> list[str]:
-        """Return a reason for each field of the stream that appeared only after some records were checked."""
+        """Return a reason for "incomplete" if the partition or topic appeared only after some records were checked."""
         last = self.stats.log.form.layout
         return [
             f"the first records lack their {meaning}, so they were not compared with the others; mend or remove them"
@@ -333,17 +338,20 @@ def follow_sequences(
                 monitor.set_rules(outcome.rules)
                 records, left_out = select_records(events, rules, sorted(delivering))
                 monitor.counts.left_out.update(left_out)
+                # `left_out` counts the events that are no records, by cause. Some causes rest on a guess.
                 if unfiltered or any(left_out[cause] for cause in outcome.rules.guessed_causes):
                     start = detailed if detailed and rules.without_filters().compares_details else monitor
                     unfiltered = unfiltered or start.fork()
                     all_records, _ = select_records(events, outcome.rules.without_filters(), sorted(delivering))
                     for record in all_records.to_pylist():
                         unfiltered.observe(record)
+                # *Details* are fields such as `amount`, which may or may not belong to the message.
                 if detailed or parser.stats.log.form.layout.fields.get("details"):
                     detailed = detailed or monitor.fork()
                     detailed.set_rules(outcome.rules.with_details())
                     for record in select_records(events, detailed.rules, sorted(delivering))[0].to_pylist():
                         detailed.observe(record)
+                # The monitor that reports comes last, so that the others were forked before these records.
                 for record in records.to_pylist():
                     monitor.observe(record)
         parser.require_fields()

@@ -1,4 +1,8 @@
-"""A digest of a model's source. Results, traces and folders store it, to detect later changes of the model."""
+"""A digest of a model's source. Results, traces and folders store it, to detect later changes of the model.
+
+A built-in model may be rewritten for clarity without any change in behaviour. Stored results must then stay valid, so
+its digest is still computed from the released text (`EQUIVALENT_SOURCES`).
+"""
 
 from __future__ import annotations
 

@@ -8,11 +8,14 @@ works on copies of its arguments (`snapshots`), and is called in one of two ways
 - A *single call* runs the model once. After the first calls, this is the usual way for a built-in model, and for a
   user's model whose code shows that a repetition would find nothing (`code_analysis`).
 
-For coverage, each call records its *marks*: one flag for each executed statement that is labelled with a step of the
-paper. A *direct* model has no buffers, relays or control messages. A sender's *own copy* is its packet to itself.
-A *hook* is an optional method, such as `recover`. A *program* is an external implementation that stands in for a model.
+The public methods mirror those of the model. All go through `_call`, with a validator from `ContractChecker`. A call
+returns *alternatives*: the steps among which the process may choose. Other terms:
 
-The public methods mirror those of the model. All go through `_call`, with a validator from `ContractChecker`.
+- A call's *marks* are for coverage: one flag for each executed statement that is labelled with a step of the paper.
+- *Probes* are code inserted for single calls. They note whether a call has used an iteration order or an address.
+- A *direct* model has no buffers, relays or control messages. A *semantic* one orders only dependent messages.
+- A sender's *own copy* is its packet to itself. A *hook* is an optional method, such as `recover`.
+- A *program* is an external implementation that stands in for a model.
 """
 
 from __future__ import annotations
@@ -100,7 +103,7 @@ class ModelCalls(ContractChecker):
         self._marks = loaded.labels.marks if loaded.labels else bytearray()
         """The array in which the model's labelled statements set their marks. It is cleared before each call."""
         self._no_marks = bytes(len(self._marks))
-        self._mark_counts: dict[bytes, int] = {}
+        self._mark_counts: dict[bytes, int] = {}  # the number of calls for each combination of marks
         self._tracer = StepTracer(loaded.inherited_steps, len(self._marks)) if loaded.inherited_steps else None
         """Supplies further marks, for labelled statements that the model inherits from another file."""
         self._call_count = 0
@@ -121,12 +124,12 @@ class ModelCalls(ContractChecker):
         """Watches the globals and attributes of a user's model, from its first call on."""
         if bounds.self_addressed != "forbidden" and not self._allows_self_addressed():
             raise UsageError(_explain_forbidden_self_addressing(loaded, bounds))
-        self._pure = PureModel(self.model)
+        self._pure = PureModel(self.model)  # calls the model on copies of mutable arguments
         if bounds.losses:
             self.model = self._adapt_model_to_losses()
             self._pure = PureModel(self.model)
         self._is_plainly_direct = self.model.direct and not self.model.semantic
-        self._valid_facts = set()
+        self._valid_facts = set()  # this and `_is_plainly_direct` serve `ContractChecker`
         self.hooks, self.helpers = find_hooks(self.model)
         """The hooks to call, and for each other method with a hook's name the reason why it is not called."""
         self.recovers = "recover" in self.hooks and bounds.crashes > 0 and bounds.restarts > 0
@@ -261,8 +264,9 @@ class ModelCalls(ContractChecker):
 
     @property
     def channel_rule(self) -> str:
-        """The effective channel semantics: unordered, fifo, fifo-delivery or rendezvous. `fifo-arrival` affects only a
-        model that is not direct: its arrival step must then take the oldest packet of a channel."""
+        """Which packet of a channel may be received: any (unordered), the oldest that the model accepts (fifo), or the
+        oldest (fifo-delivery); a rendezvous receives within the send. The bound `fifo-arrival` orders only arrivals,
+        which a direct model does not notice."""
         if self.bounds.channel != "fifo-arrival":
             return self.bounds.channel
         return "unordered" if self.model.direct else "fifo-delivery"
@@ -365,7 +369,7 @@ class ModelCalls(ContractChecker):
             flags = bytes(marks)
             record = flags + inherited
             counts[record] = counts.get(record, 0) + 1
-            # `seen.bits` says whose iteration order the call has used (`order_probes`). That of anything but a set
+            # The probes note in `seen.bits` what the call has used. OTHER_ORDER, the order of anything but a set,
             # matters only once the model is known to fill a dict from a set.
             if single and seen.bits and (seen.bits != OTHER_ORDER or self._fills_dict_from_set):
                 validated = self._test_observed_orders(single, method, validate, arguments, validated)
@@ -526,6 +530,7 @@ class ModelCalls(ContractChecker):
                 pass
             # The behaviour differs. Rule out other causes: nondeterminism, the copying itself, and hidden state.
             self._require_same_result(call)
+            # UNCHANGED copies the sets and keeps their order.
             if not self._is_repeatable(call, UNCHANGED) and not self._depends_on_insertion(call):
                 return call.result
             if self._hidden_state and self._hidden_state.find_dependent_call(call):

@@ -1,7 +1,11 @@
 """The effect of one model step on one process: its new state and causal past, its packets and its deliveries.
 
-These are pure functions on plain values. The module `system` decides which steps are enabled. Under *semantic* order, a
-step names the earlier local event on which it depends, and only dependent messages are ordered.
+These are pure functions on plain values. The module `system` decides which steps are enabled. A process's *causal past*
+has the sends and deliveries that it knows of. *Control information* is what the algorithm adds to a packet. Under
+*semantic* order, a step names the earlier local event on which it depends, and only dependent messages are ordered.
+
+Each delivery is checked for two properties. Integrity: the message is addressed to the process, and not delivered
+twice. CausalOrder: all that must precede it there is delivered.
 
 A model names a message only by sender and number. The checker must find the send that is meant (a `Sent`, which has
 the causal past) to judge a delivery. Usually one send matches. But a process that restarts without stable storage

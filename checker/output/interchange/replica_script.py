@@ -107,6 +107,10 @@ def to_replica_script(trace: Trace) -> str:
 
 
 def _define_command(trace: Trace) -> list[str]:
+    """Return the lines that define COMMAND. The trace's `title` is the program's command, or "FILE:CLASS".
+
+    A class needs a *runner*: a script that loads it, and answers the lines of JSON for it.
+    """
     if trace.model != CLASS_MODEL:
         return [f"COMMAND = sys.argv[1:] or {Program(trace.title).words!r}"]
     path, name = split_class_name(trace.title)
@@ -120,7 +124,11 @@ def _define_command(trace: Trace) -> list[str]:
 
 
 def _list_steps(trace: Trace) -> list[str]:
-    """Return a statement for each step. Updates are passed on as the wrapper makes them."""
+    """Return each step as a call, such as `update1 = replica1.apply('set', 'a')` or `replica2.receive(update1, 1)`.
+
+    Packets are passed in variables and not as recorded, so the script still works if a new library encodes them anew.
+    `step.taken` is the number of the packet that a step receives, duplicates or loses.
+    """
     inputs = {one.step: one.input for one in trace.program.exchanges} if trace.program else {}
     replicas = {process for step in trace.steps for process in step.processes} | set(trace.compared)
     lines = [f"replica{me} = Replica({me})" for me in sorted(replicas)]
@@ -148,7 +156,7 @@ def _conclude(trace: Trace) -> list[str]:
     violation = trace.violation
     if violation is None or violation.property == NO_FAILURE:
         return ['print("nothing failed")']
-    if len(trace.compared) == 2:
+    if len(trace.compared) == 2:  # the two replicas whose views should have been equal
         a, b = trace.compared
         test = f"json.dumps(replica{a}.view, sort_keys=True) != json.dumps(replica{b}.view, sort_keys=True)"
         bug, otherwise = f"the views of replicas {a} and {b} differ", "the views are equal"

@@ -110,7 +110,7 @@ def _state_record(state: GlobalState, values: _ValueCache) -> Function:
 
 
 def _to_tla_value(encoded: Encoded) -> Value:
-    """Convert an encoded model value to a TLA+ value."""
+    """Convert a model's value, which a trace stores encoded as JSON data, to a TLA+ value."""
     if encoded is None:
         return "none"
     if isinstance(items := unwrap_list(encoded), list):
@@ -123,6 +123,7 @@ def _to_tla_value(encoded: Encoded) -> Value:
 
 
 def _dict_to_tla(encoded: dict[str, Any]) -> Value:
+    """Convert a JSON object of a trace: a tagged value such as {"set": [1, 2]}, or else the fields of a record."""
     if len(encoded) == 1:
         kind, content = next(iter(encoded.items()))
         if kind == "set" and isinstance(content, list):

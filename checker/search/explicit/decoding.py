@@ -11,8 +11,13 @@ alternative`. The *place* says what happens, and the *alternative* which of the 
 Places are numbered in this order: sends, internal steps, the joint step, crashes, restarts, and then the receipt,
 duplication and loss of each packet in transit (see `actions`).
 
-A *slot* is a message's bit in a mask, and a *timeline* the list of one process's events. Processes count from 0 in the
-tables, and from 1 in the decoded values.
+The tables are parallel arrays, indexed by these numbers: `sends.past[e]` is the number of the past before the send
+event e, and event 0 means none. `pasts.own` is the set of messages that a past's process has delivered, as a mask with
+a bit (*slot*) for each message. Processes count from 0 in the tables, and from 1 in the decoded values.
+
+A *timeline* is the list of one process's events. It is kept if the order of deliveries is checked, and for a *semantic*
+model, whose events each name the earlier one on which they depend. A *signal* is a packet without a message. With
+`takes_own`, a sender receives its packet to itself within the send.
 """
 
 from __future__ import annotations
@@ -50,8 +55,8 @@ class PacketInTransit(NamedTuple):
 class FullState(NamedTuple):
     """A complete global state as Python values.
 
-    `locals` has, for each process, the model state, the past, the held messages and the number of sends before its last
-    restart. `transit` is in the order of the state vector. `faults` counts the faults used, by kind.
+    `locals` has, for each process, the model state, the past, the messages received and not delivered, and the number
+    of sends before its last restart. `transit` is in the order of the state vector. `faults` counts the faults used.
     """
 
     locals: tuple[tuple[State, Past, frozenset[Sent], int], ...]
@@ -236,6 +241,7 @@ class Decoder:
         """Classify an action as Send, SendAndDeliverOwn (the sender delivers its own copy within the send), Receive,
         ReceiveSignal, Internal, Joint or Fault."""
         space, places = self.space, self.space.system.places
+        # Each process has `width` places for sends, one for each destination set. `places` has the first of each kind.
         place, width = action // MAX_ALTERNATIVES, space.system.width
         if place < places.internal:
             process, choice = divmod(place, width)
@@ -274,7 +280,7 @@ class Decoder:
             return FaultEvent("restart", place - places.restart + 1, None, alternative), None
         index, kind = divmod(place - places.packet, PLACES_PER_PACKET)
         packet = int(row[space.system.head + index])
-        channel = int(space.packets.channel[packet]) % (n * n)  # crash notices have the numbers above
+        channel = int(space.packets.channel[packet]) % (n * n)  # sender * n + to; crash notices have an offset
         # The state vector is sorted, but an event names a packet by its position on its channel, in the order of
         # transmission. The k-th of several equal packets in the vector is taken to be the k-th in `order`.
         equal_ahead = self.packet_numbers(row)[:index].count(packet)
@@ -317,6 +323,7 @@ class Decoder:
         def take(process: int, first: int) -> list[int]:
             """Let a process take the alternative that the next digit selects; return the packets that it transmits."""
             nonlocal alternative
+            # The alternatives are consecutive steps, and `steps.alternative` is negative at the last.
             ways = next(ways for ways in count(1) if steps.alternative[first + ways - 1] < 0)
             alternative, chosen = divmod(alternative, ways)
             locals_[process] = int(steps.next[first + chosen])

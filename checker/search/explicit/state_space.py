@@ -4,8 +4,10 @@ The search runs in compiled functions (*kernels*), which cannot call the user's 
 work on *interned* objects, where equal values have the same number, in tables that `StateSpace` inherits.
 
 A *local step* is one process's reaction to a send, a packet or an internal event. Computing it takes two phases: a
-`call_*` method caches the model's result, then a `build_*` method adds the causal past. A *local state* is a model
-state with its causal past, and a *copy* is a packet as the model sees it.
+`call_*` method caches the model's result (its *answer*), then a `build_*` method adds the *causal past*, the sends and
+deliveries that the process knows of. The model never sees that past. So a *local state* (`local`) is a model state
+(`model`) with a past, and a `packet` is the model's own packet (`copy`) with one. A *state vector* is a global state:
+the number of each process's local state, then those of the packets in transit.
 
 Start at `compute_missing`. A search passes it the steps that it has met for the first time, such as "local state 17
 receives packet 5". Many local states differ only in their pasts, so the model is called once for their common model
@@ -14,9 +16,10 @@ state. `begin_*` and `finish_*` split a `call_*` method in two, so that worker p
 A send is named by the sender (`owner`), the message's `number`, and a `choice`: an index into the destination sets that
 the sender may use. `sets[choices[owner, choice]]` is that set.
 
-Two things recur. *Facts* ("message M must still reach process d") are what a model says its states and packets mean;
-they are computed only for the property Minimality (`judge_facts`). Calls under `marks_apart` are not counted in the
-report of which statements of the model have run.
+A *scenario* is a user's script of sends. A *direct* model has no buffers, relays or control packets. *Facts* ("message
+M must still reach process d") are what a model says its states and packets mean; they are computed only for the
+property Minimality (`judge_facts`). Calls under `marks_apart` are not counted in the report of which statements of the
+model have run.
 """
 
 from __future__ import annotations
@@ -86,7 +89,8 @@ class ForwardingNeeded(ModelError):
 def retry_with_forwarding(search: Callable[Parameters, Found]) -> Callable[Parameters, Found]:
     """Decorate a search so that it starts again if the model turns out to need stored and carried messages.
 
-    Tracking them adds states, so a model that never uses one does not pay for it.
+    A packet may *carry* further messages in its control information, which the receiver *stores* to deliver or forward
+    later. Tracking them adds states, so a model that never uses one does not pay for it.
     """
 
     @wraps(search)
@@ -102,7 +106,7 @@ class StateSpace(Storage):
     """All interned objects of one exploration. Process p of the model is index p - 1 here."""
 
     def __init__(self, calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, judge_facts: bool) -> None:
-        self.calls = calls
+        self.calls = calls  # checked access to the model
         self.bounds = bounds
         self.scenario = scenario
         self.processes = bounds.processes
@@ -119,14 +123,15 @@ class StateSpace(Storage):
         """See `track_delivery_order`. The first is set if the model's own list of events gives that order."""
         faulty = any(bounds.faults)
         model_class = type(calls.model)
+        # What the kernels need to list the steps that a global state enables.
         self.system = SystemConfig(
             processes=self.processes,
             channel=CHANNEL_RULES[calls.channel_rule],
             queued=calls.channel_rule in ("fifo", "fifo-delivery"),
             most_sends=bounds.sends,
             most_sends_each=self.per_process,
-            width=self.choices.shape[1],
-            head=self.processes + 1 if faulty else self.processes,  # one entry holds the fault counts
+            width=self.choices.shape[1],  # the most destination sets of one process
+            head=self.processes + 1 if faulty else self.processes,  # the packets begin after the fault counts
             duplicates=bounds.duplicates,
             losses=bounds.losses,
             crashes=bounds.crashes,
@@ -141,6 +146,7 @@ class StateSpace(Storage):
         self.model = ResultStore(calls, bounds, self.sets, self.words, judge_facts)  # the model's results
         self.caller = ParallelCaller(self)  # shares the calls among worker processes
         self.speculative = SpeculativeCalls(self)  # the calls that perhaps no run makes
+        # What they need to build and check a local step.
         self.rules = StepRules(
             dest_bits=np.array([sum(1 << (d - 1) for d in dests) for dests in self.sets], np.uint64),
             per_process=self.per_process,
@@ -150,6 +156,7 @@ class StateSpace(Storage):
             error=np.zeros(2, np.int64),
         )
         self.starts = np.zeros(0, np.int32)  # if processes may crash: the initial model state of each
+        # The features that few models use: carried messages, recovery, and the notices of a failure detector.
         self.protocol = ProtocolTables(
             forwards=self.model.forwards,
             partial_sends=bounds.cuts_sends,
@@ -168,7 +175,7 @@ class StateSpace(Storage):
     @property
     def graded(self) -> bool:
         """Whether all runs to a state have the same length, so that a search may discard earlier levels."""
-        return self.system.direct and not self.rules.takes_own  # an own copy that waits takes a step more
+        return self.system.direct and not self.rules.takes_own  # a packet to oneself may take a step more
 
     @property
     def model_tables(self) -> ModelTables:
@@ -199,7 +206,7 @@ class StateSpace(Storage):
             self._orders_by_events = True
 
     def check_queued_packets(self) -> None:
-        """Look for needless delays also among the packets that a queue holds back."""
+        """Also report a packet that the model would refuse without need while it is still queued behind others."""
         self.system = self.system._replace(checks_queued=self.system.queued)
 
     def check_fifo_order(self) -> None:
@@ -243,7 +250,11 @@ class StateSpace(Storage):
         return self.max_packets + recoveries + (successors if self.system.channel == RENDEZVOUS else 0)
 
     def compute_missing(self, missing: MissingSteps, interrupted: Interrupted) -> bool:
-        """Compute all that is `missing`, and remove its duplicates and queries; return False if interrupted."""
+        """Compute all that is `missing`, and remove its duplicates and queries; return False if interrupted.
+
+        `missing.pairs` lists receipts as (local state, packet). A *query* among them asks for no step, only for a call
+        of the model (`speculative_calls`). `locals` lack their sends, and `others` their internal steps and faults.
+        """
         self.known_steps = reserve_map(self.known_steps, int(missing.pair_count[0]))
         call_batches.deduplicate_missing(missing, self.known_steps, self.locals)
         if self.system.checks_queued or self.system.reports_recoveries:
@@ -276,6 +287,7 @@ class StateSpace(Storage):
         return self.caller.begin(RECEIVE, self._list_new_receives(pairs))
 
     def _list_new_receives(self, pairs: Array) -> Array:
+        # A row for each (model state, copy) whose answer is not cached.
         wanted = np.zeros((len(pairs), 2), np.int32)
         self.receive_cache = reserve_map(self.receive_cache, len(pairs))
         return wanted[: list_new_receives(pairs, len(pairs), self.locals, self.packets, self.receive_cache, wanted)]
@@ -297,6 +309,7 @@ class StateSpace(Storage):
         return self._finish_sends(batch, interrupted)
 
     def _begin_sends(self, senders: Array) -> CallBatch:
+        # A row for each (model state, owner, number, choice) whose answer is not cached.
         wanted = np.zeros((len(senders) * self.choices.shape[1], 4), np.int32)
         self.send_cache = reserve_map(self.send_cache, len(wanted))
         found = list_new_sends(senders, len(senders), self.locals, self.pasts, self.choices, self.send_cache, wanted)
@@ -321,6 +334,7 @@ class StateSpace(Storage):
         """Cache the results of `begin_calls`, in the order in which it was called; return False if interrupted."""
         return self.finish_receives(batches[0], interrupted) and self._finish_sends(batches[1], interrupted)
 
+    # The default `bool` is a function that returns False: never interrupted.
     def _flush(self, interrupted: Interrupted = bool) -> bool:
         """Bring the tables of results up to date, with the facts of new values; return False if interrupted."""
         model = self.model
@@ -418,6 +432,7 @@ class StateSpace(Storage):
         return steps
 
     def _build_message(self, owner: int, number: int, choice: int) -> Message:
+        # `number` also encodes how many messages the sender had sent before its last restart.
         earlier, number = divmod(number, INCARNATION_FACTOR)
         return self.calls.build_message(owner + 1, number, self.sets[self.choices[owner, choice]], earlier)
 
@@ -450,7 +465,7 @@ class StateSpace(Storage):
         return values.take(places, axis=1)
 
     def build_receipts(self, pairs: Array, run: KernelRunner = call) -> Array:
-        """Build the receive steps from cached calls. Return each pair's first step, WAITS or WAITS_NEEDLESSLY.
+        """Build the receive steps from cached calls. Return each pair's first step; negative if it must wait.
 
         `run` calls the kernel that does most of this work. No table may grow before it returns.
         """
@@ -472,7 +487,7 @@ class StateSpace(Storage):
             self.speculative.count_scripted_sends(wanted)
 
     def build_internals_and_faults(self, wanted: Array, internal: Array) -> None:
-        """Build the internal steps and faults of these local states; `internal` has their result indices."""
+        """Build the internal steps and faults of these local states; `internal` is from `call_internals`."""
         work = new_step_batch(len(wanted))
         all_answers, forced_answers = internal[0], internal[1]
         work.local[:], work.kind[:], work.answer[:], work.result[:] = wanted, INTERNAL, all_answers, NONE
@@ -530,7 +545,7 @@ class StateSpace(Storage):
     def _reserve(self, steps: int) -> None:
         """Reserve capacity for this many local steps, and bring `protocol` up to date."""
         model, protocol, messages = self.model, self.protocol, self.bounds.sends + 1
-        # The most list cells that one step can add: for the held messages, and for the tail (see `protocol_tables`).
+        # The most cells that one step can add to the lists of messages that processes hold or store.
         held = 0 if self.system.direct else messages
         if protocol.forwards or protocol.partial_sends or protocol.recovers:
             held = 3 * messages + model.max_transmitted * (1 + model.max_named)
@@ -606,7 +621,11 @@ def number_destination_sets(bounds: Bounds, scenario: Scenario | None) -> tuple[
 def build_scenario_masks(
     bounds: Bounds, scenario: Scenario | None, sets: list[frozenset[int]], choices: Array
 ) -> ScenarioMasks:
-    """Return the masks of a scenario; their field `on` is empty if there is no scenario."""
+    """Return a scenario as arrays for the kernels; their field `on` is empty if there is no scenario.
+
+    A *mask* is a set of messages, with a bit (*slot*) for each. Send k of process p goes to `choice[p, k]`, and
+    comes once p has delivered `after[p, k]`. Before p receives a message, `arrived[p, slot]` must have arrived.
+    """
     slots = bounds.processes * bounds.per_process
     words = -(-slots // 64)
     if scenario is None:

@@ -92,15 +92,17 @@ class _Grower:
     def grow(self) -> Growth:
         """Run stages, the cheapest first, until the full bound is done, one has a violation, or a limit is reached."""
         bounds, growth = self._problem.bounds, self._growth
-        max_sends = min(bounds.sends, bounds.writers * bounds.per_process)
+        max_sends = min(bounds.sends, bounds.writers * bounds.per_process)  # only `writers` replicas make operations
         next_sends = dict.fromkeys(sorted(self._caches), 1)  # for each number of replicas: the operations to try next
         budgets = dict.fromkeys(next_sends, FIRST_BUDGET if self._problem.interface.sync else inf)
         while next_sends and (bounds.processes in next_sends or growth.is_out_of_reach):
+            # Take the smallest budget, then the fewest operations. The last remaining number of replicas needs no
+            # budget.
             processes = min(next_sends, key=lambda n: (budgets[n], next_sends[n], n))
             sends, budget = next_sends[processes], budgets[processes] if len(next_sends) > 1 else inf
-            is_last = sends == max_sends and bounds.sends != MAX_SENDS  # that stands for --sends auto
+            is_last = sends == max_sends and bounds.sends != MAX_SENDS  # MAX_SENDS stands for --sends auto
             stage = self._search(processes, bounds.sends if is_last else sends, budget)
-            if stage.findings.best:
+            if stage.findings.best:  # it has a violation
                 self._search_full_bound(stage)
                 break
             # The stage has finished, has used up its budget and will be tried again, or has met one of the user's
@@ -117,6 +119,8 @@ class _Grower:
                 budgets[processes] *= BUDGET_FACTOR
             else:
                 growth.stopped = stage
+                # Time, memory and Ctrl-C end all stages. Other stops end only those with this number of replicas,
+                # unless that is the full number.
                 if (
                     stage.stopped.reason not in (StopReason.STATE_LIMIT, StopReason.OTHER)
                     or processes == bounds.processes
@@ -151,7 +155,7 @@ class _Grower:
             growth.violation = full
 
     def _search(self, processes: int, sends: int, budget: float) -> Exploration:
-        """Search one stage. If the replica reads the clock, a second search lets it jump."""
+        """Search one stage. If the replica reads the clock, a second search lets that clock jump ahead."""
         replicas, bounds = self._caches[processes], self._problem.bounds
         states = min(budget, self._limits.states or inf)
         limits = replace(self._limits, states=None if states == inf else int(states), seconds=None, is_nested=True)

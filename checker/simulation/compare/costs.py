@@ -111,7 +111,9 @@ MAX_CHECKED_MESSAGES = 100_000
 class MeasuredSimulation(Simulation):
     """A simulation that records when copies leave, and the memory just before each message in `memory_samples` is sent.
 
-    `on_progress` periodically receives the fraction of copies delivered.
+    `on_progress` periodically receives the fraction of copies delivered. Of the base class it reads, for each process,
+    the sends that the model has not accepted yet (`queued`) and the packets that it has not (`waiting`). `order` lists
+    the copies delivered so far, and `truth` names the order against which deliveries are checked.
     """
 
     def __init__(

@@ -75,7 +75,7 @@ class Expansion:
     the newest local state selects the partition; this spreads states evenly only if there are many local states.
     """
 
-    context: Any  # its `open()` gives the tables of local states and steps, in a worker or in the driver
+    context: Any  # its `open()` gives the `objects`: this process's copy (`Replica`) of the local states and steps
     parts: int
     folder: StoragePath
     name: str
@@ -88,7 +88,7 @@ class Expansion:
         for rows, sign in self._vectors_to_send(share, objects, survey):
             records = np.empty(rows.size + len(rows), np.int32)
             ends = np.zeros(self.parts, np.int64)
-            processes = objects.processes if self.by_newest else 0
+            processes = objects.processes if self.by_newest else 0  # see `choose_partition`
             parts, lengths = np.empty((2, len(rows)), np.int32)
             pack_records(rows, objects.system.head, processes, sign, parts, lengths, ends, records)
             for block, (begin, end) in zip(blocks, pairwise([0, *ends.tolist()]), strict=True):
@@ -100,7 +100,10 @@ class Expansion:
         yield 0, survey.to_batch(objects)
 
     def _vectors_to_send(self, share: TaskFiles, objects: Replica, survey: Survey) -> Iterator[tuple[Array, int]]:
-        """Yield the state vectors to send. Stop if a local step is missing, as the level will be redone."""
+        """Yield the successors as NEW, then the visited states as EARLIER, and fill `survey`.
+
+        Once a step of the model is missing, only the survey goes on, since the level will be redone.
+        """
         is_complete = True
         for block in expand_batches(objects, self.context.capacity, read_state_batches(share.files)):
             survey.add(block)

@@ -7,6 +7,9 @@ then a step *reads* one if TLC, the model checker, has found that the step is im
 
 A wrong arrow is worse than none. So a receipt that the states do not show is marked as inferred, and a removed message
 is "gone" unless the action's name or the receiver's reaction says what became of it.
+
+`actors` has the evidence on who takes a step: `by_state` is the one process whose variables change, and `by_argument`
+the first process among the action's arguments. Throughout, "" stands for an unknown process.
 """
 
 from __future__ import annotations
@@ -231,7 +234,10 @@ class Transit:
         return first if first in forwarders else _only(forwarders)
 
     def _guess_actor(self, step: int, removed: list[_Posted], read: list[_Posted], added: list[_Posted]) -> str:
-        """Return the actor of a step in which neither the variables nor the addresses name one."""
+        """Return the actor of a step in which neither the variables nor the addresses name one.
+
+        The last resort is an *outsider*: a party that is none of the processes, such as a coordinator.
+        """
         actors, taken = self.actors, removed + read
         origins = {self._waiting[posted][0].sender for posted in taken if self._waiting[posted]}
         argument = actors.by_argument(step)

@@ -56,8 +56,8 @@ class Jang:
     CI_m: Relation  # (x, m): the CI that all copies of x carry has a tuple for m
     D_m: Relation  # (x, m, d): that tuple lists d
     DC: Relation  # (x, e, m): the copy of x to e waits for m
-    has_DLV: Relation  # (p, k): p has delivered some message of k
-    DLV: Relation  # (p, k): the last of them, as a message
+    has_DLV: Relation  # (p, q): p has delivered some message of q
+    DLV: Relation  # (p, q): the last of them, as a message
 
 
 def some_state() -> Jang:

@@ -17,19 +17,21 @@ once.
 
 Notation:
 
-- p, d and e are processes; m and n are messages.
-- dest(m, d): m goes to d. hb(m, x): the send of m happened before that of x.
+- p, d, e, i and q are processes; m, n and M are messages. In bounds, n is the number of processes.
+- dest(m, d): m goes to d. hb(m, n): the send of m happened before that of n.
 - before(m, n): the same process sends m and later n.
 - past(p, m): p causally knows that m was sent. delivered(p, m, d): p causally knows that d has delivered m.
 - covered(p, m, d): p knows of a send to d that follows m.
 - required(p, m, d): p knows of m, which goes to d, but neither of its delivery there nor of a later send to d.
-- delivered_before(x, m, d): d delivered m in the causal past of the send of x.
-- covered_before(x, m, d): that past has a send to d that follows m.
-- required_before(x, m, d): `required` at the sender of x, just before it sent x.
+- delivered_before(M, m, d): d delivered m in the causal past of the send of M.
+- covered_before(M, m, d): that past has a send to d that follows m.
+- required_before(M, m, d): `required` at the sender of M, just before it sent M.
 - may_send(i, M): M is the next message of i, and has its causal past.
 - `S` is an arbitrary state, and `HYPOTHESES` are the axioms and the inductive invariant in it.
-- The protocol is arbitrary. carries(x, e, m): the copy of x to e tells e to wait for m. Only `facts_not_recovered` and
-  `max_facts_witness` are about KS itself, which stores facts in LOG (`entry`, `D`) and sends them as `O` and `OD`.
+- The protocol is arbitrary. carries(M, e, m): the copy of M to e tells e to wait for m. carries_required(M): it does so
+  for every fact about e that was required before the send.
+- Only `facts_not_recovered` and `max_facts_witness` are about KS itself. entry(p, m): the LOG of p has an entry for m.
+  D(p, m, d): it lists d. O(M, e, m) and OD(M, e, m, d): the same on the copy of M to e.
 """
 
 from __future__ import annotations
@@ -255,16 +257,16 @@ def distinguishes(name: str, by: Sequence[tuple[str, z3.FuncDeclRef]]) -> Iterab
 
 def facts_not_recovered(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that, in KS, a fact missing from the link is on neither y's LOG nor its next copies."""
-    s, j, x = ks.some_state(), Const("j", Process), Const("x", Message)
+    s, j, M = ks.some_state(), Const("j", Process), Const("x", Message)
 
     def in_log(s: ks.KS, p: z3.ExprRef) -> z3.BoolRef:
         return And(s.entry(p, m), s.D(p, m, d))
 
-    absent = (m != x, Not(in_log(s, j)), Not(And(s.O(x, j, m), s.OD(x, j, m, d))))
-    yield Condition("T8: KS, a fact not on a copy is not learnt", absent, Not(in_log(ks.rcv(s, j, x, steps).after, j)))
-    after = ks.snd(s, j, x, steps).after
-    carried = And(after.O(x, e, m), after.OD(x, e, m, d))
-    yield Condition("T8: KS, a fact not in LOG is not sent", (m != x, Not(in_log(s, j))), Not(carried))
+    absent = (m != M, Not(in_log(s, j)), Not(And(s.O(M, j, m), s.OD(M, j, m, d))))
+    yield Condition("T8: KS, a fact not on a copy is not learnt", absent, Not(in_log(ks.rcv(s, j, M, steps).after, j)))
+    after = ks.snd(s, j, M, steps).after
+    carried = And(after.O(M, e, m), after.OD(M, e, m, d))
+    yield Condition("T8: KS, a fact not in LOG is not sent", (m != M, Not(in_log(s, j))), Not(carried))
 
 
 def theorem_8(steps: Steps) -> Iterable[Condition]:

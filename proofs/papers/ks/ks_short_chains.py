@@ -284,7 +284,7 @@ def delivery_lemmas(s: Chains, action: Action) -> list[tuple[str, z3.BoolRef]]:
 
 
 def make_induction(name: str, reading: Reading) -> SmallInduction[Chains]:
-    """Return the induction for a reading. If columns are recorded, knowledge may exceed one hop."""
+    """Return the induction for a reading. A process that stores list (2) may learn more than short chains tell."""
     return SmallInduction(
         name,
         S,
@@ -301,8 +301,8 @@ COLUMNS = make_induction("chains of two, columns recorded", WITH_COLUMNS)
 
 
 def order_conditions(known: SmallInduction[Chains], name: str) -> Callable[[Steps], Iterable[Condition]]:
-    """Return the conditions that M1 is delivered before M if the sender of M had sent M1, or had delivered M1 or a
-    later message of M1's sender."""
+    """Return a function that yields the conditions that M1 is delivered before M if the sender of M had sent M1, or had
+    delivered M1 or a later message of M1's sender. They assume the invariant of `known`."""
 
     def conditions(steps: Steps) -> Iterable[Condition]:
         hypotheses = (*known.hypotheses, S.got(j, M), dest(M1, j))
@@ -333,27 +333,27 @@ def run_of(domain: Interpretation, reading: Reading, steps: Sequence[tuple[str, 
 def refute_without_itself() -> Sequence[Condition]:
     """Refute the lemma if list (1) omits the message that carries it (KS-23senda). Process 1 sends a to processes 2 and
     3. Process 2 is not told of the copy to process 3, and its message b overtakes that copy."""
-    w = interpretation_of(a=(1, {2, 3}), b=(2, {3}))
+    domain = interpretation_of(a=(1, {2, 3}), b=(2, {3}))
     steps = [("send", 1, "a"), ("receive", 2, "a"), ("send", 2, "b"), ("receive", 3, "b")]
-    run = run_of(w, Reading(counts_itself=False), steps)
+    run = run_of(domain, Reading(counts_itself=False), steps)
     return [run.condition("KS-23senda: chains of two", respects_chains(run.state))]
 
 
 def refute_without_own() -> Sequence[Condition]:
     """Refute the lemma if list (2) omits the sender's own messages (KS-23ownb). Process 1 sends a and then b to process
     2, which delivers b first."""
-    w = interpretation_of(a=(1, {2}), b=(1, {2}))
-    run = run_of(w, Reading(names_own=False), [("send", 1, "a"), ("send", 1, "b"), ("receive", 2, "b")])
+    domain = interpretation_of(a=(1, {2}), b=(1, {2}))
+    run = run_of(domain, Reading(names_own=False), [("send", 1, "a"), ("send", 1, "b"), ("receive", 2, "b")])
     return [run.condition("KS-23ownb: chains of one", respects_chains(run.state))]
 
 
 def refute_chain_of_three() -> Sequence[Condition]:
     """Refute the lemma for a chain of three, as in Theorem 8: message a goes from process 1 to processes 2 and 4, b
     from 2 to 3, and c from 3 to 4, where it overtakes a."""
-    w = Interpretation(4, {"a": (1, frozenset({2, 4})), "b": (2, frozenset({3})), "c": (3, frozenset({4}))})
+    domain = Interpretation(4, {"a": (1, frozenset({2, 4})), "b": (2, frozenset({3})), "c": (3, frozenset({4}))})
     steps = [("send", 1, "a"), ("receive", 2, "a"), ("send", 2, "b"), ("receive", 3, "b"), ("send", 3, "c")]
-    run = run_of(w, DEFAULT, [*steps, ("receive", 4, "c")])
-    return [run.condition("L8 for chains of three", run.state.got(w.process(4), w.message("a")))]
+    run = run_of(domain, DEFAULT, [*steps, ("receive", 4, "c")])
+    return [run.condition("L8 for chains of three", run.state.got(domain.process(4), domain.message("a")))]
 
 
 SCRIPT = Path(__file__).parents[2] / "scripts" / "chain_of_three.txt"

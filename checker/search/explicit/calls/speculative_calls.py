@@ -83,7 +83,7 @@ class SpeculativeCalls:
         """Return WAITS or WAITS_NEEDLESSLY for each (local state, packet) pair whose packet a queue holds back."""
         tables = self._space.kernel_tables
         due = np.zeros(len(pairs), np.bool_)
-        mark_due(tables, pairs, due)
+        mark_due(tables, pairs, due)  # a packet is due if all that must precede its message is delivered
         models, copies = tables.locals.model[pairs[due, 0]].tolist(), tables.packets.copy[pairs[due, 1]].tolist()
         answers = np.full(len(pairs), WAITS, np.int64)
         answers[due] = [WAITS_NEEDLESSLY if refused else WAITS for refused in map(self._refuses, models, copies)]
@@ -100,7 +100,7 @@ class SpeculativeCalls:
         space = self._space
         for model in sorted(set(space.kernel_tables.locals.model[local_states].tolist()) - self._counted_recoveries):
             self._counted_recoveries.add(model)
-            with suppress(ModelError):  # it is stored with the restart
+            with suppress(ModelError):  # the search reports it when it takes the restart
                 space.calls.recover(space.model.states[model])
 
     def count_scripted_sends(self, local_states: Array) -> None:
@@ -112,5 +112,5 @@ class SpeculativeCalls:
             call = model, owner, int(next_number(tables.locals, local)), choice
             if model != CRASHED_ID and choice >= 0 and call not in self._counted_sends:
                 self._counted_sends.add(call)
-                with suppress(ModelError):  # it is stored with the send
+                with suppress(ModelError):  # the search reports it when it takes the send
                     space.run_model_send(*call)

@@ -9,9 +9,11 @@ packet has an idle receipt with the same reply in each local state that the sear
 Such a later state may never meet the packet in a run, so a failure of the model on it is not reported: it only makes
 the receipt unstable, and the next round of the search finds out.
 
+The search runs in *rounds*: it starts again if it has absorbed an unstable receipt. Start at `mark_unstable_receipts`.
+
 A *local state* is one process's model state with its causal past. Local states, packets and steps are numbers. `uses`
 records for each step how the search has used it (`how`), its local state before (`local`) and `after`, and its received
-`packet`. Start at `mark_unstable_receipts`.
+`packet`.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -114,7 +116,8 @@ def mark_unstable_receipts(search: AbsorbingSearch) -> bool:
                 tested[after] |= receipts_there
         locals_, receipts = _flatten(to_test)
         is_idle = _compute_replies(search, locals_, receipts >> REPLY_BITS) == receipts & REPLY_MASK
-        is_idle |= space.locals.model[locals_] == CRASHED_ID  # while a crash can follow, only void replies are absorbed
+        # A crash does no harm: while one can follow, a receipt is absorbed only if it has no reply that matters.
+        is_idle |= space.locals.model[locals_] == CRASHED_ID
         newly_idle = _group(locals_[is_idle], receipts[is_idle])
         for local, receipts_there in _group(locals_[~is_idle], receipts[~is_idle]).items():
             unstable[local] |= receipts_there
@@ -153,6 +156,7 @@ def _find_replies(search: AbsorbingSearch, locals_: Array, steps: Array) -> Arra
     # A negative step means that there is none. Step 0 is read in its place, and `steps >= 0` discards the result.
     search.reserve_uses()
     table, known = search.space.steps, np.maximum(steps, 0)
+    # Idle: the state stays, there is no other alternative, at most one packet leaves, and nothing is violated.
     is_idle = (steps >= 0) & (search.uses.after[known] == locals_) & (table.alternative[known] < 0)
     is_idle &= (table.length[known] <= 1) & (table.flags[known] & search.rules.bits == 0)
     replies = np.where(is_idle, 0, NOT_IDLE)

@@ -6,6 +6,9 @@ A *state vector* is a global state as integers, and an *action* is the number of
 
 The loop is compiled (`expand_depth_first`) and uses cached reactions of the Python model. It returns here after a block
 of states, so that the limits are checked, or when a reaction is `missing`, which `compute_missing` then adds.
+
+A `ViolationSite` is (depth, number of the state, action): the violating transition, or with action -1 the state itself.
+A *global* property is one of whole states, which Python evaluates.
 """
 
 from __future__ import annotations
@@ -30,12 +33,13 @@ class DepthFirstSearch(Search):
         self.rows = self.new_initial_store()
         self.depths = np.zeros(0, np.int32)  # for each state: the length of the run by which it was found
         numbers, size = np.zeros(1, np.int64), np.ones(1, np.int64)  # the initial state has the number 0
+        # The last two are counters that the kernel updates: the greatest depth, and the transitions.
         stack = DepthFirstStack(numbers, size, self.depths, np.zeros(1, np.int64), np.zeros(1, np.int64))
         checked = 0  # the states below this number have had their global properties checked
         while stack.size[0] > 0:
             budget = self._expansion_budget()
             max_new = budget * self.max_successors
-            worker = self.workers[0]
+            worker = self.workers[0]  # the kernel's output: the violations `found`, and the reactions `missing`
             self.reset_buffers(worker, 1)
             self.rows = reserve_index(reserve_rows(self.rows, max_new), max_new)
             self.depths.resize(len(self.rows.row), refcheck=False)
@@ -85,8 +89,8 @@ class DepthFirstSearch(Search):
 
     def search_lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
         """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
-        if self.space.graded:
+        if self.space.graded:  # all runs to a state have the same length, so there is no cycle
             return None
-        # `find` takes two stores, and numbers entry i of the first 2 i. Here the second is empty.
+        # `find` takes two stores of states, and calls state i of the first one 2 * i. Here the second is empty.
         found = find(self, [self.rows, self.new_store(0)], False)
         return found and (self._actions_to(found.start >> 1), found.actions)

@@ -3,6 +3,9 @@
 This is `--search random`. A walk keeps only its current *state vector*, a global state as integers, and the numbers of
 the transitions (*actions*) that led to it. The steps are taken in compiled code (`walk_at_random`), which returns here
 at a violation, at the end of a batch, or if a reaction of the Python model is `missing` from its cache.
+
+Each checked property has a `bit`. A `ViolationSite` is (depth, number of the state, action): the violating transition,
+or with action -1 the state itself. No states are stored here, so their number is always 0.
 """
 
 from __future__ import annotations
@@ -54,7 +57,7 @@ class RandomWalks(Search):
         self.check_global(self.row[None], lambda _: ViolationSite(int(self.length[0]), 0, -1))
         # Python checks the properties of whole global states, so it must then see every state.
         budget = 1 if self.monitor.global_monitor.items else STEPS_PER_BATCH
-        worker = self.workers[0]
+        worker = self.workers[0]  # the kernel's output: the violations `found`, and the reactions `missing`
         self.reset_buffers(worker, 1)
         old_length, found = int(self.length[0]), worker.found
         walk = RandomWalk(self.row, self.path, self.length, self.random)

@@ -1,8 +1,9 @@
 """Kernels (compiled functions) that abstract causal pasts, so that fewer of them are distinct.
 
 A *causal past* is the set of sends that a process can know of, and each send has a past of its own. Many pasts differ
-only deep inside: in what P had delivered when it sent its first message, say. The histories engine can often ignore
-that, and then has far fewer states. The abstraction level (`Sends.level`) says what a past keeps of each send event:
+only deep inside: in what P had delivered when it sent its first message, say. The *histories engine*, which lists the
+states of single processes with their pasts, can often ignore that, and then has far fewer states. The abstraction level
+(`Sends.level`) says what a past keeps of each send event:
 
 - FULL: the event with its whole past.
 - LIGHT: only the sender, and the destinations of this message and of the sender's earlier messages.

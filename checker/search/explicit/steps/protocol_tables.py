@@ -12,7 +12,8 @@ or in the negated number of a second list, its *tail*. The tail has, in this ord
   addressed to it, or that it held when it crashed. The process may deliver or forward them.
 
 For example, the list 7, 4 that ends in -9 holds the messages of the send events 7 and 4. If list 9 is -12, 5, then the
-last step transmitted packet 12, and the message of event 5 is stored. All lists are interned in `HeldLists`.
+last step transmitted packet 12, and the message of event 5 is stored. All lists are linked lists in `held`
+(`HeldLists`): list i begins with `held.event[i]`, and goes on with list `held.rest[i]`. Equal lists have one number.
 
 Messages are stored, and the messages that packets *carry* in their control information are tracked, only once the model
 has used one (`ModelCalls.forwards`). A crashed local state of a model that recovers has the number of the surviving

@@ -11,8 +11,13 @@ random walks sample the unreduced states.
 
 Each stored state was really reached from a stored parent, so a counterexample needs no permutation.
 
-States are integer vectors (`rows`). A *local step* is one process's reaction to an event; the model is called for it
-when the search first finds it `missing`.
+States are integer vectors (`rows`): the number of each process's *local state* (model state and past), then those of
+the packets in transit. Only a hash of each orbit, its *fingerprint*, is kept to recognise it. A *local step* is one
+process's reaction to an event; the model is called for it when the search first finds it `missing`. `watch` enforces
+the limits, and `watch.reason` says why a search has stopped early.
+
+Pasts can identify states only in a *direct* model, one without buffers, relays or control packets, and not in a
+*semantic* one, whose steps choose the events on which they depend.
 """
 
 from __future__ import annotations
@@ -150,6 +155,7 @@ class SymmetrySearch(HashCompactionSearch):
 
     def run(self) -> None:
         """Search and test the model for symmetry. The search is complete only when the tests have passed."""
+        # The `flags` of a local state are the properties that it violates. They must be the same for all processes.
         if len(set(self.space.locals.flags[self.initial[: self.space.processes]].tolist())) > 1:
             raise SymmetryRefused(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, whose initial states assert different facts")
         self._check_first_levels()
@@ -190,7 +196,10 @@ class SymmetrySearch(HashCompactionSearch):
         return sum(count_pairs(size * len(self.permutations.process)) for size in sizes)
 
     def multiplicities(self, table: str) -> Array:
-        """Return for each local state or packet the size of its orbit if it is the first reached member, else 0."""
+        """Return how many objects of the unreduced search each entry of the table "locals" or "packets" stands for.
+
+        That is the size of its orbit for the first member that was reached, and 0 for the others.
+        """
         self._hash_new_objects()
         objects, hashed = getattr(self.space, table), self.object_hashes
         size = int(objects.size[0])
@@ -206,6 +215,7 @@ class SymmetrySearch(HashCompactionSearch):
     def _hash_new_objects(self) -> None:
         """Extend `object_hashes` to all objects so far. Raises SymmetryRefused if pasts do not identify states."""
         space, hashed = self.space, self.object_hashes
+        # Each array needs a row for each past, send or packet. A `size` is an array of one element.
         for array, needed in (
             (hashed.past, space.pasts.size), (hashed.model, space.pasts.size), (hashed.event, space.sends.size),
             (hashed.copies, space.sends.size), (hashed.packet, space.packets.size),
@@ -236,6 +246,7 @@ class SymmetrySearch(HashCompactionSearch):
 def build_permutations(space: StateSpace) -> Permutations:
     """Return all permutations of the processes, the identity first."""
     process = np.array(list(permutations(range(space.processes))), np.int64)
+    # `process[r, p]` is the image of p under renaming r, and `dests[s][r]` that of destination set s, as a bit mask.
     dests = [[sum(1 << int(renaming[d - 1]) for d in dests) for renaming in process] for dests in space.sets]
     return Permutations(process, np.array(dests, np.uint64))
 
