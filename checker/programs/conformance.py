@@ -8,7 +8,9 @@ A program cannot be reset to an earlier state, so each *longest* sequence, one t
 from `init` on. That tests its prefixes too: for the paths a, ab and ac, the program gets "init a b init a c". The
 sequences are streamed in chunks to one instance for each worker, and nothing is kept of them.
 
-With `has_stamps`, each input line ends in a virtual time, which depends on the inputs before it.
+A `Node` is a state of the program's process `me`: it has the last input (`event`, sent as `line`), the `reply` to it,
+its virtual `time`, and the `parent` state. With `has_stamps`, each input line ends in that time, which depends on the
+inputs before it.
 """
 
 from __future__ import annotations
@@ -37,14 +39,11 @@ PENDING_LINES = 4000
 
 
 class Continuations(NamedTuple):
-    """A state of the automaton: the inputs that may come next, and the numbers of all and of the longest sequences.
+    """A state of the automaton."""
 
-    Each input is given as a `Node` that has it as its `event`, and the expected reply as its `reply`.
-    """
-
-    inputs: tuple[tuple[Node, Continuations], ...]
-    sequences: int
-    longest: int
+    inputs: tuple[tuple[Node, Continuations], ...]  # its edges: (a node with the input and expected reply, next state)
+    sequences: int  # how many non-empty sequences start here
+    longest: int  # how many longest ones do
 
     @classmethod
     def join(cls, inputs: Sequence[tuple[Node, Continuations]]) -> Continuations:
@@ -137,7 +136,7 @@ def find_difference(
                     child.write(inputs)
                     queue.append(nodes)
                     sent += nodes.count(nodes[0])  # each sequence starts at the root
-                child.write(b"")
+                child.write(b"")  # passes on input that is still queued
             busy = [child for child, queue in pending.items() if queue]
             if not busy:
                 break
@@ -162,7 +161,7 @@ def wait_for_replies(children: list[ChildProcess]) -> None:
 
 
 def agrees_by_states(root: Node, automaton: Continuations, answers: ReplyCache, must_stop: Callable[[], bool]) -> bool:
-    """Return whether a program with --merge-states gives the expected replies on all sequences of the automaton.
+    """Return whether a program that reports its state (--merge-states) gives the expected replies on all sequences.
 
     Sequences that lead to the same state of the automaton and the same reported state are continued only once. The
     result means nothing once `must_stop` returns True. Raises ProgramError.

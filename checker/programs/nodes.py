@@ -8,6 +8,10 @@ A program names a message only by its id, but a `Step` needs the whole `Message`
 for a message that the process has sent or received. A program may also deliver one that was *piggybacked*: carried
 inside the body of another packet, which precede cannot read. So each node keeps the `multicasts` that it may have heard
 of, and its packets pass them on (`Body`). Any other piggybacked message is taken for a broadcast.
+
+`batches` says which other messages a packet is assumed to carry: with "none" only those in the causal past of the one
+that it names, with "mentioned" also those whose ids occur in its body, and with "known" all that its sender knows. A
+program for the test bench Maelstrom names messages by numbers: 2001 for 2.1.
 """
 
 from __future__ import annotations
@@ -255,7 +259,7 @@ def build_step(node: Node, batches: str = "none", is_atomic: bool = False) -> St
         if node.me not in message.dests:  # after a restart, another message may have the same name
             message = next((other for other in _messages_with_id(node, id) if node.me in other.dests), message)
         if node.me in message.dests:
-            delivered.append(tag_message(message, NAME_ONLY))
+            delivered.append(tag_message(message, NAME_ONLY))  # it then matches any message with this id
         elif message.sender != node.me:
             advice = 'deliver a message only at the processes in the "to" of its send, or check with --dests broadcast'
             raise ProtocolViolation(f"delivered {_format_id(id)} at a process that is no destination of it", advice)
@@ -312,7 +316,7 @@ def _build_packet(node: Node, packet: OutgoingPacket, batches: str) -> Packet | 
     if batches == "mentioned":
         carried = _find_mentioned(node, packet.body)
     elif batches == "none" and node.root.reply.workload == MAELSTROM:
-        carried = frozenset()  # they would only tell packets apart
+        carried = frozenset()  # they are not needed here, and would make equal packets differ
     if packet.message is not None:
         message = _resolve_message(node, packet.message, "passed on", batches)
     elif isinstance(node.event, Message) and not packet.ack:

@@ -5,7 +5,11 @@ input)` asks the program through the `Pool`, stores the reply in a child node, a
 `prefetch` asks for many steps at once. With --merge-states, nodes that report the same "state" count as one.
 
 The cache is right only if the program is deterministic, which `recheck_determinism` tests at the end. To make it so,
-each input has a *stamp*: a virtual time, and for `init` a seed. A `Jump` is an input before which that time leaps.
+each input has a *stamp*: a virtual time, and for `init` a seed. Code that precede injects into a Python or Node program
+(`control`) takes its clock and random numbers from there. A `Jump` is an input before which the time leaps.
+
+The `Pool` has the running *instances* of the program. A `Request` is one input `line` for the state `before`. A
+*Maelstrom node* is a program written for the test bench of that name.
 """
 
 from __future__ import annotations
@@ -67,30 +71,31 @@ class ReplyCache:
     """The tree of a program's states, which grows as steps are requested. All methods may raise ProgramError."""
 
     def __init__(self, command: str, start: Callable[[set[str]], ChildProcess], merge_states: bool) -> None:
+        """`start` starts an instance of `command`, and gets the set in which to collect its remarks."""
         self.remarks: set[str] = set()
-        """What the instances have said about clocks, random numbers and threads (see `control`)."""
+        """What the injected code has reported: that it is active, or that the program uses the clock, for example."""
         self._command, self._start = command, partial(start, self.remarks)
         self.pool = Pool(partial(_reproducing_command, command, self.remarks), self._start)
         self.batches, self.is_atomic = BATCH_RULES[0], False
-        """The arguments of `build_step`."""
+        """Which further messages a packet's body is assumed to hold; and whether a reply's deliveries are a set."""
         self.has_stamps = True
         """Whether the inputs have a seed and a time. They do not if the program refuses these fields."""
         self.steps: dict[tuple[int, Input | Jump], Step] = {}
         """The cached steps, by (id(node), input). By id, because merged nodes with different inputs are equal."""
         self.exact: set[Node] = set()
-        """The states on which a guess has failed. `GuessedProgram` merges them with no others."""
-        self.sets_timers = False
+        """For the search that guesses which states behave alike: those that proved it wrong, and must stay apart."""
+        self.sets_timers = False  # whether any reply has set a timer
         self.is_rechecked = True
         """Whether a verdict "holds" waits for `recheck_determinism`, which takes a second."""
         self._node_class = MergingNode if merge_states else Node
-        self._roots: dict[tuple[int, int], Node] = {}
+        self._roots: dict[tuple[int, int], Node] = {}  # the state after `init`, by (process, number of processes)
         self._replies: dict[bytes, Reply] = {}
         """The parsed replies, by their line."""
         self._lines: dict[Input, bytes] = {None: TIMER_LINE}
         """The line of each input, without a stamp."""
         self._representatives: dict[Node, Node] = {}
         """With --merge-states: for each node, the latest node that is equal to it."""
-        self._first_replies_time = 0.0
+        self._first_replies_time = 0.0  # when the last of the first `RECHECK_SAMPLE_SIZE` replies came
         self._is_always_fresh = False
         """Whether each request starts the program anew, as for a Maelstrom node."""
 
@@ -104,9 +109,10 @@ class ReplyCache:
         self.pool.survives_exits = True
 
     def retry(self, search: Callable[[], Found]) -> Found:
-        """Run `search`, and again whenever it fails only because the program was misunderstood.
+        """Run `search`, and start again whenever its failure may be due to an assumption about the program.
 
-        It may send batches (see `BATCH_RULES`), or refuse seeds and times.
+        If a message is delivered that cannot have arrived, packets may hold several (a *batch*), so the next of the
+        `BATCH_RULES` is tried. If an input is rejected, the program may not know stamps, so they are left out.
         """
         while True:
             try:
@@ -192,6 +198,7 @@ class ReplyCache:
 
         If states are merged, one other node with the same `state` gets each input too, and must give the same reply.
         """
+        # A node's *twin* is another node that has reported the same state.
         twins = self._representatives
         comparisons = [(n, twins[n], e) for n, e in wanted if twins.get(n, n) is not n] if twins else []
         twin_inputs = [(twin, event) for _, twin, event in comparisons]
@@ -330,7 +337,7 @@ class LiveReplies(ReplyCache):
 
 
 def _reproducing_command(command: str, remarks: set[str]) -> str:
-    """Return `command`, with the control around it if the program may need that to give the same answers."""
+    """Return `command`, run with the injected code if the program may need that to give the same answers."""
     is_needed = remarks - {control.CONTROLLED}
     return f"{shlex.quote(sys.executable)} -m {control.__name__} {command}" if is_needed else command
 

@@ -5,7 +5,7 @@ Each side first writes `MAGIC`, the wire version, whether it has a secret, and a
 number and its data, under a key that depends on the secret, both nonces and the direction. So records cannot be forged,
 replayed or reordered. They are not encrypted; TLS does that.
 
-The first record of each side is a `Hello`, and the others are frames.
+The first record of each side is a `Hello`. The others are *frames*, which carry packets and acknowledgements.
 """
 
 from __future__ import annotations
@@ -34,8 +34,8 @@ class Hello(NamedTuple):
     """Who a node is and what it runs. `greeting` is a frame for the peer, from `Core.build_greeting`."""
 
     process: int
-    description: str
-    members: str
+    description: str  # of its algorithm; this and the next must be equal on both sides
+    members: str  # its list of peers
     greeting: bytes
 
 
@@ -44,8 +44,8 @@ class Connection:
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader, self.writer = reader, writer
-        self._write_key = self._read_key = b""
-        self._written = self._read = 0
+        self._write_key = self._read_key = b""  # the HMAC key of each direction; empty without a secret
+        self._written = self._read = 0  # the number of the last signed record in each direction
 
     async def open(self, secret: bytes | None, is_client: bool) -> None:
         """Exchange the preambles. Raises PeerRefused for another version, or if only one side has a secret."""

@@ -1,4 +1,7 @@
-"""Writes the sends and deliveries of one node as lines of JSON, for `precede audit`."""
+"""Writes the sends and deliveries of one node (a process of a running application) as lines of JSON.
+
+`precede audit` reads the logs of all nodes, and checks that the deliveries were in causal order.
+"""
 
 from __future__ import annotations
 
@@ -20,14 +23,15 @@ LogFields = Callable[[bytes], Mapping[str, Any]]
 """Returns further fields of a line from the payload, such as {"topic": "order", "key": 17}."""
 
 RECORD_KEY = "log"
+"""The key under which a node's storage has the inode and the length of its log."""
 
 
 class EventLog:
     """The log of process `me`. All methods raise StorageError.
 
-    A durable node writes lines before it commits their events, and commits the length of the file with them. A restart
-    cuts off what lies beyond that length, so the log has each event exactly once. `stored` are the node's records. The
-    log of a new node replaces an older file.
+    A node with storage writes lines before it commits their events, and commits the length of the file with them. A
+    restart cuts off what lies beyond that length, so the log has each event exactly once. `stored` is what the storage
+    holds, by key. If that is nothing, the node is new, and its log replaces an older file.
     """
 
     def __init__(
@@ -48,7 +52,7 @@ class EventLog:
             raise StorageError(f"{path}: {error.strerror}") from error
 
     def write(self, history: list[Sent | Delivery]) -> bytes:
-        """Add a line for each event, and return the record to commit with them."""
+        """Add a line for each event, and return the value to commit under `RECORD_KEY`."""
         now = round(time.time(), 6)
         data = "".join([json.dumps(self._describe(event, now), default=str) + "\n" for event in history]).encode()
         try:

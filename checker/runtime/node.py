@@ -2,7 +2,8 @@
 
 This is what an application uses to exchange messages in causal order: `connect`, and then `send` and `receive`. The
 core runs the algorithm, and does no input or output. After each of its inputs, the node *flushes* it (`_flush`): it
-stores what has changed, and only then writes the frames and hands out the deliveries.
+stores what has changed, and only then writes the *frames* (the bytes for its peers) and hands out the deliveries. While
+the core has work that depends on time, such as internal steps of the algorithm, the node *ticks* it with a timer.
 """
 
 from __future__ import annotations
@@ -129,7 +130,7 @@ class Node:
         self._is_flush_due = False
         self._timer: asyncio.TimerHandle | None = None
         """The next tick of the core, if one is scheduled."""
-        self._calls = 0
+        self._calls = 0  # of `send` and `receive`, for `CALLS_BETWEEN_PAUSES`
         self._last_read: Delivery | None = None
         """Without storage: the last delivery that was read and is not yet confirmed to the core."""
         self._has_started = self._is_running = False
@@ -220,6 +221,7 @@ class Node:
         Raises SetupError for a wrong argument, or AlgorithmError if the model fails; nothing is sent then.
         """
         self._require_running()
+        # A send queues up behind the waiting ones to the same destinations. Otherwise the core takes it, or gives None.
         if self._blocked or type(to) not in _REUSABLE_DESTINATIONS:
             to = self._core.require_destinations(to)
         sent = None if self._blocked and to in self._blocked else self._core.send(payload, to, depends_on)
@@ -250,7 +252,7 @@ class Node:
             raise
         finally:
             warning.cancel()
-        if self._failure:  # of the commit
+        if self._failure:  # the send was accepted, but could not be stored
             raise self._failure
         return sent
 
@@ -365,7 +367,7 @@ class Node:
                 changes[RECORD_KEY] = self._log.write(history)
             if self._storage and changes:
                 self._storage.commit(changes)
-        except Exception as error:  # besides ours, one of `log_fields`
+        except Exception as error:  # the user's `log_fields` may raise anything
             return self._fail(error)
         for peer, frame in frames:
             self._network.write(peer, frame)
@@ -393,7 +395,7 @@ class Node:
 
     def _tick(self) -> None:
         self._timer = None
-        self._flush()  # a send that has waited for a token gets its turn before the token moves on
+        self._flush()  # retry blocked sends first: the tick may pass on a token for which they have waited
         if self._is_running and not self._failure:
             self._core.tick(self._loop.time())
             self._flush()

@@ -3,6 +3,8 @@
 A *program* is an external implementation that precede runs as a child process. If it fails on some input, that input
 may belong to no run. So a second search treats failures as violations of a property, and looks for a run to one. If
 there is such a run, it is reported with the error. If there is none, the check is repeated with failures tolerated.
+Some searches save time by *guessing* which states of the program behave alike, so each result is *confirmed* on the
+real program.
 
 A node written for the Maelstrom test bench usually retransmits on a timer, and a timer that may fire at any moment
 multiplies the runs. So the main search has *slow* timers, which fire only when no packet is in transit. A short second
@@ -52,7 +54,7 @@ def _search_and_confirm(problem: Problem, program: Program, search: Search, on_p
     """Run `search`. If the program fails in a step, find out whether a real run has that step."""
 
     def search_states(problem: Problem) -> Result:
-        """Search for the run to a failure: on global states, unless `search` can work on a guess of the program."""
+        """Search for the run to a failure: with `search` if it can guess, and else through all global states."""
         if may_guess(problem):
             return search(problem)
         calls, limits, scenario = problem.calls, problem.limits, problem.scenario
@@ -72,7 +74,7 @@ def _search_and_confirm(problem: Problem, program: Program, search: Search, on_p
             if result.verdict == Verdict.VIOLATED:
                 error.report = CheckOutcome(failing, confirm_program_result(result, failing, program), verbose=False)
                 _ = error.trace  # recording it needs the program
-        except ProgramError as other:
+        except ProgramError as other:  # an unknown message must reach `retry`; a guessed failure may be unreal
             raise (other if other.is_unknown_message or error.is_guessed else error) from None
         # The failure was met under a guess of which states behave alike, and is neither confirmed nor ruled out.
         if error.is_guessed and result.verdict == Verdict.INCOMPLETE:
@@ -80,9 +82,9 @@ def _search_and_confirm(problem: Problem, program: Program, search: Search, on_p
             result = replace(result, properties=properties, complete=False, exhaustive=False)
             result = replace(result, notes=(*result.notes, UNCONFIRMED_FAILURE.format(error)))
             return confirm_program_result(result, problem, program)
-        if result.verdict != Verdict.HOLDS or result.restriction:
+        if result.verdict != Verdict.HOLDS or result.restriction:  # a `restriction` says that runs were left out
             raise
-    # no run leads to the failure: an engine may try inputs that the channels rule out
+    # No run leads to the failure: an engine may try inputs that the channels rule out. So check again, and ignore it.
     return confirm_program_result(_search_slow_timers_first(problem, program, search), problem, program)
 
 

@@ -55,6 +55,7 @@ def downgrade_unfinished_scenario(problem: Problem, result: Result, on_progress:
     result = replace(result, seconds=result.seconds + watch.seconds)
     if reason is None:
         return result
+    # `empty` marks a verdict that is incomplete because nothing has put the property to the test.
     properties = tuple(
         replace(p, verdict=Verdict.INCOMPLETE, note=reason, empty=True) if p.verdict == Verdict.HOLDS or p.empty else p
         for p in result.properties
@@ -69,6 +70,7 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
     The result of a search that ended early is returned unchanged.
     """
     calls, bounds = problem.calls, problem.bounds
+    # Random walks are never exhaustive, but get this search too if they have met a refused send.
     has_walked = result.search == "random" and result.verdict != Verdict.VIOLATED and result.refuses_sends
     if not (result.exhaustive or has_walked) or is_interrupt(result.stopped):
         return result

@@ -33,12 +33,12 @@ FALSE_WAIT_METRICS = ("falsely_buffered", "false_wait")
 """Metrics that need a ground-truth order to decide which waits are false."""
 
 COMPONENT_METRICS = {
-    "filled": ("ks", "jang"),
-    "ids": ("ks", "jang"),
-    "constraints": ("jang",),
-    "senders": ("ks", "jang"),
+    "filled": ("ks", "jang"),  # the entries that list a destination
+    "ids": ("ks", "jang"),  # the destinations in all entries
+    "constraints": ("jang",),  # the pairs that the receiver must wait for
+    "senders": ("ks", "jang"),  # the senders that have an entry
 }
-"""The metrics on components of the control information, and the kernels that count each."""
+"""The counts of what a copy carries, for algorithms that keep an entry per message, and the kernels that give each."""
 
 
 @dataclass(frozen=True)

@@ -18,6 +18,10 @@ retried, and only one of its attempts counts. Every check has the same shape:
 A *copy* is a message on its way to one destination, and an *ordered pair* is two deliveries that had to be in order. A
 *span* is a timed operation in a trace of OpenTelemetry. A *batch* is a set of messages sent or handled at once, without
 an order. A *call* is a remote call, which carries causality but need not be in order.
+
+Start at `Handlers.check`, which runs `_check_processes` or, with --key, `_check_keys`. Events, messages and processes
+are numbers, and all work is done on NumPy arrays of them: `events` lists deliveries, and `group` has the ordering group
+of each. `execution.process[e]` and `execution.message[e]` describe event e, and `paired.send[m]` is the send of m.
 """
 
 from __future__ import annotations
@@ -64,7 +68,7 @@ class Pairs(NamedTuple):
 
 
 def join_pairs(*parts: Pairs) -> Pairs:
-    """Return the first pair of each event, in the order of the events."""
+    """Join lists of pairs. Only the first pair of each event is kept, and they are sorted by event."""
     joined = Pairs(*map(np.concatenate, zip(*parts, strict=True)))
     return joined.select(np.unique(joined.event, return_index=True)[1])
 
@@ -95,6 +99,7 @@ class OrderCheck:
 
 def find_attempts(execution: Execution, paired: Pairing) -> Array:
     """Return the events that deliver a message to the application, including the repeated ones."""
+    # `role` says how the audit counts an event, and `fault` why it does not count it.
     is_again = paired.fault == DELIVERED_TWICE
     if is_again.any():  # a repeated receipt is no attempt at a process that logs its deliveries separately
         logs_both = np.isin(execution.process, execution.process[paired.role == ARRIVAL])
@@ -139,7 +144,7 @@ class Handlers:
             self.order.events, execution.process, execution.message, self.role, paired.send, self.position
         )
         self.sender = self.flow.sender  # of each message; `flow` has the sends and deliveries that define causal order
-        self.has_spans = table["sequence"].null_count < table.num_rows
+        self.has_spans = table["sequence"].null_count < table.num_rows  # only spans fill this column
         # `keys`, `topics` and `consumers` are names. `key` and `topic` number them for each message (-1: none), and
         # `consumer` for each event.
         self.keys, self.key = self._per_message(table["key"])
@@ -149,6 +154,7 @@ class Handlers:
         self.topics, self.topic = self._per_message(channel)
         succeeded = ~self.failed[self.attempts]
         self.consumer, self.consumers = find_consumers(execution, table, self.attempts, succeeded, self.topic, self.key)
+        # Whether the log says which processes are replicas of one consumer.
         self.names_consumers = min(table[name].null_count for name in ("group", "service")) < table.num_rows
         self.unit = units_per_second(np.fmax.reduce(execution.time, initial=0))  # 1000 for milliseconds
         self.contradiction = self._find_contradiction(attempts)  # a lower bound on the skew, in seconds
@@ -255,7 +261,7 @@ class Handlers:
         return np.sort(events[np.unique(combine(receiver, execution.message[events]), return_index=True)[1]])
 
     def build_pairs(self, events: Array, latest: Array) -> Pairs:
-        """Return each of `events` that has an index in `latest`, with the event at that index."""
+        """Pair each `events[i]` with `events[latest[i]]`, except where `latest[i]` is -1."""
         others = events[latest[latest >= 0]]
         return Pairs(events[latest >= 0], others, self.execution.message[others].astype(np.int64))
 
@@ -269,13 +275,16 @@ class Handlers:
         return events[~is_failed], events[is_failed]
 
     def _find_overtakers(self, events: Array, group: Array, messages: Array, groups: Array) -> Pairs:
-        """Return the `events` that have a predecessor among `messages`, which are never handled in their `groups`."""
+        """Return the `events` that overtake a message which is never handled in their ordering `group`.
+
+        `messages` are those unhandled messages, and `groups` has the ordering group that lacks each.
+        """
         if not len(messages):
             return Pairs()
         # The missing messages join the groups with a higher value, so that one of them is found if it precedes.
         message = np.concatenate([self.execution.message[events], messages])
         is_missing = np.arange(len(message)) >= len(events)
-        dense = np.unique(np.concatenate([group, groups]), return_inverse=True)[1]
+        dense = np.unique(np.concatenate([group, groups]), return_inverse=True)[1]  # the groups, numbered from 0
         latest = OrderingGroups(self.flow, message, dense).find_latest(is_missing)[0][: len(events)]
         found = latest >= len(events)
         return Pairs(events[found], np.full(found.sum(), -1), message[latest[found]].astype(np.int64))
@@ -294,7 +303,7 @@ class Handlers:
         """Return the numbers of ordered pairs that a check of each process compares and does not compare."""
         process, consumer = self.execution.process[events], self.consumer[events]
         check = OrderCheck(self._groups(events, process).count_pairs())
-        if _has_several_values(consumer, process).any():
+        if _has_several_values(consumer, process).any():  # pairs across the replicas of a consumer are not compared
             together = self._groups(events, consumer).count_pairs()
             apart = self._groups(events, combine(consumer, process)).count_pairs()
             check.not_compared["replicas"] = together - apart
@@ -302,7 +311,8 @@ class Handlers:
         return check
 
     def _record_omissions(self, check: OrderCheck, events: Array, group: Array) -> None:
-        """Record the pairs within batches, and the unmatched sends and spans, as not compared."""
+        """Count what is not compared: pairs within a batch, spans that consume a message without a known send or only
+        fetch it, and sends that nobody consumes."""
         if self.has_batches:
             check.not_compared["batches"] = self._groups(events, combine(group, self.position[events])).count_pairs()
             check.pairs -= check.not_compared["batches"]
@@ -317,11 +327,12 @@ class Handlers:
         sequential = run(self, chosen)
         if not (self.has_spans and len(sequential.early.event)):
             return sequential
-        # Only what is early in the certain order is a violation. What is early just in the possible one is undecided.
+        # The requests that a process serves at once need not be ordered as they are logged. So check again: with the
+        # order that they possibly have, and with the one that they certainly have. Only the latter shows a violation.
         check, certain = run(self._with_threads("possible"), chosen), run(self._with_threads("certain"), chosen)
         event, other, _ = certain.early
         process, tick = self.execution.process, self.table["tick"].to_numpy()
-        # Two deliveries of one process at the same tick have no known order.
+        # Two deliveries of one process at the same tick (the rank of their time) have no known order.
         is_tied = (other >= 0) & (process[event] == process[other]) & (tick[event] == tick[other])
         early = certain.early.select(~is_tied)
         check.concurrent = check.early.select(~np.isin(check.early.event, early.event))
@@ -340,7 +351,7 @@ class Handlers:
         execution, sender = self.execution, self.sender
         events, failures = self.split_failures(chosen)
         check, group = self.count_pairs(events), execution.process[events].astype(np.int64)
-        # A process that handles a message once for each of its consumer groups gets an ordering group for each group.
+        # A process may belong to several consumers, and handle a message once for each. Then each is checked apart.
         _, first, counts = np.unique(combine(group, execution.message[events]), return_index=True, return_counts=True)
         has_groups = np.isin(group, group[first[counts > 1]])
         group = np.where(has_groups, len(execution.processes) + combine(group, self.consumer[events]), group)
@@ -411,7 +422,8 @@ class Handlers:
             ),
         )
         check.not_compared |= {"keyless": int((~has_key).sum()), "failed": len(failures)}
-        # If each message has one handler and the log names no consumers, the processes may be unrecognised replicas.
+        # If each message has one handler, and the log names neither consumers nor destinations (`known`), the processes
+        # may be unrecognised replicas. Count the pairs that this would add.
         if (
             not (self.names_consumers or execution.known.any())
             and np.bincount(execution.message[events]).max(initial=0) == 1
@@ -448,14 +460,14 @@ class Handlers:
         return consumer.astype(np.int64) * len(self.keys) + self.key[message]  # type: ignore[no-any-return]
 
     def _find_unhandled(self, chosen: Array) -> tuple[Array, Array]:
-        """Return the messages without destinations that a consumer of their topic never tries, and their groups."""
+        """Return the messages that a consumer never tries although it takes their topic and key, and their groups."""
         execution, send = self.execution, self.paired.send
         # The candidates are sent with a key, and without named destinations.
         is_open = (send >= 0) & (self.key >= 0) & (execution.known[send] == 0) & (self.order.rank[send] >= 0)
         is_handled = np.bincount(execution.message[chosen], minlength=len(send)) > 0
         if self.names_consumers:
             is_open &= ~is_handled
-        else:  # the log does not say who the replicas are, so another handler of the topic may be one
+        else:  # without named consumers, a message that one process has handled may still be missing at another
             is_open &= ~is_handled | (self.topic >= 0)
         candidates, messages, groups = np.flatnonzero(is_open), [Pairs().message], [Pairs().message]
         if not len(candidates):
@@ -473,6 +485,8 @@ class Handlers:
         group = np.unique(group, return_inverse=True)[1]
         if self.ordered_run is None:
             return self._compare_handlers(events, group)
+        # A group is in order if all its deliveries lie in one *ordered run*, a stretch that Spark has checked.
+        # It is *shared* if several replicas handle it.
         process, ordered_run = self.execution.process[events], self.ordered_run[events]
         is_shared = _has_several_values(group, process)
         is_in_order = (ordered_run != NO_ORDERED_RUN) & ~_has_several_values(group, ordered_run)
@@ -481,7 +495,7 @@ class Handlers:
         check = self._compare_handlers(events[~is_in_order], group[~is_in_order])
         if is_shared.any():  # `_compare_replicas` sorts all races, and the report takes the first as its example
             check.races = join_pairs(check.races)
-        # With the processes as owners, a predecessor is returned only if another replica handled it.
+        # Given the processes, `find_latest` returns a predecessor only if another replica handled it.
         events, group, process = events[is_in_order], group[is_in_order], process[is_in_order]
         at_other_replica, pairs = self._groups(events, group).find_latest(np.zeros(len(events)), process)
         check.pairs += pairs
@@ -492,7 +506,7 @@ class Handlers:
         """Compare by position within a process, and by the clocks between processes. Groups are numbered from 0."""
         process = self.execution.process[events]
         is_shared = _has_several_values(group, process)
-        local_group = combine(group, process) if is_shared.any() else group
+        local_group = combine(group, process) if is_shared.any() else group  # the part of a group at one replica
         latest, pairs = self._groups(events, local_group).find_latest(self.position[events])
         found = self.build_pairs(events, latest)
         found = found.select(self.position[found.other] > self.position[found.event])

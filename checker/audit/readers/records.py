@@ -7,6 +7,9 @@ becomes a row with the process "a", the kind SEND and the message "7". `tables` 
 `normalise_table` does the work on whole Arrow columns, for speed. `file` is the log's index, and `default` the name of
 the *execution* (recorded run) for events that name none.
 
+Kinds are compared as numbers. Below OTHER (a local event) are the lines that are no events: IGNORED, or BROKEN if they
+look like one. Above it are SEND, DELIVER, RECEIVE, and UNCLEAR for an event with a message id but no known verb.
+
 With --sequence (`layout.has_sequence`), the audit checks that a consumer's offsets or versions rise. That *position*
 then takes the place of the message id, and the columns `content` and `details` tell messages apart.
 """
@@ -196,11 +199,12 @@ def normalise_table(
     execution = pc.fill_null(fields.read("execution"), default)
     text = pc.utf8_slice_codeunits(fields.read("text"), 0, MAX_TEXT_LENGTH)
 
-    # Correct the kinds that the verbs gave. A line such as "failed m1" is no delivery, but keeps its id, so that
-    # `handler_order` can mark the attempt before it.
+    # Correct the kinds that the verbs gave. A line such as "failed m1" is no delivery, but keeps its id, so that the
+    # delivery of m1 before it can later be marked as failed.
     is_failure = _find_failure_lines(word, kind, layout.words) & has_id
     kind[is_failure] = OTHER
-    kind[~has_id & (has_clock | (kind == UNCLEAR))] = OTHER  # a clock stands for the id; an unknown verb needs one
+    # An event without a message id is OTHER if its verb is unknown, or if its vector clock must show what it does.
+    kind[~has_id & (has_clock | (kind == UNCLEAR))] = OTHER
     # Without a process and a clock, a record is unrelated output unless its verb suggests an event.
     kind[~_valid_mask(process) & ~has_clock & ((kind == OTHER) | ~_valid_mask(word))] = IGNORED
     # An event that lacks what it needs is broken, and its text says why.
@@ -222,7 +226,8 @@ def normalise_table(
     outcome, key = _read_outcomes(fields, is_failure), _read_keys(fields, text, topic)
     if layout.has_sequence:
         unusable |= _mark_missing_streams(fields, kind, topic, partition)
-        # A failure without a position may be that of any attempt, and a warning that of any attempt with its key.
+        # Report the lines that leave open whether a message was handled: a failure that names no position, and an
+        # unclear outcome, such as a warning, that names a position or a key.
         is_about_message = has_id if key is None else has_id | _valid_mask(key)
         is_unclear = ((outcome == Outcome.UNCLEAR) & is_about_message) | ((outcome == Outcome.FAILURE) & ~has_id)
         unusable[is_unclear] |= UNUSABLE_BITS["status"]
@@ -271,7 +276,7 @@ def _read_positions(fields: _Columns) -> pa.ChunkedArray:
 
 
 def _mark_missing_streams(fields: _Columns, kind: Any, topic: pa.ChunkedArray, partition: pa.ChunkedArray) -> Any:
-    """Return the `UNUSABLE_BITS` of the records that lack a field within which their position counts."""
+    """Return the `UNUSABLE_BITS` of the records that lack the partition, topic or group that their position is in."""
     bits, is_taken = np.zeros(len(kind), np.int64), (kind == RECEIVE) | (kind == DELIVER)
     if fields.has("partition"):
         bits[is_taken & ~_valid_mask(partition)] |= UNUSABLE_BITS["partition"]
@@ -339,7 +344,8 @@ def _read_ends(fields: _Columns, time: pa.ChunkedArray) -> pa.ChunkedArray | Non
 def _read_outcomes(fields: _Columns, is_failure_line: Any) -> Any:
     """Return the `Outcome` of each row, by its verb and its status fields; `NO_OUTCOME` where they say nothing.
 
-    For --sequence, it is unclear if one field states a success and another a failure.
+    The worst outcome of any field wins, but a field that is only possibly a status gives at most UNCLEAR. For
+    --sequence, the outcome is also UNCLEAR if one field states a success and another a failure.
     """
     is_success = np.zeros(len(is_failure_line), bool)
     outcome = np.where(is_failure_line, np.int8(Outcome.FAILURE), np.int8(NO_OUTCOME))
@@ -357,7 +363,7 @@ def _read_outcomes(fields: _Columns, is_failure_line: Any) -> Any:
 
 
 def _read_identities(fields: _Columns) -> dict[str, pa.ChunkedArray | None]:
-    """Return the columns `content` and `details`. A row with a message id needs nothing else."""
+    """Return the columns `content` and `details`. If a row has a message id, that alone is its content."""
     id, content, details = (_join_named_values(fields, meaning) for meaning in IDENTITY_MEANINGS)
     if id is None:
         return {"content": content, "details": details}

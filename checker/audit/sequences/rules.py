@@ -72,9 +72,9 @@ class SequenceRules(NamedTuple):
     guesses_consumers: bool = False
     """Whether consumers are told apart by a field such as `service`, which may as well be part of the data."""
     guessed_causes: tuple[str, ...] = ()
-    """The causes for leaving a record out (`records.LEFT_OUT`) that rest on a guess, as "failed" may on `status`."""
+    """The reasons for leaving a record out that are only guessed, such as "failed" from a field called `status`."""
     ignored_causes: tuple[str, ...] = ()
-    """The causes for which no record is left out."""
+    """The reasons that are switched off: such records are checked like any other."""
     watches_times: bool = False
     """Whether no --order is given, and the records have times that may tell when the consumer took them."""
     compares_details: bool = False
@@ -87,8 +87,9 @@ class SequenceRules(NamedTuple):
     ) -> list[Comparison]:
         """Return the comparisons, given whether there are several files, replicas of one consumer, streams, consumers.
 
-        Passing True for one of the last three without need costs time, and does not change the result.
+        The narrowest comes first. A needless True for one of the last three costs time, but changes no result.
         """
+        # Without --order, it is only a guess that one file continues another.
         files_guess = "files" if has_files and not self.order else None
         comparisons = [Comparison(("replica", "stream", "key"), True, files_guess)]
         if files_guess:
@@ -102,14 +103,14 @@ class SequenceRules(NamedTuple):
         return comparisons
 
     def without_filters(self) -> SequenceRules:
-        """Return the rules under which the fields behind `guessed_causes` are part of the data.
+        """Return the rules for a second check, in which no record is left out on a guess.
 
         Unless repeats are allowed, details count too, so that a late record that was left out shows as a regression.
         """
         return self._replace(ignored_causes=self.guessed_causes, compares_details=not self.allow_repeats)
 
     def with_details(self) -> SequenceRules:
-        """Return the rules under which all fields that may belong to a message do."""
+        """Return the rules for a second check, in which records that differ in a detail are different messages."""
         return self._replace(compares_details=True, gaps=False)
 
     def by_time(self) -> SequenceRules:
@@ -155,7 +156,7 @@ class SequenceCounts:
     lanes: int = 0
     """The number of ordering groups. The name is that of the JSON field."""
     pairs: int = 0
-    """The sum over all ordering groups of their number of distinct positions minus one."""
+    """The pairs of successive positions: one fewer than its distinct positions, summed over all ordering groups."""
     findings: Counter[str] = field(default_factory=Counter)
     """The number of findings of each of `KINDS`. Repeats are counted with --allow-repeats too, unless undecided."""
     missing: int = 0

@@ -5,8 +5,8 @@ state, and says why an event is not enabled (its `_why_not_*` methods). `Run` ad
 `run.apply(SendEvent(1, frozenset({2})))` calls the model, updates the state, and returns a `StepTaken`.
 
 In that state, `locals[p]` is process p with its model state and causal past, and `in_transit` has each packet in
-transit, a `Transit`, by number. An `Effect` is what one step of the model does at one process. A *joint* step involves
-all processes; in a *rendezvous*, a send and its receipts are one step.
+transit, a `Transit`, by number; its `sent` is None if it carries no message. An `Effect` is what one step of the model
+does at one process. A *joint* step involves all processes; in a *rendezvous*, a send and its receipts are one step.
 
 A process's `last` are the packets of its last step, some of which a crash may *cut off* (--partial-sends). While it is
 down, its `survivor` is the state that it has on stable storage, as given by the model's `recover`.
@@ -33,27 +33,23 @@ Choice = TypeVar("Choice")
 class StepTaken(NamedTuple):
     """The effects of one step. `message` was sent, or is carried by the packet `taken` (received, duplicated or lost).
 
-    `called` is the model's name for an internal or joint step. `transmitted` are the new packets, and `met` the numbers
-    of those received in the same step (a rendezvous). `deliveries` are (message, process) pairs, in order; `states` the
-    new states of the participants, None if down. After the step, `waiting` are the packets that their receiver refuses,
-    and `held` the buffered messages, both sorted. `wrong` names the violated properties: CausalOrder, Integrity.
-    `cut` are the packets that a crash cuts off, and `is_atomic` says that messages are delivered as a set.
+    `waiting`, `held` and `down` describe the whole system after the step, and are sorted.
     """
 
     event: Event
     message: Message | None = None
     taken: Transit | None = None
-    called: str = ""
-    transmitted: tuple[Transit, ...] = ()
-    met: frozenset[int] = frozenset()
-    deliveries: tuple[tuple[Message, int], ...] = ()
-    states: tuple[tuple[int, State], ...] = ()
-    waiting: tuple[Transit, ...] = ()
-    held: tuple[tuple[MessageId, int], ...] = ()
-    down: tuple[int, ...] = ()
-    wrong: frozenset[str] = frozenset()
-    cut: tuple[Transit, ...] = ()
-    is_atomic: bool = False
+    called: str = ""  # the model's name for the step
+    transmitted: tuple[Transit, ...] = ()  # the new packets
+    met: frozenset[int] = frozenset()  # the numbers of those that are received in the same step (a rendezvous)
+    deliveries: tuple[tuple[Message, int], ...] = ()  # (message, process), in order
+    states: tuple[tuple[int, State], ...] = ()  # (process, its new state or None if down) for each participant
+    waiting: tuple[Transit, ...] = ()  # the packets that their receivers refuse
+    held: tuple[tuple[MessageId, int], ...] = ()  # (message, process): received, but not yet delivered
+    down: tuple[int, ...] = ()  # the crashed processes
+    wrong: frozenset[str] = frozenset()  # the properties that its deliveries violate: CausalOrder, Integrity
+    cut: tuple[Transit, ...] = ()  # the packets that a crash cuts off
+    is_atomic: bool = False  # whether the messages are delivered as a set
 
     @property
     def delivered(self) -> tuple[Message, ...]:
@@ -106,6 +102,7 @@ class Run(System):
 
     def _send_rendezvous(self, event: SendEvent, message: Message, label: str) -> StepTaken:
         """Execute a send together with the receipts of its packets."""
+        # Each combination has a (process, effect) for the send and for each receipt. `refusals` say why others fail.
         combinations, refusals = self._rendezvous_outcomes(event.process, event.dests)
         if event.alternative not in combinations:
             raise _impossible(label, refusals[0] if refusals else f"it has no alternative {event.alternative}")
@@ -214,7 +211,7 @@ class Run(System):
         self.locals[process] = effect.local
         if effect.delivered:
             old = self.deliveries
-            if effect.is_atomic:
+            if effect.is_atomic:  # mark each delivery of the set but the first as simultaneous with the one before it
                 first = len(old[process - 1])
                 self.simultaneous |= {(process, first + index) for index in range(1, len(effect.delivered))}
             self.deliveries = (*old[: process - 1], old[process - 1] + effect.delivered, *old[process:])
@@ -234,7 +231,7 @@ class Run(System):
         return transit
 
     def _find_packet(self, event: ReceiveEvent | FaultEvent, label: str) -> Transit:
-        """Return the packet in transit that an event refers to."""
+        """Return the packet that an event names: by its sender and its `place` in that channel, or by its message."""
         if event.sender is not None:
             channel = self.on_channel(event.sender, event.process)
             if not 0 <= event.place < len(channel):

@@ -1,9 +1,15 @@
 """Export traces to the formats of other tools, and import their counterexamples.
 
-Exporters: `itf` (the Informal Trace Format of Apalache and Quint), `shiviz`, `mermaid`, `dot`, `python` (a replay
-script), `tla` (a module for TLC) and `bug_report` (a test for replicas).
-`trace_import` detects and imports a file of ITF (with `from_itf`) or of TLC.
-`from_tlc` and `tla_traces` import and export the runs of specifications that have no Python model.
+A trace is a recorded run: a `Trace` of a Python model or a program, or a `TlaTrace` of a TLA+ specification alone.
+`export` picks the module for a format:
+
+- `itf`: the Informal Trace Format of Apalache and Quint;
+- `shiviz`, `mermaid` and `dot`: diagrams;
+- `python` and `tla`: a script, or a module for the model checker TLC, that replays the run;
+- `bug_report`: a test for a run of *replicas*, the instances of a CRDT library;
+- `tla_traces`: converts a `TlaTrace` for these.
+
+`trace_import` goes the other way, with `from_itf` and `from_tlc`.
 """
 
 from precede.checker.core.trace.data import Trace
@@ -44,7 +50,7 @@ def export(trace: Trace | TlaTrace, format: str, name: str = "Trace", model: str
             raise UsageError(f"--to {format} needs a Python model, and this is a run of the TLA+ module {trace.module}")
         if format == "itf":
             return {FORMATS[format]: states_to_itf(trace)}
-        trace = to_message_trace(trace, global_steps=format != "shiviz")
+        trace = to_message_trace(trace, global_steps=format != "shiviz")  # ShiViz needs a process for each event
     if format == "tla" and trace.is_of_replicas:
         raise UsageError("--to tla: replicas have no TLA+ specification; --to python writes a script for this run")
     if format == "tla":

@@ -2,8 +2,11 @@
 
 ITF, the Informal Trace Format, is the JSON of the tools Apalache and Quint. The diagrams are made from a `Trace`, the
 record of a run of a Python model, with numbered processes and one event in each step. So the messages that
-`find_messages` has recognised in the TLA+ states are converted to such a trace. A `Copy` is one message to one
-receiver, and becomes a packet.
+`find_messages` has recognised in the TLA+ states are converted to such a trace.
+
+A `Copy` is one message to one receiver, and becomes a packet. It is `sent` in one TLA+ step, and received or `lost` in
+another. The copies of a multicast share the number `message`, and a duplicate has an `original`. An *unread* message
+has the receiver ANYONE: it names none and nobody takes it, so it gets no arrow.
 """
 
 from __future__ import annotations
@@ -65,6 +68,7 @@ def to_message_trace(trace: TlaTrace, global_steps: bool = True) -> Trace:
     messages = find_messages(trace)
     if messages is None:
         raise UsageError(f"this run of {trace.module} has no diagram: {explain_no_diagram(trace)}")
+    # Convert the steps. Step 0 stands for the initial state, which may have messages too.
     builder, loop, is_renumbered = _StepBuilder(messages), None, False
     for step in range(len(trace.states)):
         builder.add_events(step, trace.actions[step - 1].name if step else "", global_steps)
@@ -74,7 +78,7 @@ def to_message_trace(trace: TlaTrace, global_steps: bool = True) -> Trace:
     violation = None
     if trace.failure is not None:
         early = late = None
-        if messages.overtaking:
+        if messages.overtaking:  # the copy that has overtaken another, and that other one
             early, late = (builder.ids[copy.message] for copy in messages.overtaking)
         if loop == len(builder.steps):  # the cycle has no step that the diagram shows
             loop = None
@@ -99,10 +103,9 @@ class _StepBuilder:
         """The number of each process, by its name."""
         self.packets: dict[Copy, TracePacket] = {}
         self.ids: dict[int, MessageId] = {}
-        """For the number that the copies of a message share: its id, (sender, how many messages that has sent with
-        it)."""
+        """For each `Copy.message`: its id in the trace, (sender, position among that sender's messages)."""
         self.dests: dict[int, set[int]] = {}
-        """For the same number: the processes that the message goes to."""
+        """For each `Copy.message`: its destinations."""
         counts = Counter[str]()
         for copy in sorted(messages.copies + messages.unread, key=lambda copy: copy.sent):
             if copy.message not in self.ids:
@@ -136,7 +139,10 @@ class _StepBuilder:
             self.steps.append(TraceStep(event, message, packet.number, delivered=((id, packet.to),), states=here))
 
     def _add_send(self, copy: Copy, last: TraceStep | None) -> None:
-        """Add a copy. `last` is the previous event of the same TLA+ step, which a reply or a multicast's copy joins."""
+        """Add a copy as a duplication, as one more packet of the event `last`, or as a new send.
+
+        `last` is the previous event of the same TLA+ step. A reply joins its receipt, and a copy its multicast.
+        """
         sender, to, message = self.numbers[copy.sender], self.numbers[copy.receiver], self._message(copy)
         packet = self.packets[copy] = TracePacket(
             len(self.packets) + 1, sender, to, self.ids[copy.message], None, inferred=copy.inferred
@@ -155,6 +161,7 @@ class _StepBuilder:
         self.steps.append(TraceStep(SendEvent(sender, message.dests), message, states=(TraceState(sender, None),)))
 
     def _add_step_without_messages(self, step: int, action: str, global_steps: bool) -> None:
+        """Add an internal step of the process that acts. If none is known, add a step of all, or nothing."""
         actors = [self.numbers[name] for name in self.messages.actors[step - 1]]
         states = tuple(TraceState(process, None) for process in actors or self.numbers.values())
         if actors or global_steps:

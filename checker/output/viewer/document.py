@@ -70,7 +70,7 @@ class StepFields(StateFields):
 
 
 class _Marker(NamedTuple):
-    """Where the viewer rings the violation."""
+    """The step, from 1, and the process at which the viewer marks the violation."""
 
     step: int
     process: int
@@ -110,7 +110,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool) -> Document:
     """Return the fields that do not depend on replaying the trace."""
     violation = None
     if trace.violation is not None:
-        ring = _violation_marker(trace)
+        ring = _violation_marker(trace)  # the event around which the viewer draws a ring
         where = {"ring": ring and list(ring), "step": ring.step if ring else trace.violated_after, "reasons": []}
         causes = {"why": list(map(_explanation_record, explain_messages(trace))), "failure": _failure_record(trace)}
         violation = violation_record(trace.violation.property, trace.violation) | where | causes
@@ -118,12 +118,13 @@ def _common_fields(trace: Trace, called: str, pool: Pool) -> Document:
     return {
         "called": called or display_title(trace) or trace.model,
         "title": display_title(trace),
-        "signalKind": usual_kind(trace),
+        "signalKind": usual_kind(trace),  # the name for packets without a message, such as "ack"
         "about": heading_lines(replace(trace, violation=None)),
         "isOfProgram": trace.program is not None and not trace.is_of_replicas,
         **({"compared": trace.compared} if trace.is_of_replicas else {}),
         "isOfLog": trace.is_of_log,
-        "firstIndex": trace.first_index,
+        "firstIndex": trace.first_index,  # the number from which the elements of a vector are counted
+        # The non-default interpretations of ambiguous steps of the algorithm's paper.
         "chosen": [[r.id, r.question, r.answer, is_literal(r.id)] for r in non_default_readings(trace)],
         "processes": trace.bounds.processes,
         "names": {
@@ -140,7 +141,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool) -> Document:
 
 
 def _pending_before_failure(earlier: Sequence[StepFields], last: StepFields, pool: Pool) -> int:
-    """Return the record of the waits after the last step that had begun before it."""
+    """Return the pending record for a `last` step in which a program fails, without the waits that begin in it."""
     # A pending record is [waits, buffered messages], and the record of a wait begins with its packet.
     old_waits, held = pool.values[earlier[-1]["pending"]] if earlier else ([], [])
     new_waits, _ = pool.values[last["pending"]]
@@ -191,7 +192,7 @@ def _replayed_fields(trace: Trace, replayed: Replay, pool: Pool) -> Document:
     for (number, process), items in replayed.state_items.items():
         states[number]["items"][process] = indices(items)
     model = replayed.recorder.calls.loaded.name.partition("@")[0]
-    owner, statements = find_pseudo_code(model)
+    owner, statements = find_pseudo_code(model)  # a variant shows the pseudo-code of the algorithm that it varies
     steps: list[StepFields] = [
         {"move": move, "pending": pending, "taken": step.taken, **state}
         for step, move, pending, state in zip(trace.steps, replayed.moves, replayed.pending, states[1:], strict=True)

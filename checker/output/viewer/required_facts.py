@@ -74,6 +74,7 @@ class FactExplainer:
     def _explain_fact(
         self, fact: Fact, asserted: frozenset[Fact] | None, required: frozenset[Fact], past: Past, own: Sent | None
     ) -> ExplainedFact:
+        """Explain one fact. `own` is the packet's own message if that covers the fact, and else None."""
         if fact not in required:
             return ExplainedFact(*fact, "redundant", self._why_redundant(fact, past, own))
         why = f"{self._describe_send(*fact)}, and nothing in the past here shows it delivered there"

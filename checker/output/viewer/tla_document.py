@@ -1,7 +1,8 @@
 """Build the JSON document for the run of a TLA+ specification. app/tla.js reads it.
 
-Each step lists its changes as text, and the new values of its variables as indices into "values". A value is nested
-objects by index or field, as far as that helps to read it; a set is {"set": [members]}, and anything else TLA+ text.
+Each step lists its "changes" as text, [path, removed, added], and under "changed" the new values of its variables, as
+indices into "values". There a set is {"set": [members]}. A function or record that is worth unfolding is an object with
+an entry for each index or field. Any other value is its TLA+ text.
 
 The *messages* of the run are guessed from its states, for a diagram; there may be none. A *copy* is one message to one
 receiver, and is drawn as an arrow. Processes and steps are numbered from 1.
@@ -64,7 +65,7 @@ def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
 
 
 def _list_unread(messages: Messages, step: int, numbers: dict[str, int]) -> list[tuple[int, str]]:
-    """Return the sender and the label of each message of a step that has no arrow."""
+    """Return the sender and the label of each message of a step that has no receiver, and so no arrow."""
     return [(numbers[one.sender], one.label) for one in messages.sent_in[step] if not one.receiver and not one.original]
 
 
@@ -90,6 +91,7 @@ def _message_fields(messages: Messages, numbers: dict[str, int]) -> dict[str, An
 
 
 def _encode(value: Value, depth: int = 0) -> Any:
+    """Encode a value for the viewer. It is unfolded if its text is long, or if it is a whole variable's function."""
     if isinstance(value, frozenset):
         members = format_members(value)
         rest = [f"and {len(members) - MAX_ENTRIES:,} more"] if len(members) > MAX_ENTRIES else []

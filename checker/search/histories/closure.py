@@ -10,6 +10,10 @@ of each process. An *orbit* is a set of frontiers that differ only by a permutat
 pasts keep the past of each send; *light* ones do not. Each step is made in two phases: the Python model is *called*,
 perhaps by worker processes, and then a kernel *builds* the step, which adds the causal past and checks the properties.
 
+Symmetry reduction assumes that the model treats all processes alike. To test that, the orbits stay unreduced for the
+model's calls: all of them, or one in `symmetry.one_in`. The `checksums` of the results must then be the same under each
+permutation. A local state that serves only this test is CHECK_ONLY, and one that is not needed at all is DROPPED.
+
 Read `Closure._run_rounds` first. The tables only grow, so what is new in a round is a range of numbers in each table.
 """
 
@@ -73,10 +77,10 @@ class Closure:
         by_symmetry: bool = False,
         assume_symmetry: bool = False,
     ) -> None:
-        """Start on an empty `space`, with pasts at the abstraction level `level`.
+        """Start on an empty `space`. `level` says whether pasts are full or light.
 
-        With `by_symmetry`, local states that know as many sends as the bound allows are reduced to one frontier for
-        each orbit. The symmetry check makes the calls of all other members, or with `assume_symmetry` a sample.
+        With `by_symmetry`, of the local states that know as many sends as the bound allows, only those of one frontier
+        in each orbit are retained. With `assume_symmetry`, a large closure tests symmetry on a sample only.
         """
         self.space = space
         self.monitor = monitor
@@ -86,7 +90,6 @@ class Closure:
         """The violating steps found: candidates, which a real run must still confirm."""
         self.index = new_index(space.processes)
         self.symmetry = new_symmetry(space.processes, space.bounds.sends, EVERY_ORBIT if by_symmetry else 0)
-        # For the test that the model is symmetric.
         self.checksums = symmetry.new_checksums(self.symmetry, space.processes)
         self.pairs = 0
         """The number of (local state, packet) pairs tried, without those tried only to test the model's symmetry."""
@@ -151,7 +154,8 @@ class Closure:
         self.symmetry = symmetry.reserve_symmetry(self.symmetry, events.end)
         hash_events(space.kernel_tables, self.symmetry, *events)
         begin = locals_.begin
-        # Kernels cannot enlarge arrays. So `index_locals` stops when one may overflow, and resumes once it has grown.
+        # Kernels cannot enlarge arrays. So `index_locals` returns early when the frontiers, or the `cells` of their
+        # linked lists, may overflow. The outer loop then reserves more, and goes on from there.
         while True:
             index = self.index
             reserve(index.cells, max(len(index.cells.item) // 2, 4 * len(index.frontiers.owner)))
@@ -196,7 +200,7 @@ class Closure:
             return None
         if any(self._must_stop() or not space.call_sends(part, self.watch.is_interrupted) for part in other_parts):
             return None
-        others = senders[:0]
+        others = senders[:0]  # the local states that are asked for internal steps
         if space.system.has_internal:
             others = np.arange(begin, end, dtype=np.int32)[self.index.locals.frontier[begin:end] != DROPPED]
         internal = space.call_internals(others, self.watch.is_interrupted)
@@ -226,11 +230,12 @@ class Closure:
         serves the workers.
         """
         if self._follows_channel_order():
-            build_sends(call)
+            build_sends(call)  # `operator.call` runs the kernel in this thread
             return all(map(self._receive_in_order, self._iter_batches(new)))
         # `begun` has the batches that were handed to the workers and are not built yet, the oldest first.
         space, begun = self.space, deque[tuple[Array, CallBatch]]()
-        ahead = 1 if self.symmetry.one_in else BATCHES_AHEAD  # a built batch may switch to sampling, or drop states
+        # With symmetry, building a batch may change which later pairs are needed, so the workers must stay close.
+        ahead = 1 if self.symmetry.one_in else BATCHES_AHEAD
         has_thread = ahead > 1 and self.watch.limits.worker_count > 2
         batches = filter(len, self._iter_batches(new))
 
@@ -309,7 +314,7 @@ class Closure:
             return False
         blocked = pairs[~is_offered]
         self.has_blocked |= len(blocked) > 0
-        if space.system.checks_queued:
+        if space.system.checks_queued:  # NoNeedlessDelay also covers the packets that their channel holds back
             waits = space.speculative.find_needless_delays(blocked)
             record_receives(space.kernel_tables, self.index.locals, self.violations, 0, blocked, waits)
         self._build_receipts(pairs[is_offered], call)

@@ -1,12 +1,14 @@
 """Kernels that list each compatible (local state, packet) pair once, in time proportional to the number of pairs.
 
 The histories engine builds no global states. It calls the model for each pair of a *local state* (one process's state
-with its causal past) and a packet that are *compatible*: both can occur in one run. A *frontier* is a process with the
-newest send that it knows of each process. *Light* pasts replace similar sends by one *representative*.
+with its causal past) and a packet that are *compatible*: both can occur in one run. A *frontier* is a process (its
+`owner`) with the `newest` send that it knows of each process. To save states, *light* pasts replace similar sends by
+one *representative*; in FULL pasts each send represents itself.
 
-Objects are indices into tables of arrays, and `index` threads linked lists through them: a field such as
-`events.packets[event]` is the first item, a `rest_*` field gives the next, and 0 ends the list. `events.previous` leads
-to the sender's earlier sends, and `events.alike` lists the sends that a representative stands for.
+Objects are indices into the tables of `space`, and an `event` is a send. `index` threads linked lists through them: a
+field such as `events.packets[event]` is the first item, a `rest*` field gives the next, and 0 ends the list.
+`events.previous` leads to the sender's earlier sends, and `events.alike` lists the sends that a representative stands
+for. With symmetry reduction, some local states are DROPPED and some pairs *pruned*, since a renaming of them is kept.
 
 Suppose that P has sent m to Q and R. A local state of R can meet the packet of m in two ways:
 - It *knows* of m, say from a later message of Q, and has not delivered it. The packet is then found through the send
@@ -51,7 +53,7 @@ def add_pair(buffer: PairBuffer, local: int, packet: int) -> None:
 
 @inlined
 def pair_with_event(index: Index, space: SpaceTables, buffer: PairBuffer, local: int, representative: int) -> None:
-    """Pair a local state with the packets to its process of the events that a representative in its past stands for."""
+    """Pair a local state with the packets that go to its process, of each send that `representative` stands for."""
     pasts, sends, events = space.pasts, space.sends, index.events
     past = space.locals.past[local]
     owner = pasts.owner[past]
@@ -97,7 +99,7 @@ def pair_with_late(index: Index, space: SpaceTables, buffer: PairBuffer, local: 
         representative = pasts.newest[past, process]
         while representative > 0:
             packet = events.late[representative, owner]
-            # The list has the newest packet first. `own` has the messages that the state has delivered.
+            # `late` lists the late packets, the newest first. `own` has a bit (`slot`) for each delivered message.
             while packet >= first and not has_bit(pasts.own[past], packets.slot[packet]):
                 if is_known_to(events.previous, sends.number, pasts.newest, sends.past[packets.event[packet]], past):
                     add_pair(buffer, local, packet)
@@ -112,7 +114,7 @@ def pair_with_unknown(
     """Pair a local state with packets from coexisting frontiers whose messages it does not know of."""
     frontier = index.locals.frontier[local]
     owner = index.frontiers.owner[frontier]
-    cell = index.frontiers.coexisting[frontier]
+    cell = index.frontiers.coexisting[frontier]  # a list of frontiers, whose links are in `index.cells`
     while cell > 0:
         other = index.cells.item[cell]
         packet = index.frontiers.sent[other, owner]
@@ -138,7 +140,7 @@ def pair_locals(
             continue
         size = buffer.size[0]
         pair_with_known(index, space, buffer, local)
-        if frontier > 0:  # a saturated state can meet no further message
+        if frontier > 0:  # else it knows of as many sends as the bound allows, so no message is unknown to it
             pair_with_unknown(index, space, symmetry, buffer, local, scratch)
         if buffer.size[0] > len(buffer.pairs):
             # Withdraw the pairs of this state, so that the next batch lists them all, and none twice.
@@ -166,8 +168,8 @@ def pair_late(index: Index, space: SpaceTables, buffer: PairBuffer, begin: int, 
 
 @kernel
 def pair_with_older(index: Index, buffer: PairBuffer, frontier: int, before: int, packet: int) -> None:
-    """Pair a packet with the local states of a frontier that are older than `before`."""
-    local = index.frontiers.locals[frontier] - 1
+    """Pair a packet with the local states of a frontier whose numbers are below `before`."""
+    local = index.frontiers.locals[frontier] - 1  # this list stores numbers plus 1, since 0 is a local state too
     while local >= 0:
         if local < before:
             add_pair(buffer, local, packet)
@@ -214,9 +216,10 @@ def pair_packets(
 
 @inlined
 def count_unknown_copies(index: Index, space: SpaceTables, answered: IntMap, local: int, packet: int) -> int:
-    """Return how many packets ahead of this one the model was not asked about; see `channel_order`.
+    """Return for how many packets ahead of this one it is still unknown whether the local state would accept them.
 
-    Returns BLOCKED if one must be received first: any under FIFO_DELIVERY, else one that the model accepts.
+    Returns BLOCKED if one must be received first: any under FIFO_DELIVERY, else one that the model accepts. `answered`
+    is a hash map from (the model's state, the model's packet) to its answer; the key 0 marks a free slot.
     """
     locals, packets = space.locals, space.packets
     past, to = locals.past[local], packets.to[packet]
@@ -241,6 +244,6 @@ def count_unknown_copies(index: Index, space: SpaceTables, answered: IntMap, loc
 
 @kernel
 def count_unknown_ahead(index: Index, space: SpaceTables, answered: IntMap, pairs: Int32s, counts: Int64s) -> None:
-    """Write `count_unknown_copies` of each pair into `counts`. `answered` is the cache of the model's receipts."""
+    """Write `count_unknown_copies` of each (local state, packet) pair into `counts`."""
     for place in range(len(pairs)):
         counts[place] = count_unknown_copies(index, space, answered, pairs[place, 0], pairs[place, 1])

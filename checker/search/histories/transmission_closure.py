@@ -41,7 +41,7 @@ BATCH_SIZE = 1 << 14
 """The number of (node, parcel) pairs in one batch."""
 
 LINKED_COST = 6
-"""The measured time for a node, in global states, if frontiers that know all sends are linked; else it is 1."""
+"""A node takes as long as this many global states (as measured) once all frontiers are linked, and else as one."""
 
 ENDLESS_REASON = Stopped(
     "a process may transmit the same packets again and again, so its history grows without end",
@@ -69,9 +69,10 @@ class TransmissionClosure:
         self._restart(space.bounds.sends - 1)
 
     def _restart(self, max_sends: int) -> None:
-        """Start again from the initial states. Coexisting frontiers may know at most `max_sends` sends together.
+        """Start again from the initial states, linking only frontiers that know at most `max_sends` sends together.
 
-        As long as only sends transmit, this is one less than the bound, since every unknown packet adds a send.
+        Links serve to find packets that a node does not know of. If only sends transmit, such a packet is one more
+        send, so `max_sends` can be one less than the bound, which saves work.
         """
         self.max_sends = max_sends
         self.violations = new_violation_log()  # violating steps, which a real run must still confirm
@@ -172,7 +173,7 @@ class TransmissionClosure:
         space, net = self.space, self.net
         if net.most_faults:
             pairs = pairs[: drop_excess_faults(net, pairs)]
-        if space.system.queued:
+        if space.system.queued:  # channels keep their order, so a parcel may have to wait behind others
             is_offered = offer_in_order(pairs, self._count_unknown_ahead, self._compute_receipts)
             if is_offered is None:
                 return False

@@ -1,5 +1,9 @@
 """Kernels that apply one process's steps in the histories engine: they update knowledge, and create nodes and parcels.
 
+That engine builds no global states, only *local states*: one process's model state with its causal past. A *local step*
+(`step`) is its cached reaction to an event, in `space.steps`. It has the `next` local state, `length` packets, a bit in
+`flags` for each property that it violates, and a link to the model's next `alternative`.
+
 A *transmission* is a step that sends packets. A process's *knowledge* is the newest transmission that it knows of each
 process (its *frontier*), the packets that it has received, and its faults. A *node* (`net.nodes`) is a local state with
 its knowledge, and a *parcel* is a packet with its transmission. `transmission_tables` describes the tables `net`.
@@ -9,11 +13,8 @@ all transmissions that P knew (`learn_receipt`). Its answer is a new transmissio
 (`intern_transmission`). Q's next local state, with the knowledge of both, is the next node (`intern_node`).
 
 To *intern* a value is to look it up in its table's hash index and add it if it is new, so equal values get equal
-numbers. `known` is the number of a knowledge, and `event` that of a transmission.
-
-That engine builds no global states. A *local state* is one process's model state with its causal past, and a *local
-step* (`step`) its cached reaction to an event, in `space.steps`; `alternative` links the model's other possible
-reactions, and `flags` has a bit for each property that the step violates.
+numbers. `known` is the number of a knowledge, and `event` that of a transmission. A violation is recorded with the
+number of sends that lead to it, so that the shortest can be tried first.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -73,7 +74,8 @@ def intern_knowledge(knowledge: Knowledge) -> int:
 def insert_received(received: HeldLists, items: int, parcel: int) -> int:
     """Return the descending list `items` with `parcel` inserted.
 
-    Lists are immutable, so the larger items are put back in front of `parcel` one by one, the smallest first.
+    A list is the number of its first cell, or 0 if it is empty; a cell has a parcel (`event`) and the `rest`. Lists are
+    immutable, so the larger items are put back in front of `parcel` one by one, the smallest first.
     """
     rest = items
     while rest > 0 and received.event[rest] > parcel:
@@ -143,7 +145,7 @@ def intern_transmission(
 ) -> int:
     """Return the number of the transmission by `step` with knowledge `known`; create its parcels if it is new.
 
-    `origin` and `received` are as in `Transmissions`.
+    `origin` is the frontier before the step, and `received` the transmission that it receives (0: none).
     """
     events, parcels, steps, packets = net.events, net.parcels, space.steps, space.packets
     hash = mix(mix(np.uint64(32), known), step)
@@ -166,7 +168,7 @@ def intern_transmission(
     events.previous[new] = previous
     events.origin[new] = origin
     events.received[new] = received
-    events.frontier[new] = events.told[new] = events.length[new] = 0
+    events.frontier[new] = events.told[new] = events.length[new] = 0  # filled in when it is indexed
     events.first[new] = parcels.size[0] if steps.length[step] > 0 else 0
     events.hash[new] = hash
     events.table[slot] = new + 1
@@ -257,7 +259,7 @@ def take_step(
             event = intern_transmission(net, space, known, step, is_send, origin, received)
             after = learn_transmission(net, known, event)
             if not is_send:
-                net.has_others[0] = 1
+                net.has_others[0] = 1  # not only sends transmit, so the caller must pair more frontiers
         new = intern_node(net.nodes, steps.next[step], after, origin, received)
         space.locals.reached[steps.next[step]] = 1
         if steps.flags[step] != 0:
@@ -295,14 +297,14 @@ def take_sends(net: TransmissionTables, space: SpaceTables, violations: Violatio
         # The scenario says which messages must be delivered before this send, and to which destinations it goes.
         if is_scripted and not is_subset(script.after[owner, sent], pasts.own[past]):
             continue
-        for choice in range(space.system.width):
+        for choice in range(space.system.width):  # each set of destinations
             if is_scripted and script.choice[owner, sent] != choice:
                 continue
             step = space.send_steps.items[locals.sends[state] + choice]
             take_step(net, space, violations, node, net.nodes.knowledge[node], 0, step, True)
             while step >= 0:
                 if not reaches_all(space, step):
-                    net.passes_on[0] = 1
+                    net.passes_on[0] = 1  # this model relies on other processes to relay a message
                 step = space.steps.alternative[step]
 
 

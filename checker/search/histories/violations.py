@@ -11,7 +11,8 @@ know the deliveries of other processes, the cost is the number of sends.
 
 All objects are indices into the tables of `space`. A *local state* is one process's model state with its causal past. A
 step leads to the local state `next`, and `alternative` links the model's other reactions to the same event. A negative
-step means that there is none: a packet WAITS, and WAITS_NEEDLESSLY if causal order would allow its delivery.
+step means that there is none: a packet WAITS, and WAITS_NEEDLESSLY if causal order would allow its delivery. `entries`
+stores the origins, and the local states from `first_new` on are those that the steps at hand have created.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -44,9 +45,9 @@ INTERNAL_STEP = -2
 class ViolationLog(NamedTuple):
     """For each property bit, the cheapest violating steps: `confirmation` looks for real runs that take them."""
 
-    met: Int64s  # number of violating steps found
-    kept: Int64s  # number of them stored in the arrays below, cheapest first
-    cost: Int32s  # (MAX_CANDIDATES), like the arrays below
+    met: Int64s  # [bit]: the number of violating steps found
+    kept: Int64s  # [bit]: how many of them are stored in the arrays below
+    cost: Int32s  # [bit, rank], cheapest first, like the arrays below
     local: Int32s  # the local state before the step
     packet: Int32s  # the packet received, SEND_STEP or INTERNAL_STEP
     after: Int32s  # the local state after the step; -1 if the packet waits
@@ -152,7 +153,7 @@ def record_steps(
     while step >= 0:
         after = steps.next[step]
         if after >= first_new:
-            if entries.origin[after] == 0:
+            if entries.origin[after] == 0:  # an origin is what was known before the step, and the send received in it
                 entries.origin[after] = entries.frontier[local]
                 entries.received[after] = space.packets.event[received]
             locals.reached[after] = 1

@@ -61,7 +61,7 @@ def list_jumps(spare: Faults) -> tuple[int, ...]:
 class Finding(NamedTuple):
     """A violating run, with the replicas where it shows: two for Convergence, none for an invariant on all views.
 
-    `operations` are those that an invariant over operations has got.
+    If a user's invariant takes a list of operations, `operations` is the list for which it was false.
     """
 
     moves: Sequence[Move]
@@ -70,9 +70,9 @@ class Finding(NamedTuple):
 
 
 class Findings:
-    """The best `Finding` for each property, and counts. Only runs of fewer than `limit` steps still matter.
+    """The shortest `Finding` for each property, and counts. Only runs of fewer than `limit` steps still matter.
 
-    After a crash the search only looks for a shorter one, since each costs a restart of the program.
+    Once the program has failed in some run (NoFailure), that run sets the limit, since each failure costs a restart.
     """
 
     def __init__(self, properties: Sequence[str]) -> None:
@@ -97,7 +97,8 @@ class Findings:
         """The same for views that were not compared because of a declared refusal."""
 
     def describe_blind_spot(self) -> str | None:
-        """Name a kind or a number of operations after which refusals have prevented every comparison, if any."""
+        """Name what was never compared because of refusals: some operations ("undo"), or runs of some length
+        ("3 operations"). Return None if there is no such gap."""
         if names := set().union(*self.refused) - set().union(*self.compared):
             return join_with_and(sorted(names))
         most = max(map(len, self.compared), default=0)

@@ -149,6 +149,7 @@ class Swarm:
     def __init__(self, problem: ReplicaProblem, seed: int) -> None:
         self._problem, self._seed = problem, seed
         bounds, interface = problem.bounds, problem.interface
+        # The library declares groups of operations that work on the same data, such as those on a list.
         groups = ([name for name in group if name in bounds.operations] for group in interface.groups)
         self._groups = [group for group in groups if group]
         self.grouped = frozenset(name for group in self._groups for name in group)
@@ -166,7 +167,8 @@ class Swarm:
         self._shares = {feature: share for feature, share in shares.items() if share}
         """For each feature that is no operation: the share of the plans that use it."""
         self._avoided: list[frozenset[str]] = []  # the features of each known violation
-        self._causes: Counter[frozenset[str]] = Counter()  # how many of those share each set of features outside groups
+        # For each set of features that are in no group: how many known violations have just these.
+        self._causes: Counter[frozenset[str]] = Counter()
 
     def avoid(self, features: frozenset[str]) -> None:
         """Draw few more plans that have all these features."""
@@ -188,6 +190,7 @@ class Swarm:
         frequent = [
             causes for causes, count in self._causes.items() if count > 2 and random.random() < 1 - 1 / count**2
         ]
+        # Remove one feature of each known violation that this plan could repeat.
         for avoided in (*self._avoided, *frequent) if number % UNRESTRICTED_EVERY else ():
             if avoided and avoided.issubset(features):
                 features.remove(random.choice(sorted(avoided)))
@@ -228,8 +231,8 @@ class _PlanWriter:
         }
         self._suffixes = _draw_subset(random, SUFFIXES, 0.4) if VALUES in features else []
         self._may_be_empty = VALUES in features and random.random() < 0.3
-        # Most bugs need several operations on one item. So many choices are the usual ones, or those of an earlier
-        # operation of the same name.
+        # Most bugs need several operations on one item. Therefore a share of the choices is 0, the usual one, and in
+        # some plans an operation tends to repeat the choices that it made first (`_habits`, by its name).
         self._usual_share = random.choice((0, 0.5, 0.8, 0.95))
         self._habits: dict[str, tuple[int, ...]] | None = {} if random.random() < 0.3 else None
         self._steps: list[Step] = []

@@ -6,7 +6,9 @@ are what `precede check` calls for such a program. They run the searches of othe
 The exhaustive search (`grow_bounds`) works through *stages* with more and more replicas and operations. Its `Growth`
 says which stages were finished, which is the `largest`, and which was `stopped` or had a `violation`. The random search
 (`Sampler`) plays long runs, and goes on after a violation to find others. It tells violations apart by their
-*features*: the operations and kinds of fault that their runs use. `show` gets a line of progress.
+*features*: the operations and kinds of fault that their runs use. A violation is *unconfirmed* if it does not recur in
+a new process. In the bounds, `sends` counts operations, and `jumps` the leaps of a replica's clock. `show` gets a line
+of progress.
 """
 
 from __future__ import annotations
@@ -88,8 +90,8 @@ def check_within_limits(
         name = outcome.trace.violation.property
         sampler.add_known(Counterexample(name, outcome.trace, _list_features(growth.violation, name)))
     second = first if is_interrupt(first.reason) else _sample(sampler, replace(limits, spent=first.seconds), show)
-    seconds = first.seconds  # it goes on counting
-    # If it has found something new, its result is reported; otherwise it only adds a note.
+    seconds = first.seconds  # the time since the first search began, so it covers both
+    # If the random search has found a new violation, its result is reported; otherwise it only adds a note.
     if [one.trace for one in sampler.counterexamples] not in ([], [outcome.trace]):
         largest = growth.largest and build_outcome(growth.largest).result
         found = _report_sample(sampler, second.reason, seconds)
@@ -115,17 +117,16 @@ def _explain_end(growth: Growth) -> str:
 
 def _report_growth(problem: ReplicaProblem, growth: Growth) -> ReplicaOutcome:
     """Return the outcome for the bounds of the problem, from the stages that were searched."""
-    full = problem.bounds.processes, problem.bounds.sends
+    full = problem.bounds.processes, problem.bounds.sends  # a stage's `size` begins with the same two numbers
     if growth.violation:
         outcome = build_outcome(growth.violation)
         if growth.violation.size[:2] == full:
             return outcome
         note = "the violation was found within a smaller bound than was asked for; the verdicts are for that bound"
         return _with_result(outcome, notes=(*outcome.result.notes, note))
-    # A stage's `size` begins with its numbers of replicas and of operations.
     if growth.largest and growth.largest.size[:2] == full:
         outcome = build_outcome(growth.largest)
-        if (small := growth.only_with_fewer) is None:
+        if (small := growth.only_with_fewer) is None:  # a stage with a violation that more replicas do not have
             return outcome
         count, names = small.problem.bounds.processes, ", ".join(small.findings.best)
         warning = f"with only {count} replicas there is a violation of {names}; --processes {count} shows it"
@@ -160,6 +161,7 @@ def _sample(sampler: Sampler, limits: Limits, show: Show) -> LimitMonitor:
 
 
 def _report_sample(sampler: Sampler, stopped: Stopped | None, seconds: float) -> ReplicaOutcome:
+    """Return the outcome of a random search, with the first counterexample of each property."""
     problem, found = sampler.problem, sampler.counterexamples
     runs = {one.name: one.trace for one in reversed(found)}
     notes = [f"violation {number}: {one.describe()}" for number, one in enumerate(found[1:], 2)]
@@ -185,8 +187,9 @@ def _note_unconfirmed(sampler: Sampler) -> list[str]:
 def _list_features(stage: Exploration, name: str) -> frozenset[str]:
     """Return the features of the counterexample that an exhaustive search has found for a property."""
     finding = stage.findings.best[name]
-    # `list_features` takes a plan, which numbers all operations in one sequence, so convert the moves to one.
-    labels: dict[tuple[int, object], int] = {}  # by the sender and the number of its operation
+    # `list_features` takes a `Plan`, so convert the moves to one. A move names an operation by its replica and its
+    # number there; a plan gives all operations consecutive `labels`. The value "a" stands for any ordinary one.
+    labels: dict[tuple[int, object], int] = {}
     steps = []
     for move in finding.moves:
         if move.kind == "operation":

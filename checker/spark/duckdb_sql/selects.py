@@ -6,8 +6,9 @@ For example, `SELECT states FROM levels` becomes `SELECT t0.c1 AS c0 FROM (...) 
 back afterwards. Each `require` states a condition under which both systems agree; if one fails, the whole query goes to
 Spark.
 
-`expressions` translates single expressions, and explains SQLGlot's nodes. `node_args` returns the named children of a
-node and rejects any other child, so some calls serve only as that check.
+A node of SQLGlot has its type in `key`, and its main child in `this`. `node_args` returns the named children of a node
+and rejects any other child, so some calls serve only as that check. A `Term` is a translated expression: its `sql`, its
+`type` and its `name` in Spark. A `Scope` translates expressions over some columns, of which `*` omits the `hidden`.
 """
 
 from __future__ import annotations
@@ -146,7 +147,7 @@ class SelectTranslator:
         terms = [term for item in node.expressions for term in self._translate_select_item(item, scope)]
         explodes = [item for item in node.expressions if item.unalias().key == "explode"]
         is_plain = not (group or distinct or any(_contains_node(item, *AGGREGATES) for item in node.expressions))
-        require(terms and not (distinct and node_args(distinct)))
+        require(terms and not (distinct and node_args(distinct)))  # no DISTINCT ON
         require(not explodes or (len(explodes) == 1 and is_plain))  # DuckDB would zip two lists, and not cross them
         outputs = self._make_scope([Column("", term) for term in terms])
         full_scope = self._make_scope(columns + outputs.columns)
@@ -196,7 +197,7 @@ class SelectTranslator:
     def _translate_group_by(self, node: Any, terms: list[Term], scope: Scope, outputs: Scope) -> list[Term]:
         """Translate the GROUP BY keys. A name refers to an input column in preference to an output column."""
         keys, by_all = node_args(node.args["group"], "expressions", "all")
-        require(len(terms) == len(node.expressions))
+        require(len(terms) == len(node.expressions))  # so that terms and items correspond, which `*` may prevent
         if by_all:
             items = node.expressions
             require(not (keys or scope.matches("all") or any(_contains_node(e, "window", "subquery") for e in items)))

@@ -11,12 +11,15 @@ Each table of parts is a struct of arrays, whose entries refer to those of other
   process.
 - `sends`: a send event, with its sender, destinations and past.
 - `timelines`: the events of one process as a linked list, kept only if messages declare what they depend on.
-- `held`: linked lists of the messages that have arrived but are not delivered.
+- `held`: linked lists of the messages that have arrived but are not delivered. A negative item stands for a packet.
 - `packets`: a packet or control message (*signal*) of the model, its *copy*, with the send event of its message.
 
 A fingerprint has two 64-bit *lanes* with different seeds. The model's own values are hashed by BLAKE2b of their JSON.
 Every other entry mixes the fingerprints of its parts. A global state sums one hash per process and per packet, so the
 order in which packets are stored does not matter. Functions marked `@kernel` are compiled.
+
+In sends and local states, `earlier` counts the sends before the process's last restart; in a timeline it is the rest of
+the list. `depends` is the event on which a send declares to depend, and `dest_bits` has each destination set as bits.
 """
 
 # mypy: disable-error-code="no-any-return"

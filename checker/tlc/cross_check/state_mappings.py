@@ -127,7 +127,7 @@ def _map_jang_control(control: Any, processes: int) -> Value:
 
 
 def _map_gk_control(control: Any, processes: int) -> Value:
-    """Map the four vectors on a packet of Gambhire and Kshemkalyani's algorithm; an omitted one becomes all zeros."""
+    """Map the two matrices and two vector clocks on a packet of gk; an omitted clock becomes all zeros."""
     zero = (0,) * processes
     return record(SP=control.SP, SC=control.SC, MCV=control.MCV or zero, ECV=control.ECV or zero)
 

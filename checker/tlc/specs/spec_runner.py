@@ -108,7 +108,7 @@ class _Session:
         self.search = Search(
             workspace, self.config, self.setup.checks_deadlock, may_simulate=True, may_count_coverage=True
         )
-        self.evidence = Evidence()
+        self.evidence = Evidence()  # how often each formula was evaluated
         self.reductions = {keyword: name for keyword in REDUCTIONS for name in self.config.names(keyword)}
         """The name after VIEW and after SYMMETRY, by that keyword, as long as the result rests on it."""
         self.caveats: list[str] = []
@@ -126,6 +126,7 @@ class _Session:
         """Run TLC, and return its result."""
         process = self.tools.run_tlc(self.search)
         failure = self._find_failure(process)
+        # Each of the next three cases replaces the first search by a more trustworthy one.
         if repaired := self._repeat_without_defects(process):
             process, failure = repaired, self._find_failure(repaired)
         if failure and self._may_be_due_to_symmetry(failure, process.output):
@@ -151,7 +152,8 @@ class _Session:
 
     def _repeat_without_defects(self, first: TlcProcess) -> TlcProcess | None:
         """If the specification may meet a defect of this TLC, return a search of a rewritten copy; else None."""
-        may_meet_one = self.workspace.mentions(r"(?<!\|)->|→|\bEXCEPT\b")  # saves a run of the parser
+        # All known defects need one of these operators. Looking for them in the text saves a run of the parser.
+        may_meet_one = self.workspace.mentions(r"(?<!\|)->|→|\bEXCEPT\b")
         if not may_meet_one or not (first.finished or first.output.kind or first.output.errors) or self.tools.stopped:
             return None
         occurrences = find_defects(self.tools, self.workspace, self.formulas) if self.formulas else []
@@ -163,7 +165,7 @@ class _Session:
             process = self.tools.run_tlc(search, patience=self._patience)
             if process.finished or process.output.kind or ASSUMPTION_FALSE in process.output.codes:
                 self.workspace.modules = search.workspace.modules
-                del self.formulas
+                del self.formulas  # they are parsed again, from the rewritten modules
                 self.caveats.append(f"in a copy that was rewritten because {warning}")
                 return process
         self.defect_warning = warning
@@ -173,6 +175,7 @@ class _Session:
         """Return "holds" with its caveats, "incomplete", or a failure that a VIEW or SYMMETRY has hidden."""
         if (stopped := self._find_stop_reason(process)) or self.formulas is None:
             return self._build_result(process, stopped=stopped)
+        # A doubt is a pair: VIEW or SYMMETRY, and the flaw that makes it evidently unsafe, or "".
         doubts = find_doubts(self.formulas, process.output.distinct or 0) if self.config.has_behaviours else []
         second = self._repeat_without(doubts) if doubts else None
         if second and (failure := self._find_failure(second)):
@@ -271,6 +274,7 @@ class _Session:
         trace: TlaTrace | None = None,
         stopped: str | None = None,
     ) -> SpecResult:
+        # An expression on the command line was given a generated name. `as_typed` puts the user's own text back.
         run, config, output, as_typed = self.run, self.config, process.output, self.setup.restore_expressions
         failure = failure and failure._replace(name=as_typed(failure.name))
         if trace and trace.failure:
@@ -328,7 +332,7 @@ class _Session:
         output, workspace = process.output, self.workspace
         if process.exit_status.code == PARSE_ERROR:
             raise SpecificationError(spec_errors.explain_parse_error(output.free_text, workspace, self.run.jar))
-        if output.kind is not None:
+        if output.kind is not None:  # TLC has reported a violation
             name = output.violated or ""
             if output.kind in ("liveness", "step") and (not name or SPAN.search(name)):
                 properties = self.config.names("PROPERTY")

@@ -4,9 +4,17 @@ The test repeats a run in which the replicas of a CRDT library go wrong, for a b
 a template, the source of the class, and one statement for each step. The class is the user's own, or a *wrapper* that
 precede ships for a library. Its *view* is the value that a replica shows.
 
-A *full* test runs each step in a harness that gives every replica its own clock and random numbers. A *plain* one is
-only calls and an assertion, without the `idle` lines, which a trial run has not entered. An operation may take an
-argument `pick`, a function that makes its choices, such as the position of an insertion.
+A test comes in four versions (`Detail`), so that the shortest one that still shows the bug can be reported:
+
+- FULL runs each step in a harness that gives every replica its own clock and random numbers.
+- SHORT is the same, without the definitions that the steps do not use.
+- PLAIN has only calls and an assertion, and lacks the `idle` lines: those that a trial run has not executed.
+- MINIMAL is a plain test that neither seeds random numbers nor copies updates.
+
+A `Call` is one step (`move`) of the run. An operation stores its update in the variable `result`, and a receipt reads
+the variable `update`. An operation may take an argument `pick`, a function that makes its choices, such as the position
+of an insertion. The test ends in a *conclusion*: a step raises ("failure"), two views differ ("difference"), or the
+views are those of the trace ("recorded").
 """
 
 from __future__ import annotations
@@ -54,6 +62,7 @@ def write_python_test(trace: Trace, source: ClassSource, detail: Detail, idle: S
     """Return one version of the test. A plain one leaves out the `idle` lines. Raises UsageError."""
     module = _Module(source)
     code = module.extract(detail is not Detail.FULL)
+    # Choose the template and write the steps.
     if detail.is_plain:
         template = (FOLDER / "report_plain.py.txt").read_text("utf-8")
         template = drop_idle_pins(select_lines(template, "#", {"seed": detail is Detail.PLAIN}), idle)
@@ -62,18 +71,19 @@ def write_python_test(trace: Trace, source: ClassSource, detail: Detail, idle: S
     else:
         template, statements = _select_harness(trace, code, detail), _list_statements(trace, module)
     steps = "".join(f"{line}\n" for line in statements)
+    # Remove from the template and from a wrapper what these steps do not need.
     template = drop_unused(template, _FUNCTION, r"\b{}\b", steps)
     template = drop_unused(template, _IMPORT, r"\b{}\.", steps)
     if source.is_wrapper:
         code = drop_lines_for_others(code, "#", steps) if detail.is_shortest_for(source) else code
         code = _simplify_wrapper(code, steps + template, detail, idle if source.is_shipped else frozenset())
     if (module.defined | module.imported) & {*re.findall(r"^def (\w+)", template, re.MULTILINE), *_GLOBALS}:
-        # Its names would replace those of the test, so it gets a module of its own.
+        # The class's file defines names that the test needs too, so it runs as a module of its own.
         code = (
             f'own = sys.modules["replica"] = type(sys)("replica")\nexec({code!r}, vars(own))\n'
             f"{module.name} = own.{module.name}"
         )
-    else:
+    else:  # drop the imports that the template has already
         code = _IMPORT.sub(lambda match: "" if match[0] in template else match[0], code)
     libraries = tuple(_list_libraries(module.tree, source))
     header = write_header(trace, libraries, "#", "python3")
@@ -82,7 +92,7 @@ def write_python_test(trace: Trace, source: ClassSource, detail: Detail, idle: S
 
 
 def _select_harness(trace: Trace, code: str, detail: Detail) -> str:
-    """Return the template with the harness, as far as this class needs it."""
+    """Return the template with the harness, without the lines whose switch the class's `code` does not need."""
     switches = {
         "sync": bool(read_declarations(trace).get("sync")),
         "refusals": "refusals" in code,
@@ -102,7 +112,7 @@ def _simplify_wrapper(code: str, users: str, detail: Detail, idle: Set[str]) -> 
     if detail is Detail.FULL:
         return code
     code = drop_idle_branches(code, idle)
-    code = re.sub(r"\b(\w+) = (.*)\n +return \1\n", r"return \2\n", code)  # the lines between them have gone
+    code = re.sub(r"\b(\w+) = (.*)\n +return \1\n", r"return \2\n", code)  # `x = f(); return x` becomes `return f()`
     code = re.sub(r'(?<=:\n)    """[^"]*"""\n\n', "", code)  # the docstring of the class
     code = re.sub(r"\n{3,}(?= )", "\n\n", _DECLARATION.sub("", code)).replace(":\n\n    def ", ":\n    def ")
     return drop_unused(code, _METHOD, r"\b(?:self|replica\d*)\.{}\b", users)
@@ -118,13 +128,13 @@ class _Module:
             raise UsageError(f"{source.path} is no Python: {error}") from None
         self._lines = source.text.splitlines(keepends=True)
         self._classes = {node.name: node for node in self.tree.body if isinstance(node, ast.ClassDef)}
+        # If no class is named, take the one that the file passes to `serve`, or else one that lists operations.
         served = re.findall(r"^serve\((\w+)\)", source.text, re.MULTILINE)
         offering = [name for name, node in self._classes.items() if re.search(r"\boperations\b", self._show(node))]
         self.name = source.name or next(iter([*served, *offering]), "")
         assigned = (node for node in ast.walk(self.tree) if isinstance(node, ast.Name) and node.col_offset == 0)
         self.defined = {node.id for node in assigned} | {n.name for n in self.tree.body if isinstance(n, _DEFINITIONS)}
-        """The names that the file defines at its top level. `imported` are those that it takes with `from ...
-        import`."""
+        """The names that the file defines at its top level; `imported` has those from `from ... import`."""
         sources = (node for node in self.tree.body if isinstance(node, ast.ImportFrom))
         self.imported = {name for node in sources for name in _list_bound_names(node)}
         if self.name not in self.defined:
@@ -135,6 +145,7 @@ class _Module:
         """Its imports from `__future__`, which must come first in the test."""
 
     def _show(self, node: ast.stmt) -> str:
+        """Return the source of a statement, with its decorators."""
         start = min([node.lineno, *(decorator.lineno for decorator in getattr(node, "decorator_list", ()))])
         return "".join(self._lines[start - 1 : node.end_lineno]).rstrip() + "\n"
 
@@ -156,7 +167,11 @@ class _Module:
         return "".join(parts).replace("\n\n\n\n\n", "\n\n\n")
 
     def write_call(self, target: str, method: str, arguments: Sequence[str], pick: str = "") -> str:
-        """Return a call of `target` with as many of the arguments as the class's `method` takes."""
+        """Return a call of `target` with as many of the arguments as the class's `method` takes.
+
+        `pick` is added if the method requires a second argument. If its signature cannot be read from the file, the
+        template's `call_with` finds it out when the test runs.
+        """
         function = self._find_method(self.name, method)
         if function is None and method == "__init__" and not self._has_foreign_base():
             return f"{target}()"
@@ -176,6 +191,7 @@ class _Module:
         return next(filter(None, (self._find_method(base, method) for base in bases)), None)
 
     def _has_foreign_base(self) -> bool:
+        """Return whether the class may get its constructor from a base class or a decorator."""
         node = self._classes.get(self.name)
         return node is None or bool(node.bases or node.decorator_list)
 
@@ -206,6 +222,7 @@ def _list_statements(trace: Trace, module: _Module) -> Iterator[str]:
         seed = int.from_bytes(init_line(me, count), "little") % 1_000_000_007  # as in `injected/precede_streams.py`
         create = module.write_call(module.name, "__init__", [str(me), str(count)])
         yield f"replica{me} = start({me}, seed={seed}, create=lambda: {create})"
+    # With a sync protocol, replicas exchange packets of their own, and all must arrive before views are compared.
     calls = [_write_call(call, module, is_sync) for call in list_calls(trace)]
     conclusion = plan_conclusion(trace)
     last = calls[-1:] + (["deliver_all()"] if is_sync and trace.compared else [])
@@ -223,10 +240,12 @@ def _list_plain_statements(trace: Trace, module: _Module, detail: Detail, has_cl
     has_choices = any(any(call.move.choices) for call in calls)
 
     def define(view: View) -> str:
+        """Return the statement that stores a view in its variable."""
         value = f"replica{view.replica}.view()"
         return f"{view.variable} = {value if is_minimal else f'to_data({value})'}"
 
     def write(call: Call, setting: str) -> list[str]:
+        """Return the lines of one step. `setting` is the statement that sets the clock before it, or ""."""
         value = _write_method_call(call, module, "picks()" if has_choices else "pick_usual", not is_minimal)
         copy = value if is_minimal else f"copy.deepcopy({value})"
         statement = f"{call.result} = {copy}" if call.result else value
@@ -265,9 +284,9 @@ def _write_call(call: Call, module: _Module, is_sync: bool) -> str:
 
 
 def _guard_receipt(call: Call, statement: str, condition: str = "is_sent({0})") -> str:
-    """Return a statement that skips a receipt if, after a repair, the operation is refused or sends nothing.
+    """Put a receipt under an `if`: once the library is repaired, its operation may be refused or send nothing.
 
-    `condition` tests the update {0}.
+    `condition` tests that the update {0} was sent. Any other statement is returned unchanged.
     """
     if not call.update or call.result:
         return statement

@@ -24,6 +24,7 @@ from ..storage.step_tables import ModelTables
 from ..storage.tables import DELIVERY_COUNT, FIRST_DELIVERY, MORE, FactMasks, Sends, SpaceTables
 
 NEGATIVE_INDICES = False
+"""Tells the compiler of kernels that no index in this file is negative, which gives faster code."""
 
 CAUSAL_ORDER = 1 << 0  # a message is delivered before one that must precede it
 NEEDLESS_DELAY = 1 << 1  # a message is held back although it could be delivered
@@ -96,7 +97,10 @@ def check_packet_facts(space: SpaceTables, facts: FactMasks, packet: int) -> int
 
 @inlined
 def may_deliver(sends: Sends, model: ModelTables, answer: int, event: int) -> bool:
-    """Return whether the alternative `answer` (-1: none), or a later one of its call, delivers the send `event`."""
+    """Return whether the model's step `answer` (-1: none), or a later alternative to it, delivers the send `event`.
+
+    An external program gives only the id of a message (NAME_ONLY), so its destinations are not compared.
+    """
     answers, messages = model.answers, model.messages
     while answer >= 0:
         first = answers.rows[answer, FIRST_DELIVERY]

@@ -3,8 +3,8 @@
 A *program* is an external implementation that is checked like a model. Its *inputs* are the sends, packets and timers
 that it is given, and a `Node` stands for its state after some inputs.
 
-A reduced search (`reduced_search`) in which this process absorbs nothing has a path for each such sequence. An edge of
-its graph is *own* if it is a step of this process. All other edges are hidden by the subset construction, like the
+A search with partial-order reduction that skips no receipt of this process has a path for each such sequence. An edge
+of its graph is *own* if it is a step of this process. All other edges are hidden by the subset construction, like the
 empty moves of an automaton: if the paths are "Q sends, P gets x" and "R sends, P gets y", P's inputs are x or y.
 
 `program_reduction` searches a guess of how the program behaves, and tests that guess by running the real program on
@@ -58,7 +58,7 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
             return None
         # The input is the packet received, the message of a send, or None for an internal step.
         event: Input = space.model.copies[space.packets.copy[packet]] if packet else None
-        if not packet and step != space.locals.internal[local]:
+        if not packet and step != space.locals.internal[local]:  # a send: find which destination set has this step
             choice = space.send_steps.items[space.locals.sends[local] :][: space.system.width].tolist().index(step)
             dests = space.sets[space.choices[process, choice]]
             event = space.calls.build_message(process + 1, int(space.locals.sent[local]) + 1, dests, 0)
@@ -78,7 +78,7 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
     first, label = np.searchsorted(source[order], np.arange(search.states + 1)), label[order]
     # Scratch space for `list_exits`.
     is_seen, queue, exits = np.zeros(search.states, np.uint8), np.zeros(search.states, np.int64), np.zeros_like(label)
-    known: dict[bytes, Continuations] = {}
+    known: dict[bytes, Continuations] = {}  # the result of `determinize` for each set of states
     minimal: dict[tuple[tuple[int, int], ...], Continuations] = {}  # the states with the same future are one
 
     def determinize(states: Array, depth: int) -> Continuations:
@@ -90,6 +90,7 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
                 raise Aborted
             labels = np.unique(exits[: list_exits(states, first, label, is_seen, queue, exits)])
             inputs, targets = (labels >> STATE_BITS).tolist(), labels & STATE_MASK
+            # The labels are sorted, so those of one input are adjacent. Their targets form its next set of states.
             following, start = [], 0
             while start < len(inputs):
                 end = bisect_right(inputs, inputs[start], start)

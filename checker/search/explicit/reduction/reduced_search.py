@@ -8,6 +8,12 @@ treats those receipts as ordinary steps. Every stored state is reachable. docs/i
 To *absorb* a packet is to take its idle receipt as part of the step before it; a packet that this receipt transmits is
 its *reply*. A fault is *deferred* if it is taken only where it matters (see `reduced_successors`). A path of the
 reduced graph thus omits steps, and `reduced_paths` puts them back into a counterexample.
+
+A global state is a vector (`row`) of *local states*, one for each process, and of the packets in transit. A *local
+step* is one process's reaction to an event; `space.steps` caches its `next` local state and its number of packets
+(`length`). Compiled code (the *kernel*) expands states from that cache, and lists the steps that are `missing` in it,
+for which the Python model is then called. Each property is a *bit* of a mask; `wanted` has those that are checked.
+`watch` enforces the limits.
 """
 
 from __future__ import annotations
@@ -109,17 +115,14 @@ class ProbingSearch(BreadthFirstSearch):
 class ReducedSearch(Search):
     """A breadth-first search of the reduced state graph, on one thread. It does not apply to scenarios.
 
-    `returns` says that a fair cycle with an undelivered message is not ruled out. `watched` is a process whose receipts
-    are never absorbed, or -1; `recorded` says which transitions are kept in `edges`.
-
-    A round fills `stored` with its states, and `uses` with how it has used each *local step* (one process's cached
-    reaction to an event). `rules` has its settings for the compiled code. `max_replies` is the most packets that an
+    A round fills `stored` with its states, and `uses` with what it has done with each local step: taken it, absorbed
+    it, or found it unstable. `rules` has its settings for the kernel. `max_replies` is the most packets that an
     absorbed receipt may transmit; -1 absorbs nothing.
     """
 
-    returns = False
-    watched = -1
-    recorded = NO_EDGES
+    returns = False  # whether a fair cycle with an undelivered message could not be ruled out
+    watched = -1  # a process whose receipts are never absorbed, or -1
+    recorded = NO_EDGES  # which transitions are kept in `edges`
 
     def run(self) -> None:
         """Search until all states are explored, a limit is reached or every property is violated."""
@@ -128,11 +131,12 @@ class ReducedSearch(Search):
             [np.zeros(0, np.uint8), *(np.zeros(0, np.int32) for _ in range(3)), np.zeros(1, np.int64)]
         )
         self._paths: dict[int, list[ReducedStep]] = {}
-        """For each violated bit: the path to the state in which it, or a step from which, is violated."""
+        """For each violated bit: the path to the violating state, or to the state before the violating step."""
         # The bit of the property Agreement; 0 if it is not checked.
         self._agreement = sum(bit for bit, item in self.monitor.global_monitor.items.items() if item == "Agreement")
         self._liveness = sum(self.wanted) & (DEADLOCK | self._agreement)  # DEADLOCK is the bit of Delivery
         self.max_replies = count_allowed_replies(self.space.system)
+        # Search, test that the absorbed receipts were stable, and repeat until they all were.
         for _ in range(MAX_ROUNDS):
             if not self._search_round():
                 if self.rules.is_endless[0]:  # replies keep causing replies: absorb only receipts without any
@@ -159,7 +163,7 @@ class ReducedSearch(Search):
             if not self._search_round():
                 return
             self.returns = has_fair_component(self.space, self.uses, self.edges, self.states)
-            if self.returns and self._agreement:
+            if self.returns and self._agreement:  # `pending` properties are those that a cycle may violate
                 self.monitor.global_monitor.pending.add(self._agreement)
         self.complete = True
 
@@ -202,7 +206,8 @@ class ReducedSearch(Search):
         while len(waiting):
             # The kernel cannot allocate: reserve room for all that it may store, and give it fresh buffers.
             most_successors = self.max_successors + space.max_packets * space.model.max_alternatives
-            # Any step may be cut short in many ways. Few are, so the kernel gets room for one such state only.
+            # A crash may cut off any subset of a step's packets. That is rare, so there is room for this in one state
+            # only. The kernel stops at `last_start` states or `last_edge` edges, while that room is still free.
             worst_case = most_successors << space.model.max_transmitted if space.system.partial_sends else 0
             usual = len(waiting) * most_successors
             self.stored = reserve_hashed(self.stored, usual + worst_case + 1)
@@ -230,7 +235,7 @@ class ReducedSearch(Search):
         return True
 
     def reserve_uses(self) -> None:
-        """Give `uses` an entry for each local step."""
+        """Give `uses` an entry for each local step, with the local state `after` it if no crash cuts it short."""
         new = slice(int(self.uses.size[0]), int(self.space.steps.size[0]))
         self.uses.size[0] = new.stop
         reserve(self.uses, 1)
@@ -270,7 +275,10 @@ class ReducedSearch(Search):
             self.record_violation(bit, ViolationSite(len(path), -bit, last))
 
     def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
-        """Return the run to a violation, with its absorbed receipts and deferred faults, and its last two states."""
+        """Return the run to a violation, with its absorbed receipts and deferred faults, and its last two states.
+
+        `hit.row` is the negated bit of the violation (see `_collect_paths`).
+        """
         if hit.row == 0:  # the initial state
             return self.replay_actions([])
         bit, run = -hit.row, FullRun(self)

@@ -2,7 +2,8 @@
 
 If every step adds an event to a causal past, all runs to a state have the same length: the state graph is *graded*.
 Duplicates then occur only within a level, so only two levels stay in memory. For older states the search stores just
-the parent and the action, to rebuild counterexamples. With signals, buffers or faults it stores all states.
+the parent and the *action* (the number of the transition from there), to rebuild counterexamples. With control
+messages, buffers or faults it stores all states.
 
 A state is a vector of integers (`row`). One bit of its hash assigns it to one of two *halves* of its level. The threads
 expand a *block* of states, each thread some *parts* of it (`blocks`), and insert the successors into the halves
@@ -12,7 +13,8 @@ thread calls the Python model for the local steps that were *missing* from the c
 A state with missing steps waits. In a small level it is expanded again at once. In a large one, the worker processes
 call the model for it while the threads expand the next block, and it joins the block after that.
 
-An *action* is the number of a transition.
+From the base class come `space` (the cache and the model), `watch` (the limits), `monitor` (the properties that are
+evaluated in Python), and the counts `states`, `transitions` and `depth`. Start reading at `BreadthFirstSearch.levels`.
 """
 
 from __future__ import annotations
@@ -58,6 +60,7 @@ class Insertion:
 
     def __init__(self, halves: list[StateStore], buffers: BlockBuffers, parts: int, shards: int) -> None:
         self._halves, self._buffers, self._shards = halves, buffers, shards
+        # For each part: where its successors begin in `buffers`, and how many they are.
         self._starts, self._sizes = buffers.starts[:parts], buffers.sizes[:parts]
         self.successors = int(self._sizes.sum())
         self._counts = np.zeros((2, shards + 1, parts), np.int64)
@@ -131,14 +134,14 @@ class BreadthFirstSearch(BlockSearch):
         self.parents: list[list[tuple[Array, Array]]] = []
         """In a graded search, for each depth and half: the parent of each state, and the action that led to it."""
         self.begin = [0, 0]
-        self._recyclers = StoreRecycler(), StoreRecycler()
+        self._recyclers = StoreRecycler(), StoreRecycler()  # for each half: reuses the arrays of finished levels
         self.level = [self.new_store(0), self.new_store(0)]
         self.level[self.initial_half()] = self.new_initial_store()
         with closing(self.threads):
             while True:
                 self._archive_parents()
                 yield [half.row[begin : half.size[0]] for half, begin in zip(self.level, self.begin, strict=True)]
-                if self.is_decided:
+                if self.is_decided:  # every property is violated
                     return
                 numbers = self._frontier()
                 ends = [int(half.size[0]) for half in self.level]
@@ -150,6 +153,7 @@ class BreadthFirstSearch(BlockSearch):
                         self.depth += 1  # the next level was begun
                 if not finished:
                     return
+                # Move on to the next level. The search is complete if that is empty.
                 if self.space.graded:
                     for recycler, half in zip(self._recyclers, self.level, strict=True):
                         recycler.release(row=half.row)
@@ -205,7 +209,8 @@ class BreadthFirstSearch(BlockSearch):
 
     def _expand_large_level(self, numbers: Array) -> bool:
         """Like `_expand_level`, but compute the missing steps of each block while the next is stored."""
-        level, waiting = len(numbers), numbers[:0]
+        # `waiting` has the states whose missing steps have been computed, and that must be expanded again.
+        level_size, waiting = len(numbers), numbers[:0]
         # For each block whose model calls are under way: its missing steps, and its batches of receipts and of sends.
         requests: deque[tuple[MissingSteps, tuple[CallBatch, CallBatch]]] = deque()
 
@@ -224,7 +229,7 @@ class BreadthFirstSearch(BlockSearch):
             return not has_older or complete_oldest()
 
         while len(numbers) or len(waiting) or requests:
-            size = self.block_size(self.states, level)
+            size = self.block_size(self.states, level_size)
             fresh = max(0, size - len(waiting))
             block = np.concatenate([waiting[:size], numbers[:fresh]])
             waiting, numbers = waiting[size:], numbers[fresh:]
@@ -232,7 +237,7 @@ class BreadthFirstSearch(BlockSearch):
             if not self._store_block(parts, partial(request, parts), [missing for missing, _ in requests]):
                 return False
             if self._must_stop(len(numbers) + len(waiting)):
-                if requests:  # until then, the cache of calls would show them as refused
+                if requests:  # calls left unfinished would look in the cache as if the model had refused them
                     complete_oldest()
                 return False
         return True
@@ -243,7 +248,7 @@ class BreadthFirstSearch(BlockSearch):
         return self.watch.must_stop(self.states, self.transitions, frontier, self.depth) or self.is_decided
 
     def _allocate_half(self, rows: int, recycler: StoreRecycler) -> StateStore:
-        """Allocate one half of the next level. `rows` counts the current level; growth seldom accelerates."""
+        """Allocate one half of the next level, whose size is estimated from the `rows` states of the current one."""
         previous_size = sum(len(parents) for parents, _ in self.parents[-2]) if self.depth else 1
         estimate = int(rows * min(rows / previous_size, MAX_EXPECTED_GROWTH)) // 2
         # The index is made for less than the estimate: all of it takes memory, while unused rows take none. The rows
@@ -276,7 +281,10 @@ class BreadthFirstSearch(BlockSearch):
         return True
 
     def _store_block(self, parts: list[ThreadBuffers], compute: Callable[[], bool], lists: list[MissingSteps]) -> bool:
-        """Add the successors and violations in `parts` to the search; the rest is as in `store_and_compute`."""
+        """Add the successors and violations in `parts` to the search.
+
+        Meanwhile run `compute`, which calls the model for the missing steps in `lists`, and return its result.
+        """
         for part in parts:
             self.collect_violations(part.found, lambda _: self.depth)
         shards = ceil(min(self.threads.count, len(parts)) / 2)  # for each half, so that every thread gets one

@@ -10,6 +10,9 @@ step leads to the same or an earlier level.
 
 In the files, each vector is preceded by the number of states that it represents. That is 1, except in the subclass
 `SymmetrySearch`, which stores one state for all that differ only in the names of processes (an *orbit*).
+
+A level is read and expanded in *blocks*, and each thread takes some *parts* of a block. A state that needs a step of
+the model that is `missing` from the cache is expanded again once the model has been called.
 """
 
 from __future__ import annotations
@@ -149,7 +152,7 @@ class HashCompactionSearch(BlockSearch):
         hashes, orbits = np.zeros(1, np.uint64), np.zeros(1, np.int64)
         self.fingerprint(self.initial[None], 1, hashes, orbits)
         half = int(hashes[0] >> np.uint64(63))
-        # The set is empty, so the first slot that a search would try is free.
+        # `names` is the set's hash table. It is empty, so the first slot that a lookup would try is free.
         self.seen[half].names[hashes[0] & np.uint64(len(self.seen[half].names) - 1)] = hashes[0]
         self.seen[half].size[0] = 1
         self.next_level[half].append(np.concatenate([[1], self.initial])[None].astype(np.int32))

@@ -9,6 +9,9 @@ Kernels (compiled functions) expand states from cached *local steps*, the reacti
 *missing* from the cache, the search calls the Python model and expands the state again. A *scenario* (`script`)
 prescribes the sends, and perhaps an order of arrivals. A *progress step* is one that a fair run must take in the end if
 it stays enabled: any but a fault, an optional step or a send that no scenario prescribes.
+
+`space` holds the tables that give these numbers their meaning, and `space.system` the bounds. Kernels cannot allocate,
+so they write into the buffers of a `worker`, and a count is an array of one element, such as `size[0]`.
 """
 
 from __future__ import annotations
@@ -62,7 +65,7 @@ class ProgressSteps(NamedTuple):
     source: Array  # the index of its state among those that were expanded
     action: Array
     after: Array  # the state vector to which it leads
-    duty: Array  # see `obligations`
+    duty: Array  # the obligation of fairness that it fulfils, such as the receipt of one packet
 
 
 CycleFinder = Callable[["Search", list[StateStore], bool], Lasso | None]
@@ -99,7 +102,7 @@ class Search:
         self.monitor = monitor
         self.watch = watch
         self.wanted = wanted
-        space.model.defers_failures = True
+        space.model.defers_failures = True  # store an exception with its step, which perhaps no run takes
         self.initial = space.initial_state()  # the vector of the initial state; all vectors have its length
         self.violations: dict[int, ViolationSite] = {}
         self.states = 1  # this and the next two: the counts so far
@@ -169,7 +172,8 @@ class Search:
     def max_successors(self) -> int:
         """An upper bound on the number of successors of a state."""
         space = self.space
-        # Each place (see `actions`) gives at most one successor for each of the model's alternatives.
+        # Each place gives at most one successor for each of the model's alternatives. The places of packets come last,
+        # from `places.packet` on; those below `places.joint` are the sends and the internal steps.
         places = space.system.places.packet + PLACES_PER_PACKET * space.max_packets
         if space.graded:  # only sends, internal steps and receipts
             places = space.system.places.joint + space.max_packets
@@ -221,7 +225,7 @@ class Search:
 
     def compute_missing(self, missing: MissingSteps) -> bool:
         """Compute the missing local steps; return False if interrupted."""
-        if missing.length[0]:
+        if missing.length[0]:  # a successor needs a longer state vector
             self.widen(int(missing.length[0]))
         if not self.space.compute_missing(missing, self.watch.is_interrupted):
             return False
@@ -299,7 +303,7 @@ class Search:
         for bit, item in monitor.items.items():
             if bit in self.violations or not len(rows):
                 continue
-            if item == "SendProgress":
+            if item == "SendProgress":  # no sender is blocked for ever
                 wrong = np.flatnonzero(self.refused_sends(rows).any(axis=1))
             else:
                 flags = monitor.evaluate(bit, rows)
@@ -314,7 +318,10 @@ class Search:
                 self.record_violation(bit, site_at(int(wrong[0])))
 
     def refused_sends(self, rows: Array) -> Array:
-        """Return the sends that the bound allows but that have no transition: Booleans (states, processes * width)."""
+        """Return a mask of the sends that the bound allows but the model refuses.
+
+        It has a row for each state, and a column for each process and each of its `width` choices of destinations.
+        """
         space, system = self.space, self.space.system
         locals_, processes = rows[:, : system.processes], np.arange(system.processes)
         sent = space.locals.sent[locals_]
@@ -322,7 +329,7 @@ class Search:
         may_send = (sent < system.most_sends_each) & (space.locals.model[locals_] != CRASHED_ID)
         may_send &= sent.sum(axis=1, keepdims=True) < system.most_sends
         choices = space.choices >= 0
-        if len(space.script.on):
+        if len(space.script.on):  # a scenario names the deliveries before each send (`after`) and its destinations
             next_message = processes, np.minimum(sent, system.most_sends_each - 1)
             may_send &= ~(space.script.after[next_message] & ~space.pasts.own[space.locals.past[locals_]]).any(axis=2)
             choices = space.script.choice[next_message][:, :, None] == np.arange(system.width)
@@ -350,6 +357,7 @@ class Search:
             return []
         worker, system = self._expand_on_demand(row[None]), self.space.system
         places = worker.successors.action[: worker.successors.size[0]] // MAX_ALTERNATIVES
+        # A packet is held if its channel and the model would allow its receipt, and yet there is no such transition.
         held = []
         for index, packet in enumerate(self.decoder.packet_numbers(row)):
             if (

@@ -11,6 +11,9 @@ order, as a single thread would.
 The breadth-first search has two such stores for a level, its *halves*; the top bit of a state's hash selects one. The
 successors of a block come in *parts*, each written by one task (see `blocks`). The depth-first search, at the end of
 this file, inserts its states one by one.
+
+In a `StateStore` (`rows`), state i has the vector `row[i]`, and was first reached from `parent[i]` by `action[i]`.
+`table` is its hash index, and `size[0]` its number of states. `head` is where the packets begin in a vector.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -28,11 +31,12 @@ from .state_vectors import Successors, hash_state
 from .successors import ThreadBuffers, expand_state
 
 NEGATIVE_INDICES = False
+"""Tells the compiler of kernels that no index in this file is negative, which gives faster code."""
 
 PREFETCH_DISTANCE = 12
 """How many successors ahead a kernel starts to load what it will need."""
 DEFERRED = -1
-"""In `claims`: the search for this successor has left its shard. Other entries are 0, or a claimed slot + 1."""
+"""In `claims`: probing for this successor ran past the end of its shard, so it must be inserted later."""
 QUADRUPLE_BELOW = 1 << 28
 """Stores with fewer bytes than this grow fourfold, and others twofold. The spare part takes no memory."""
 

@@ -31,9 +31,9 @@ from ..steps.causal_pasts import has_bit
 from ..storage.step_tables import MissingSteps
 from ..storage.tables import MAX_LOAD, LocalStates, LocalSteps, Pasts, Sends, SpaceTables, find_slot, pair_key
 
-SEMANTIC = 1
-STATE_AND_PAST = 2
-PACKET_AND_PAST = 3
+SEMANTIC = 1  # pasts also record on which events the sends depend (a `timeline`)
+STATE_AND_PAST = 2  # two model states have the same past
+PACKET_AND_PAST = 3  # a packet has no send, or a send has two packets to one destination
 """Codes of `ObjectHashes.error`: why the causal pasts do not identify a global state."""
 
 
@@ -190,7 +190,10 @@ def fingerprint_orbits(
 
 @kernel
 def fingerprint_states(rows: Int32s, count: int, head: int, hashes: Words, orbits: Int64s) -> None:
-    """Write the fingerprints of state vectors into `hashes`, without symmetry: every orbit has size 1."""
+    """Write the fingerprints of state vectors into `hashes`, without symmetry: every orbit has size 1.
+
+    The packets of a vector begin at index `head`, and end at the first 0.
+    """
     for index in range(count):
         digest = np.uint64(5)
         for place in range(rows.shape[1]):
@@ -235,8 +238,11 @@ def new_call_outcomes(permutations: int = 1) -> CallOutcomes:
 def hash_result(
     first: int, call: Words, locals: LocalStates, steps: LocalSteps, hashed: ObjectHashes, images: Words
 ) -> Word:
-    """Hash a call's result: the local states that its alternatives lead to, each with the call, and their flags.
-    `images` is scratch space with one entry for each permutation."""
+    """Hash the result of a call of the model, so that permuted calls with permuted results get the same hash.
+
+    `call` has the call's hash under each permutation, `first` is its first alternative step, and `images` is scratch
+    space. Of each step, the next local state, the violated properties and the number of packets count.
+    """
     if first < 0:  # no step: the code says whether a packet waits needlessly
         return scramble(np.uint64(1 - first))
     total = np.uint64(0)
@@ -274,7 +280,10 @@ def find_asymmetry(
     renamings: Permutations,
     agreed: CallOutcomes,
 ) -> bool:
-    """Return whether one of the receipts or sends in `computed` had another result than a permutation of it."""
+    """Return whether one of the receipts or sends in `computed` had another result than a permutation of it.
+
+    `choices[p]` lists the destination sets of process p, padded with -1. `agreed` has the results seen so far.
+    """
     locals, call, images = space.locals, agreed.call, agreed.images
     for index in range(computed.pair_count[0]):
         local, packet = computed.pairs[index, 0], computed.pairs[index, 1]
