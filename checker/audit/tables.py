@@ -2,8 +2,15 @@
 
 The readers convert every log to `EVENTS`, with one row per event. Most columns are optional, and a plain log needs only
 the first ten. An *execution* is one recorded run of a system. A *handler* is the code that works on a delivered
-message. The columns from `sequence` to `is_presumed` are for *spans*, the timed operations of OpenTelemetry's traces:
-they say which events of a process may have run at the same time, and how long a handler may have run.
+message. A *copy* is a message on its way to one destination.
+
+The columns from `sequence` to `is_presumed` are for *spans*, the timed operations of OpenTelemetry's traces:
+
+- Two events of a process may have run at the same time if they belong to different *requests*, the outermost spans
+  around them. `request_start` and `settled` (when the event is over) decide that. They are *ticks*: ranks among all
+  times of the log, which stay exact where a float would round nanoseconds away.
+- A "receive" span may cover only the wait for a message (a *poll*), or its handler. `time` takes it for a poll, and
+  `earliest_time` for a handler. `latest_end` and `is_presumed` likewise record what the span leaves open.
 
 `--out` stores each finished execution as a row of `PARTS`, and derives `EXECUTIONS`, `PROBLEMS` (defects of the log)
 and `VIOLATIONS` from those rows. These four are Parquet files.

@@ -6,8 +6,10 @@ into *classes*, for example by the set of their inputs, and `GuessedProgram` rep
 class. That is only a hypothesis: `conformance` then compares it with the program on every sequence of inputs that a
 process can get.
 
-A node has its last input (`event`) and the program's `reply`. An input is a `Message` to send, a `Packet` with a
-message, a `Signal` (a packet without one), or None for the timer.
+A node has its last input (`event`) and the program's `reply`: the `packets` that it transmits, the messages
+`delivered`, and perhaps a `state` that it reports. `node.path()` lists the nodes from the start to it, and
+`node_of(step)` is the node after a step. `_take` is the method of `Program` that returns the steps for an input. An
+input is a `Message` to send, a `Packet` with a message, a `Signal` (a packet without one), or None for the timer.
 """
 
 from __future__ import annotations
@@ -27,11 +29,18 @@ from .nodes import Input, Node
 from .reply_cache import ReplyCache, node_of
 
 GUESSES = ("state", "set", "multiset")
-"""What the states of one class share, from the boldest guess on: the reported "state"; also the set of their inputs
-with the replies; also how often each of those occurred. `ForgetfulProgram` is bolder still."""
+"""What the states of one class must share, the coarsest guess first. (`ForgetfulProgram` is coarser still.)
+
+- "state": the state that the program reports.
+- "set": also the set of their inputs, each with its reply.
+- "multiset": also how often each of those occurred.
+"""
 FORGETFUL_GUESSES = ("senders", "inputs")
-"""What a `ForgetfulProgram` remembers of an undelivered message: which other processes have sent it anything about that
-message; or all its inputs about it, with the replies."""
+"""What a `ForgetfulProgram` remembers of an undelivered message.
+
+- "senders": which other processes have sent it anything about that message.
+- "inputs": all its inputs about that message, with the replies.
+"""
 MAX_KNOWN_STEPS = 20_000
 """A `ForgetfulProgram` is first compared with this many cached replies. A wrong one mostly fails early."""
 
@@ -54,13 +63,14 @@ class GuessedProgram(Program):
         return tuple(step._replace(state=self._represent(node_of(step))) for step in super()._take(state, event))
 
     def _represent(self, node: Node) -> Node:
-        """Return the first state of the class of `node`."""
+        """Return the first state of the class of `node`. A state stays itself if the program has failed in it, or an
+        earlier guess was wrong about it (`answers.exact`)."""
         if node in self.answers.exact or node.reply.error is not None:
             return node
         return self._representatives.setdefault(self._classify(node), node)
 
     def _classify(self, node: Node) -> Hashable:
-        """Return the class of a state. Its members agree in all that precede itself reads from the inputs."""
+        """Return the class of a state. Beyond the guess, it has what precede needs to interpret later replies."""
         path = node.path()[1:]
         delivered = frozenset((id, isinstance(each.event, Packet)) for each in path for id in each.reply.delivered)
         inputs = Counter((each.event, each.reply.packets, each.reply.delivered) for each in path)
@@ -78,11 +88,13 @@ class GuessedProgram(Program):
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class ForgetfulProgram(GuessedProgram):
-    """The guess that a process which has delivered a message no longer cares which inputs about it it has had.
+    """The guess that a process forgets the inputs about a message once it has delivered that message.
 
     That is true of most algorithms that relay messages or count echoes. A late echo or acknowledgement then leads back
-    to the same class, and the search absorbs it. The guess applies only to a program that uses no message but those
-    that its own inputs name. So its packets need not carry `Body.multicasts`, which would tell equal packets apart.
+    to the same class, and adds no state to the search.
+
+    The guess applies only to a program that piggybacks no messages. So its packets need not carry `Body.multicasts`,
+    the list by which precede recognises piggybacked messages, which would tell equal packets apart.
     """
 
     _subjects: dict[Signal, MessageId | None] = field(default_factory=dict)
@@ -92,9 +104,11 @@ class ForgetfulProgram(GuessedProgram):
 
     def fits_known_replies(self) -> bool:
         """Return whether the guess applies, and the states of a class have so far answered each input alike."""
+        # `BATCH_RULES[0]` says that no packet has held several messages.
         # A program with a timer probably retransmits, and then needs the acknowledgements of delivered messages.
         if self.answers.batches != BATCH_RULES[0] or self.answers.sets_timers:
             return False
+        # The effect of each (class, input) so far, and the class of each node by its `id`.
         effects: dict[Hashable, Hashable] = {}
         classes: dict[int, Hashable] = {}
         for step in islice(self.answers.steps.values(), MAX_KNOWN_STEPS):
@@ -122,6 +136,7 @@ class ForgetfulProgram(GuessedProgram):
         return tuple(steps)
 
     def _note_subjects(self, step: Step) -> None:
+        """Record that the new signals of a step are about the same message as its input."""
         for packet in step.packets:
             if isinstance(packet, Signal):
                 self._subjects.setdefault(packet, self._find_subject(node_of(step).event))

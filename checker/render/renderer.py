@@ -1,6 +1,12 @@
 """Renders a trace as a space-time diagram: a line per process, time to the right, packets as arrows, waits as bars.
 
-A *mark* is the symbol of a step. A `Role` is a packet's style: ordinary, control message, or part of the violation.
+The result is SVG. `layout` has computed all positions, in pixels with y downwards: `x(step)` with steps from 0,
+`y(process)`, the x at which the run ends (`end`) and the lines end (`right`), and the y `below` the last process.
+
+A *mark* is the symbol of a step. A `Role` is a packet's style: ordinary, control message (*signal*), or part of the
+violation. A bar shows a packet that its receiver refuses for now (it *waits*), or a message that is received but not
+delivered (it is *held*). A receipt or loss is *inferred* if it is only a guess, as in some runs of TLA+ specifications.
+A *joint* step is one of all processes together.
 """
 
 from __future__ import annotations
@@ -188,6 +194,7 @@ def _z_order(role: Role) -> int:
 
 
 def _draw_arrow(trace: Trace, layout: Layout, arrow: Arrow, labels: PlacedLabels) -> str:
+    """Draw a packet: as an arc if it goes to its sender, as a curve if the layout bends it, and else as a line."""
     role = role_of(trace, arrow.message, arrow.to)
     (x1, y1), (x2, y2) = layout.arrow_start(arrow), layout.arrow_end(arrow)
     style = _stroke_attributes(role, dashed=arrow.is_in_transit)
@@ -245,6 +252,7 @@ def _draw_step(trace: Trace, layout: Layout, i: int, labels: PlacedLabels) -> st
 
 
 def _draw_mark(trace: Trace, layout: Layout, mark: StepMark, label: Label) -> list[str]:
+    """Draw a step's symbol at one process, a square for each delivery, the message's name, and the step's caption."""
     p, x, y = mark.process, layout.x(mark.step), layout.y(mark.process)
     step = trace.steps[mark.step]
     role = _send_style(trace, step) if mark.shape == "send" else role_of(trace, step.id or (0, 0), p)

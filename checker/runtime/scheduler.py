@@ -127,7 +127,11 @@ class Scheduler:
         self.settle()
 
     def _take_paced_internal_steps(self) -> None:
-        """Take one for each other step since the last tick, to keep up with the load, and one to move a token."""
+        """Take the paced steps of one tick.
+
+        One is always allowed, so that an idle model can pass a token on. Each other step since the last tick earns one
+        more, so that acknowledgements and the like keep up with the load.
+        """
         earned = self.steps - self._steps_at_tick
         if self._is_restless:  # or else each numbered heartbeat that arrives would cause more of them
             earned = min(earned, self.events - self._events_at_tick + MAX_RESTLESS_STEPS)
@@ -167,6 +171,7 @@ class Scheduler:
         return False
 
     def _is_refused_send_allowed(self) -> bool:
+        """Return whether the model would now allow the send that it has refused, for example since a token has come."""
         try:
             return self._refused_send is not None and self._process.send(*self._refused_send) is not None
         except AlgorithmError:  # the application gets the error when it tries again
@@ -220,6 +225,10 @@ class Scheduler:
             self._deliver(arrived[0], has_more=False)
 
     def _take_buffered(self, outcome: Outcome, arrived: tuple[Content, ...]) -> None:
+        """Update `contents` after a step of a model that is not direct, and deliver. `arrived` came with the step.
+
+        The messages of an atomic delivery have no order in the model. Their Lamport times give a causal one.
+        """
         for content in arrived:
             self._contents.add(content)
             self.clock = max(self.clock, content.clock)

@@ -110,8 +110,10 @@ def compatible(steps: Steps) -> NamedFormulas:
     """Return the conditions under which the state `HERE` and the copy C are compatible.
 
     (1) For each process, one side knows a prefix of the events that the other knows. (2) The state knows every event of
-    its own process that the copy knows. (4) The copy is not yet received. Condition 3 of `histories` follows since the
-    state's past is closed. Condition 5 bounds the number of events, and the replay performs only those of the union.
+    its own process that the copy knows. (4) The copy is not yet received.
+
+    The engine has two more. (3) A state that knows the copy's event knows its whole past; that follows since pasts are
+    closed. (5) The union is within the bound on sends; the replay performs no other events.
     """
     comparable = Or(HERE.past(n), comes_with(C, m))
     conditions = (
@@ -303,6 +305,8 @@ def exactness(steps: Steps) -> Iterable[Condition]:
     return [*rule_conditions(steps), *replay_induction(steps).conditions(), *replay_succeeds(steps)]
 
 
+# `on_paper` is what Z3 does not check: a finite set of events has a causally first one, possible steps can be taken one
+# after another, and what the rules of a closure preserve is true of all its elements.
 THEOREMS = (
     Theorem("H-EXACT", "docs/internals/histories.md",
             "with full pasts nothing else is met: a state and a copy that are compatible are together in a run, which "

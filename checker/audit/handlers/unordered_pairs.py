@@ -8,7 +8,10 @@ violates nothing that the log can prove. Such pairs are counted, and the audit i
 `handlers` has the events of the run, with the `consumer` (the service that takes it), `start` time and `position`
 within its process for each, and the `key` of each message. `chosen` lists the delivery events that count, one for each
 message and consumer. A *group* is the deliveries of one consumer and key. `check` is the result of comparing the
-causally ordered pairs. Time is O(n log n) for n deliveries, however many of them share a key.
+causally ordered pairs, whose number is `check.pairs`. `Pairs` are parallel arrays of a delivery `event` and the `other`
+one with which it is out of order. `combine(a, b)` numbers the distinct pairs of two arrays. `handlers.unit` is a second
+in the log's time, and *skew* the error of its clocks. Time is O(n log n) for n deliveries, however many of them share a
+key.
 """
 
 from __future__ import annotations
@@ -30,7 +33,7 @@ def add_unordered_pairs(check: OrderCheck, handlers: Handlers, chosen: Array) ->
     message = handlers.execution.message
     events, _ = handlers.split_failures(chosen[handlers.key[message[chosen]] >= 0])
     group = combine(handlers.consumer[events], handlers.key[message[events]])
-    # All pairs within the groups, minus those with a causal order.
+    # All pairs within the groups, minus those that the check has compared, or has left out for another cause.
     sizes = np.bincount(group)
     ordered = check.pairs + sum(check.not_compared.get(cause, 0) for cause in ("batches", "concurrent"))
     check.not_compared["unordered"] = max(0, int((sizes * (sizes - 1) // 2).sum()) - ordered)

@@ -8,6 +8,10 @@ there.
 - Standard input is parsed by the driver, which alone has a copy of it.
 
 `EventParser` gives the audit's table of events (`tables.EVENTS`). OpenTelemetry's spans have a parser of their own.
+
+A `Log` has its `path`, its index `number`, its format with the meaning of each field (`form`), and `default`, the name
+of the run for events that name none. It is `inside` if it was found in a folder, and then may be skipped if it is
+unreadable.
 """
 
 from __future__ import annotations
@@ -44,7 +48,7 @@ ERROR = "error"
 THIS_LOG = "(this log)"
 """Stands for the log in such a message, since the executor's name for it is absolute and need not be valid Unicode."""
 COUNTS = pa.schema([("split", pa.int64()), ("lines", pa.int64()), ("has_open_cell", pa.bool_())])
-"""The result of counting the lines of a split: its index, and a `LineCount`."""
+"""The result of counting the lines of a split, and whether a quoted cell of CSV goes on in another line."""
 
 
 class Context(NamedTuple):
@@ -199,7 +203,7 @@ def _use_spark_readers(spark: SparkSession, logs: list[Log], parser: Parser) -> 
             yield group, _parse_rows(rows, group, parser)
     for is_csv, group in texts.items():
         lines = spark_readers.read_lines(spark, group)
-        # no row goes on in the next line
+        # Spark reads line by line, so it cannot take CSV in which a quoted cell goes on in the next line.
         if not is_csv or is_empty(lines.where(F.col("value").rlike(splits.OPEN_CELL))):
             yield group, _parse_lines(lines.withColumn("value", F.col("value").cast("binary")), group, parser)
 

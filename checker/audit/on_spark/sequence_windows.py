@@ -10,6 +10,11 @@ One window over all records finds the *suspects*: those not above the highest ea
 usually few. Only for these does a join look up the first records of their own position and of that highest one, which
 tell a repeat from a regression. Spark sorts a group on disk if need be, so a very frequent key costs time but no
 memory.
+
+The columns that form groups are `consumer`, `replica` (one instance of a consumer), `stream`, `key` and `file`. `value`
+is the position as the log spells it, and `identity` is equal for the records of one message. A comparison has its
+`columns`, says whether it `finds_repeats` besides regressions, and has a `guess` if it is one. The *main* grouping,
+`rules.group_columns`, is by consumer, stream and key.
 """
 
 from __future__ import annotations
@@ -45,7 +50,7 @@ MAX_PARTITIONS = 10_000
 SMALL_SHARE = 0.25
 """Up to this share of all groups, it pays to keep the groups with suspects apart instead of reading the logs again."""
 _IS_LATE_REPEAT = "is_repeat AND is_lower"
-"""The condition for `SequenceCounts.has_late_repeats`, on the columns of `_Checker.explain`."""
+"""A message comes again after a higher position, as in 1, 2, 1. The columns are those of `_Checker.explain`."""
 
 
 class Records(NamedTuple):
@@ -58,10 +63,10 @@ class Records(NamedTuple):
     compared: int
     """How many are compared: with --key, those that have one."""
     left_out: Counter[str]  # how many lines are no records, by cause
-    has_files: bool  # whether there are several
-    has_replicas: bool  # whether some consumer has several
-    has_streams: bool  # whether there are several
-    has_consumers: bool  # likewise
+    has_files: bool  # whether there are several files
+    has_replicas: bool  # whether some consumer has several replicas
+    has_streams: bool  # whether there are several streams
+    has_consumers: bool  # whether there are several consumers
     shares_replicas: bool
     """Whether a replica belongs to several consumers, so that its ordering groups are not within theirs."""
     has_numbers: bool
@@ -69,7 +74,7 @@ class Records(NamedTuple):
     labels: Sequence[str | None] = ()
     """If consumers, replicas and streams are integers in `frame`, which are quicker to sort: the name of each."""
     place: Sequence[str] = ("file", "line")
-    """The columns that identify a record, in the order of the logs. The span of a batch has several on its line."""
+    """The columns that identify a record, in the order of the logs. One line may hold a whole batch."""
 
 
 def check_records(records: Records, rules: SequenceRules, caches: Caches) -> SequenceCounts:
@@ -101,6 +106,7 @@ def check_records(records: Records, rules: SequenceRules, caches: Caches) -> Seq
 
 
 def _name_consumers(columns: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the columns of a grouping with "consumer" in place of "replica"."""
     return tuple("consumer" if name == "replica" else name for name in columns)
 
 
@@ -151,6 +157,7 @@ class _Checker(NamedTuple):
             explained = self.caches.keep(self.explain(affected, main.frame, rules.group_columns))
             sums = explained.agg(F.count_if("is_known"), F.count_if("is_repeat"), F.count_if(F.expr(_IS_LATE_REPEAT)))
             [totals] = collect_rows(sums.toDF("known", "same", "late"))
+            # A known position adds no pair. If its message is new, it is a tie.
             counts.has_late_repeats = totals["late"] > 0
             counts.pairs, counts.ties = counts.pairs - totals["known"], totals["known"] - totals["same"]
         # Find the suspects of each comparison, and reuse those of the main grouping where possible.
@@ -185,6 +192,8 @@ class _Checker(NamedTuple):
         # Spark sorts quickly only where the first 8 bytes of the first column differ, so the group's hash goes first.
         hashed = records.repartition(partitions, F.hash(*group)).withColumn("hash", F.hash(*group))
         earlier = Window.partitionBy("hash", *group).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, -1)
+        # Mark each record with the highest earlier position, whether its time is below an earlier one (`falls`), and
+        # whether only a guess orders it, since the record before has the same time (`is_tied`).
         falls = F.col("time") < F.max("time").over(earlier) if self.rules.watches_times else F.lit(False)
         is_tied = F.lit(False)
         if not self.rules.has_row_order:
@@ -205,8 +214,12 @@ class _Checker(NamedTuple):
         return _Suspects(suspects, row["suspects"], row["groups"] or 0, bool(row["falls"]), bool(row["is_tied"]))
 
     def explain(self, records: DataFrame, suspects: DataFrame, group: Sequence[str]) -> DataFrame:
-        """Return the suspects with their `value`, whether their position `is_known`, `is_repeat`, `is_lower` than
-        the highest, and the `other` record that shows their finding."""
+        """Return the suspects, with the columns that decide their findings.
+
+        `is_known`: the group has had this position before. `is_repeat`: it has had this very message. `is_lower`: it
+        has had a higher position. `other_*` is the earlier record that shows the finding: the first of the same message
+        for a repeat, and else the first with the highest position.
+        """
         from pyspark.sql import Window
         from pyspark.sql import functions as F
 

@@ -21,6 +21,18 @@ at each destination. A *copy* is a message on its way to one destination. `EVENT
 Whatever leaves the answer open is reported as a *problem*, with a code from `PROBLEM_CODES`. Findings are `Pairs`:
 parallel arrays of a delivery `event`, the `message` that it overtakes, and that one's delivery `other` (-1: none).
 A *span* is a timed operation in a trace of OpenTelemetry.
+
+An `OrderCheck` sorts such pairs into:
+
+- `early` and `races`, which are violations;
+- `undecided`: they are at different replicas, and the error of the clocks (*skew*) could explain their order;
+- `skipped`: the predecessor is never handled there;
+- `concurrent`: they are early only if events that may have been simultaneous have the logged order;
+- `reversed`: they have no causal order, but are handled against the order of their send times.
+
+Events, messages, copies and processes are indices into arrays, such as `execution.process[event]`. `paired` has
+`send[message]`, and `to[copy]` and `delivered[copy]`: the destination, and the delivery event or -1. `rules` are the
+options --key, --attempt, --skew and --order, and `words` the log's verbs for send, receive and deliver.
 """
 
 from __future__ import annotations
@@ -201,7 +213,10 @@ def _report_rows(analysis: Analysis, table: pa.Table, code: str, text: str) -> N
 
 
 def _report_missing_kinds(analysis: Analysis, table: pa.Table, words: Vocabulary) -> None:
-    """Report events without a kind that mention a sent message, either as their id or in a text with a verb."""
+    """Report the lines without a kind that may be unrecognised sends or deliveries.
+
+    Such a line has the id of a sent message: in its field for the id, or as a word of a text that also has a verb.
+    """
     has_none = np.asarray(pc.and_(pc.is_null(table["word"]), pc.is_null(table["clock"])))
     kindless = table.filter(has_none & np.isin(table["kind"].to_numpy(), (OTHER, UNCLEAR)))
     if not kindless.num_rows:
@@ -234,7 +249,8 @@ def _sort_by_time(table: pa.Table) -> pa.Table:
 
 
 def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Table, rules: OrderRules) -> None:
-    """Report a process whose timestamps go backwards, if ordering by time would change the result. Then it has none."""
+    """Report a process whose timestamps go backwards, if the order of the times gives another verdict than that of the
+    lines. Neither can then be trusted, so the violations are withdrawn."""
     events = group_by_process(execution.process, len(execution.processes))[1]
     events = events[((execution.kind != OTHER) & np.isfinite(execution.time))[events]]
     backward_events = events[1:][(np.diff(execution.time[events]) < 0) & (np.diff(execution.process[events]) == 0)]
@@ -252,7 +268,10 @@ def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Tabl
 
 
 def _report_equal_times(analysis: Analysis, execution: Execution, table: pa.Table, rules: OrderRules) -> None:
-    """Report the events of a process that nothing puts in order. A violation stands if it does in reverse too."""
+    """Report the events of a process with equal times, in a log whose rows have no order (a Spark DataFrame).
+
+    Violations are withdrawn unless there is also one with these events in reverse order.
+    """
     events = group_by_process(execution.process, len(execution.processes))[1]
     events = events[execution.kind[events] != OTHER]
     tied = events[1:][(np.diff(execution.time[events]) == 0) & (np.diff(execution.process[events]) == 0)]
@@ -269,9 +288,11 @@ def _report_equal_times(analysis: Analysis, execution: Execution, table: pa.Tabl
 
 
 def _compare_span_readings(analysis: Analysis, table: pa.Table, rules: OrderRules) -> None:
-    """Report the findings that depend on when a handler ran, where its span does not show that. They are no violations.
+    """Report the findings that depend on how a span is interpreted, as problems and not as violations.
 
-    The check has used the most favourable times. `span_readings` gives the events under two other interpretations.
+    A receive span may be only the wait for a message (a *poll*) or its handler, and may hide when the handler ended.
+    The check has assumed polls, and handlers that end at once. `read_as_handlers` and `read_at_worst` return the events
+    under the opposite assumptions, or None if nothing changes.
     """
 
     def analyse(events: pa.Table) -> Analysis:
@@ -290,6 +311,7 @@ def _compare_span_readings(analysis: Analysis, table: pa.Table, rules: OrderRule
         _withdraw_violations(analysis)
         report(analysis, found, "{} comes before {} if the receive spans are polls, but not if they are handlers")
     elif events := read_at_worst(table):
+        # Report the violations under the worst assumptions. If there are none, report what these leave undecided.
         worst = analyse(events)
         report(worst, join_pairs(worst.check.early, worst.check.races), "{} may be handled before or during {}")
         for code in ("overlap", "concurrent", "within-skew", "clock-skew"):
@@ -426,7 +448,10 @@ def _report_undecided(analysis: Analysis, handlers: Handlers) -> None:
 
 
 def _report_repeated_successes(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
-    """Report what is in order only if a repeated handler has no effect, which a log cannot show."""
+    """Report what is in order by the first successful attempt of each message, but not by the last one.
+
+    That is harmless only if handling a message twice has no effect, which a log cannot show.
+    """
     check, per_key = analysis.check, bool(handlers.rules.key)
     last = handlers.choose(per_key, last=True)
     if np.array_equal(last, chosen):
@@ -442,7 +467,10 @@ def _report_repeated_successes(analysis: Analysis, handlers: Handlers, chosen: A
 
 
 def _keep_only(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
-    """Turn the attempts that do not count into local events, and report the faults that repetition does not explain."""
+    """Turn the attempts that are not `chosen` into local events, and pair the events again.
+
+    Then report the events that could not be paired (*faults*), except those that are merely repeated attempts.
+    """
     execution, fault = handlers.execution, handlers.paired.fault.copy()
     fault[handlers.attempts] = 0
     dropped = handlers.attempts[~np.isin(handlers.attempts, chosen, kind="table")]
@@ -511,6 +539,7 @@ def _check_deliveries(analysis: Analysis, execution: Execution, paired: Pairing,
     if held is None:
         analysis.report_at(execution, 0, "too-large", "too many messages are in transit at once to be checked")
         return
+    # For each copy, `held` has the last delivery that should have come before it, or -1 if it is not early.
     is_early, is_early_fifo = held.causal >= 0, held.fifo >= 0
     # A second pass finds the deliveries that overtake a copy which is never delivered.
     used = paired.send[paired.message_of] >= 0
@@ -524,7 +553,7 @@ def _check_deliveries(analysis: Analysis, execution: Execution, paired: Pairing,
     analysis.early = _sort_by_delivery(np.nonzero(is_early)[0], paired, order)
     analysis.early_fifo = _sort_by_delivery(np.nonzero(is_early_fifo)[0], paired, order)
     if len(analysis.early):
-        # `held` has positions within each destination; turn them into the events that were to be waited for.
+        # `held.causal` counts within the events of the destination. `until` is that event in the whole log, or -1.
         start, lines = group_by_process(execution.process, len(execution.processes))
         last = held.causal[analysis.early].astype(np.int64)
         until = np.where(last >= 0, lines[start[paired.to[analysis.early]] + np.maximum(last, 0)], -1)

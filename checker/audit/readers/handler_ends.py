@@ -8,8 +8,12 @@ before the work begins, and others long after it. So each delivery gets two boun
 Example: a span only marks that the application took message a at 10 s, and the same process takes b at 12 s. Then the
 work on a has the `latest_end` 12 s.
 
-The input is the table of *drafts*, the provisional events of `span_assembly`. Its column `extent` says what each span
-covers (an `Extent`), `tick` is the time in nanoseconds, and `span` numbers the spans.
+The input is the table of *drafts*, the provisional events of `span_assembly`. Its column `tick` is the time in
+nanoseconds, `span` numbers the spans, and `extent` says what a span covers. Three extents hide the end of the work:
+
+- HANDOVER: only the moment at which the application takes the message, as in the example.
+- UNTIL_ACK: the work, and then the wait for an acknowledgement (*ack*), which may cover later messages too.
+- HANDLER_OR_BUFFER: either the work, or a callback that only puts the message into a buffer.
 """
 
 from __future__ import annotations
@@ -100,7 +104,7 @@ def _open_buffers(deliveries: _Deliveries, group: Array, buffer: Array) -> None:
     first = np.unique(combine(group, buffer), return_index=True)[1]
     has_several_buffers = np.bincount(group[first])[group] > 1
     is_open = has_several_buffers & (deliveries.extent == Extent.HANDLER_OR_BUFFER)
-    # At worst, the earliest message is done last.
+    # At worst, the earliest message is done last. So mirror the start times to beyond the last end of the log.
     deliveries.latest_end[is_open] = 2 * np.fmax.reduce(deliveries.end) + 1 - deliveries.time[is_open]
 
 

@@ -1,6 +1,10 @@
 """Request handlers of the interactive stepper: replay the user's choices, and return the run as JSON or as a file.
 
-Each request carries a path, the list of all choices so far. A choice is the zero-based index of an enabled step.
+`precede step` serves a web page on which the user runs a model by hand, one step at a time. The server keeps no state.
+Each request carries a *path*, the list of all choices so far, and a choice is the zero-based index of an enabled step.
+
+`calls` runs the model's code, `bounds` limits the system, and a *scenario* restricts the runs to a script. A model's
+`claims` are the properties that it is meant to have.
 """
 
 from __future__ import annotations
@@ -97,11 +101,13 @@ class Stepper:
 
     def page(self) -> str:
         """Return the HTML page that shows the initial state."""
+        # 'self' is the content security policy that lets the page send requests to this server.
         return render_page([self.state([])], f"step: {self.calls.loaded.name}", MAIN, "'self'")
 
     def state(self, path: list[int]) -> dict[str, Any]:
         """Return the run of a path as a JSON object, with the steps enabled in each state."""
         replayed, loaded = self._replay(path), self.calls.loaded
+        # The page asks for each further state, so none is computed `ahead`.
         run = build_document(replayed.trace, f"{loaded.name}, by hand", loaded, ahead=0)
         return {"path": path, "choices": replayed.choices, "run": run | {"byHand": True}}
 

@@ -1,9 +1,14 @@
 """Replay a trace with the current model to collect what the viewer needs and the trace file lacks.
 
-This includes the statements that ran, the reasons for waits, the value of each property, and the enabled steps. A wait
-is a packet that its receiver refuses for now. An item is a fact, "message m must still reach d", with the reason why it
-is required or redundant. Minimality holds if states and packets have exactly the required facts. A *record* is an index
-into the `Pool`, the table of JSON values that the page holds.
+This includes the statements that ran, the reasons for waits, the value of each property, and the enabled steps. The
+viewer is the HTML page that steps through a run. A *wait* is a packet that its receiver refuses for now.
+
+A *fact* says "message m must still reach d", and a model may list the facts that its states and packets stand for. The
+property Minimality holds if these are exactly the ones that causal order requires. A *claim* is a paper's lemma as a
+property.
+
+`Run` is the interpreter. `run.locals[p]` has the model state and the causal past of process p, and `run.apply` returns
+the effects of a step, among them the properties that its deliveries violate (`wrong`).
 """
 
 from __future__ import annotations
@@ -44,23 +49,21 @@ ModelSource = str | Program | LoadedModel | None
 class Replay:
     """The details that replaying the model adds to a trace.
 
-    `moves` and `pending` hold a record per step. `states`, `truths` and `others` start at the initial state and hold
-    the system, each property's value (None if unknown), and the enabled steps except sends. `state_items` is keyed by
-    (step, process) and `packet_items` by packet number. `claim` is the violated property if it is a paper's claim.
-    `counterexample` locates the violation if the trace does not.
+    `states`, `truths` and `others` have an entry for the initial state, and one after each step.
     """
 
-    recorder: Recorder
-    properties: tuple[str, ...]
-    claim: UserProperty | None
-    moves: list[int] = field(default_factory=list)
-    pending: list[int] = field(default_factory=list)
-    states: list[Run] = field(default_factory=list)
-    truths: list[dict[str, bool | None]] = field(default_factory=list)
-    others: list[list[str]] = field(default_factory=list)
+    recorder: Recorder  # writes the records into the `Pool`, the page's table of JSON values
+    properties: tuple[str, ...]  # those that the page shows
+    claim: UserProperty | None  # the violated property, if it is a paper's claim
+    moves: list[int] = field(default_factory=list)  # for each step: the index of its record in the pool
+    pending: list[int] = field(default_factory=list)  # the same for the messages that wait after it
+    states: list[Run] = field(default_factory=list)  # a copy of the whole system
+    truths: list[dict[str, bool | None]] = field(default_factory=list)  # whether each property holds; None: unknown
+    others: list[list[str]] = field(default_factory=list)  # the enabled steps except sends, as text
     state_items: dict[tuple[int, int], tuple[ExplainedFact, ...]] = field(default_factory=dict)
-    packet_items: dict[int, tuple[ExplainedFact, ...]] = field(default_factory=dict)
-    counterexample: Counterexample | None = None
+    """By (step, process): the facts of the state, each with the reason why it is required or redundant."""
+    packet_items: dict[int, tuple[ExplainedFact, ...]] = field(default_factory=dict)  # the same by packet number
+    counterexample: Counterexample | None = None  # who violates the property, if the trace does not say
 
 
 @dataclass(frozen=True)
@@ -104,11 +107,12 @@ class _Replayer:
         if trace.violation is not None:
             names.append(trace.violation.property)
         self.classes = trace.stored_classes()
-        """The classes whose names the trace stores with their values, as the replayed values must for a comparison."""
+        """The trace stores the values of these classes with the class name. Replayed values must be encoded alike."""
         self.result = Replay(Recorder(self.calls, pool, self.classes), tuple(dict.fromkeys(names)), self.claim)
         self.violated: frozenset[str] = frozenset()
         """The properties that some delivery has violated so far."""
-        self.pasts: dict[tuple[int, int], LocalState] = {}  # by (step, process), for the processes that a step changes
+        self.pasts: dict[tuple[int, int], LocalState] = {}
+        """By (step, process): the model state and the causal past of each process that the step changes."""
         self.sent: dict[int, Transit] = {}
         """Every packet transmitted so far, by its number."""
 
@@ -173,7 +177,8 @@ class _Replayer:
         self.result.states.append(self.run.branch())
 
     def _explain_facts(self) -> None:
-        """Explain each fact in the control information. Skipped for semantic order, which requires none."""
+        """Explain the facts of each state and packet. Skipped for a model that keeps only declared dependencies in
+        order (*semantic* order), to which facts do not apply."""
         if self.calls.model.semantic:
             return
         explainer = FactExplainer(self.trace, _all_sent(self.pasts.values()))
@@ -200,6 +205,7 @@ class _Replayer:
                 if (i, p) in self.pasts:
                     exact_state[p] = _is_exact(self.result.state_items.get((i, p), ()))
             if i:
+                # `taken` is the packet that the step receives, loses or duplicates; a crash removes those in `cut`.
                 step = self.trace.steps[i - 1]
                 if step.taken is not None and step.kind != "duplicate":
                     in_transit.pop(step.taken, None)

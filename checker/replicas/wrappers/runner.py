@@ -3,7 +3,15 @@
 # The class is one copy of the data of a CRDT library. It lists its `operations`, which are methods that change the data
 # and return an *update* for the other replicas. Its method `receive` takes such an update, and `view` returns the value
 # that the replica shows. With a method `sync`, it makes a packet for each peer after every step instead.
-# `serve`, at the end, reads one input per line as JSON, lets a `Server` call the class, and writes the reply.
+# `reload` saves and loads it, and `refusals` lists its documented exceptions, which are no bugs.
+#
+# `serve`, at the end, reads one input per line as JSON, lets a `Server` call the class, and writes the reply:
+#
+#     {"type": "init", "me": 1, "processes": 3}              {"operations": ["add"], ..., "view": []}
+#     {"type": "operation", "name": "add", "value": "a"}     {"update": ..., "view": ["a"]}
+#     {"type": "receive", "from": 2, "body": ...}            {"view": ["a", "b"]}
+#
+# The reply {"skip": true} says that an operation is not possible now.
 
 import base64
 import dataclasses
@@ -21,7 +29,7 @@ from collections.abc import Iterator, Mapping, Set
 
 
 def pack(value, exact):
-    """Turn a value into JSON data. If `exact`, `unpack` restores its tuples, sets, keys and objects."""
+    """Turn a value into JSON data: a view, or with `exact` an update, whose types `unpack` restores."""
     if not exact and isinstance(value, float) and value.is_integer():
         return int(value)
     if value is None or isinstance(value, (str, int)) or (isinstance(value, float) and math.isfinite(value)):
@@ -116,9 +124,10 @@ def list_names(names):
 
 
 def picks(*choices):
-    """Return the second argument of an operation. pick(3) is 0, 1 or 2, and pick(sequence) an item.
+    """Return `pick`, an operation's second argument, by which it lets precede choose a position, a key or the like.
 
-    Each call uses up one of the choices. The choice 0, the only one in an exhaustive search, selects the index `usual`.
+    pick(3) is 0, 1 or 2, and pick(sequence) an item. Each call uses up one of the `choices`. The choice 0, the only one
+    in an exhaustive search, selects the index `usual`.
     """
     remaining = iter(choices)
 
@@ -185,6 +194,7 @@ def find_misspelt(replica_class, unused):
 class Server:
     """Answers the inputs of the protocol with an instance of a replica class."""
 
+    # The event loop for async methods, made when first needed.
     loop = None
     signatures = {}  # noqa: RUF012 (for each method: the results of `count_arguments` and `takes_pick`)
 
@@ -203,11 +213,13 @@ class Server:
         return result
 
     def start(self, me, processes):
-        """Make a new replica, and return what it offers."""
+        """Make a new replica, and return the reply to `init`: the declarations of its class, which guide the search."""
         random.seed(me)
         replica_class = self.replica_class
         replica = self.replica = self.call("__init__", replica_class, me, processes)
         self.peers = [peer for peer in range(1, processes + 1) if peer != me]
+        # The operations. Besides the usual ones, a class may name more for longer searches, and those that only send
+        # earlier updates again (snapshots, batches, differences).
         lists = ("more_operations", "snapshots", "batches", "differences")
         reply = {name: list_names(getattr(replica_class, name, ())) for name in lists}
         reply["operations"] = list_names(getattr(replica_class, "operations", getattr(replica, "operations", ())))
@@ -215,6 +227,7 @@ class Server:
             if not callable(getattr(replica, name, None)):
                 raise TypeError(f"{replica_class.__name__} has no method {name}")
         unused = list_unused(replica_class, (*reply["operations"], *reply["more_operations"]))
+        # Defaults for the options of the search. An unused member with such a name is probably meant as one.
         for name, kind in (("channel", str), ("sends", int), ("jumps", int), ("idempotent", bool)):
             value = getattr(replica_class, name, None)
             if isinstance(value, kind):
@@ -225,6 +238,7 @@ class Server:
             reply["misspelt"] = misspelt
         if isinstance(getattr(replica_class, "groups", None), (list, tuple)):
             reply["groups"] = [list_names(group) for group in replica_class.groups]
+        # Which optional methods the class has. "runs" tells precede that `play_run` is available.
         self.offers = {name: callable(getattr(replica, name, None)) for name in ("reload", "sync")}
         return {**reply, **self.offers, "runs": True}
 
@@ -272,6 +286,7 @@ def play_run(replica_class, run, outcomes):
     whether there is an update, the refusal or None]. Equal views get equal numbers.
     """
     control = sys.modules.get("precede_streams")  # gives each replica its own clock and random numbers
+    # By replica: its server, and the state of its clock and random numbers. By step: its update. By view: its number.
     servers, saved, updates, views = {}, {}, {}, {}
 
     def give(me, event):

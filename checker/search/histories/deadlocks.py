@@ -4,8 +4,9 @@ They work on the tables `net` of all reachable nodes and parcels (`transmission_
 that sends packets. A *node* (`net.nodes`) is a local state with the transmissions that it knows of, and a *parcel* is a
 packet with its transmission. A node's *frontier* is the newest transmission that it knows of each process.
 
-A *deadlock* is one node for each process such that all can coexist, none has an internal step, none can receive a
-parcel that the others have transmitted, and a message is undelivered at a process that has not crashed.
+A *deadlock* is one node for each process such that all can coexist (occur in one global state), none has an internal
+step, none can receive a parcel that the others have transmitted, and a message is undelivered at a process that has not
+crashed.
 
 The engine has no global states, so `has_deadlock` tries to assemble one. Say that Q waits for an acknowledgement before
 it delivers P's message. The search starts from that node of Q, adds a node of P that knows of the message, and then one
@@ -15,6 +16,11 @@ The candidates come from two kinds of linked list (see `tables`). `frontiers.coe
 frontiers that can coexist with f. `frontiers.locals[f]` and `nodes.rest` link the nodes of f, as their numbers + 1.
 
 `known_steps` caches the model's receipts. On a FIFO_DELIVERY channel only the oldest packet can be received.
+
+`locals.internal[state]` is the first internal step of a local state, and `steps.alternative` links it to the next; a
+negative number means none. A step leads to `steps.next`, and transmits `steps.length` packets. `held` has the linked
+lists of messages that are received but not delivered. The first two functions look only at local states, and need no
+`net`.
 """
 
 # mypy: disable-error-code="no-any-return"

@@ -6,11 +6,16 @@ occurs in a run. *Light* pasts, which keep fewer details, are cheaper than *full
 
 So a closure without a violation shows that the property holds within the bound, but a violation in it is only reported
 once a real run shows it (`confirmation`). If none does, the check starts again with full pasts. `explore_histories` is
-the entry point. It uses a `Closure`, or a `TransmissionClosure` if causal pasts do not tell which packets can arrive.
+the entry point. It uses a `Closure`, or a `TransmissionClosure` if causal pasts do not tell which packets can arrive,
+as with control messages. That one tracks every step that sends packets.
 
 A *local state* is one process's state with its causal past. A *label* is a comment that names a statement of the model;
 the result counts how often each ran, except in calls under `marks_apart`. The property Minimality says that states and
 packets hold exactly the *facts* ("message M must still reach process d") that causal order needs.
+
+`closure.space` has the tables of local states (`locals`), `packets`, `pasts` and `sends`, in which `size[0]` is the
+number of entries. Each property has one or more bits, and `closure.violations.met[i]` counts the steps that violate bit
+i. A *witness* is a real run with the violation. A *scenario* restricts the runs to a script.
 """
 
 from __future__ import annotations
@@ -100,7 +105,10 @@ def is_exact_closure(closure: AnyClosure) -> bool:
 
 
 def may_miss_runs(closure: Closure) -> bool:
-    """Return whether a FIFO channel may have blocked a packet because of a copy that belongs to another run."""
+    """Return whether the closure may lack runs, because a FIFO channel has held a packet back behind an earlier one.
+
+    If one send has several possible packets to a destination, the earlier one may belong to another run.
+    """
     return closure.has_blocked and closure.space.system.channel == FIFO and not _has_single_copies(closure.space)
 
 
@@ -190,8 +198,9 @@ class HistoriesCheck:
         """Compute `closure` from scratch. An error of the model or of a property is kept in `failure`."""
         self.failure = None
         judge_facts = "Minimality" in self.properties and self.level == FULL
-        # where causal pasts suffice, a loss or a crash only removes steps
+        # Where causal pasts suffice, a loss or a crash only removes steps, so the closure can leave them out.
         bounds = self.bounds if by_transmissions else replace(self.bounds, losses=0, crashes=0, restarts=0)
+        # A model may offer one step several times, with different dependencies. `MergingSpace` makes one of those.
         merges = not by_transmissions and applicability.may_merge(self.calls, self.properties)
         try:
             space = (MergingSpace if merges else StateSpace)(self.calls, bounds, self.scenario, judge_facts)
@@ -220,8 +229,8 @@ class HistoriesCheck:
         found = {bit: c.witness for bit, c in self.confirmed.items() if c.witness is not None}
         at_send = self.bounds.self_addressed == "at-send"  # a send is then a delivery too, and counted twice
         exact = isinstance(self.closure, Closure) and self.closure.complete and self.is_exact
-        # In an exact closure without internal steps, the cost of a candidate is the length of its run (see
-        # `violations`). The cheapest were confirmed first, so nothing can be shorter.
+        # In an exact closure without internal steps, the causal past of a violating step gives the length of its run.
+        # The shortest were confirmed first, so nothing can be shorter.
         if not found or (exact and not at_send and not np.any(self.closure.space.locals.internal > 0)):
             return True
         items, is_shortest = self._violated_properties(), False
@@ -275,6 +284,7 @@ class HistoriesCheck:
         return PropertyResult(name, Verdict.HOLDS if self.closure.complete else Verdict.INCOMPLETE, counts=counts)
 
     def _count_minimality_violations(self) -> dict[str, int | None]:
+        """Count the local states and packets with missing or redundant facts; None where the count would be partial."""
         space = self.closure.space
         counts: dict[str, int | None] = {}
         is_counted = self.closure.complete and not self.by_symmetry

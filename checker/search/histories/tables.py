@@ -4,12 +4,15 @@ That engine builds no global states. It pairs each *local state*, one process's 
 packets that it could receive in some run, and this index finds them fast.
 
 A *frontier* is a process (the owner) with the newest send that it knows of each process. Frontiers alone decide whether
-two local states can coexist. A local state that knows as many sends as the bound allows can receive only messages that
-it knows of, so its frontier is not indexed.
+two local states can *coexist*, that is, occur together in one global state. For example, if Q knows that the first
+message of P went to Q, and R knows that it went only to R, they cannot. A local state that knows as many sends as the
+bound allows can receive only messages that it knows of, so its frontier is not indexed.
 
-The index grows in *rounds*. *Light* pasts replace similar send events by one *representative*. A packet is *late* if
-the representative of its event is from an earlier round, so that local states that are already indexed may know of it.
-`index` fills the tables, and `pairing` reads them to find which local state can receive which packet.
+The index grows in *rounds*, each of which adds the local states and packets that the last one has found. To save
+states, *light* pasts record only the sender, destinations and previous send of a send event. All events that agree in
+these have one *representative*. A packet is *late* if the representative of its event is from an earlier round, so that
+local states that are already indexed may know of it. `index` fills the tables, and `pairing` reads them to find which
+local state can receive which packet.
 
 Each field is a column, with one row for each entry; "(n)" marks one with a value for each process. `size[0]` is the
 number of entries, and `hash` and `table` are a hash index of them.

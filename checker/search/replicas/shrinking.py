@@ -2,7 +2,9 @@
 
 The run is a `Plan`. Its steps are operations, each with a `label`, a `value` and some `choices` (numbers that pick,
 say, a position in a list); receipts, which name an operation's update by that label; and faults. A step may also `jump`
-its replica's clock. Any part of a plan can be played too.
+its replica's clock. Any part of a plan can be played too. In a *sync* protocol, replicas exchange packets instead of
+updates, and the step "drain" delivers all that are left. A value is a plain letter, perhaps with one of the unusual
+`SUFFIXES`.
 
 Each *pass* is a generator that proposes changed plans: with fewer operations, steps or replicas, or simpler values,
 choices and jumps. One that fails in the same way and is smaller (`_measure`) replaces `best` at once, so a pass reads
@@ -132,10 +134,12 @@ class Shrinker:
             yield self._without(step for step in self._list_operations() if step.name == name)
 
     def _remove_operations(self) -> Iterator[Plan]:
+        """Propose plans without half of the operations, then a quarter, and so on down to single ones."""
         for start, end in _list_chunks(len(self._list_operations())):
             yield self._without(self._list_operations()[start:end])
 
     def _remove_pairs(self) -> Iterator[Plan]:
+        """Propose plans without two operations, which may be removable only together."""
         operations = self._list_operations()
         if len(operations) <= MAX_OPERATIONS_FOR_PAIRS:
             yield from map(self._without, combinations(operations, 2))
@@ -148,7 +152,7 @@ class Shrinker:
             yield Plan(plan.processes, tuple(kept))
 
     def _reorder_receipts(self) -> Iterator[Plan]:
-        """Propose the operations with every update delivered at once, up to some point."""
+        """Propose plans in which all replicas receive the updates of the first `count` operations at once."""
         for count in range(len(self._list_operations()), 0, -1):
             plan, steps = self.best.plan, list[Step]()
             early = {step.label for step in self._list_operations()[:count]}

@@ -87,7 +87,10 @@ def track_delivery(truth: GroundTruth, schedule: Schedule, j: int, i: int, m: in
 
 @kernel
 def is_deliverable(truth: GroundTruth, schedule: Schedule, delivered: Floats, j: int, m: int, slot: int) -> bool:
-    """Return whether the tracked order lets j deliver m now. Return False if no order is tracked."""
+    """Return whether the tracked order lets j deliver m now. Return False if no order is tracked.
+
+    `delivered[c]` is the time at which copy c was delivered, and negative until then.
+    """
     if truth.kind == CAUSAL:
         for k in range(schedule.processes):
             if truth.carried[slot, j, k] > truth.taken[j, k]:

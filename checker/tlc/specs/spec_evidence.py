@@ -78,8 +78,7 @@ def collect_evidence(tools: Tools, search: Search, output: TlcOutput, tree: Synt
 class _EvidenceCounter:
     """Counts for a search of a specification that has behaviours, and not only assumptions.
 
-    Its private methods return a `Count` of 0 for a reason why a formula was not really checked, or None if they find
-    none.
+    The `_check_*` methods return a `Count` of 0 if they find that a formula was not really checked, and else None.
     """
 
     def __init__(self, tools: Tools, search: Search, output: TlcOutput, tree: SyntaxTree) -> None:
@@ -127,6 +126,11 @@ class _EvidenceCounter:
         return Count(0, f"{name} depends on no variable", "state it with ASSUME, or name another formula")
 
     def _count_property(self, name: str) -> Count:
+        """Count for a temporal property, by the roles of its conjuncts (`parts`).
+
+        A part without a temporal operator is an INITIAL_PREDICATE if it stands beside a `[][A]_v` (STEPS), and else a
+        STATE_PREDICATE. A CONDITIONAL one applies only after certain initial states, as `P => <>Q` does.
+        """
         parts = self.reader.split(name) if name in self.tree.definitions else []
         roles = {part.role for part in parts} - {Role.CONSTANT}
         if not roles:
@@ -172,6 +176,7 @@ class _EvidenceCounter:
         """Return the count 0 if the initial states alone satisfy the conditional parts, as `P => <>Q` without P."""
         conditional = [part for part in parts if part.role is Role.CONDITIONAL]
         probe = self.search.with_only("PROPERTY", name)
+        # The `cuts` replace the temporal operands by constants. If `P => FALSE` holds too, Q was never needed.
         is_edited = rewrite_nodes(probe.workspace, [cut for part in conditional for cut in part.cuts])
         if is_edited and self.tools.probe(probe) is Verdict.HOLDS:
             reason = (

@@ -9,6 +9,13 @@ plausible candidates are ranked, and the best are kept.
 The evidence is names, the fields of the members, and the *actor* of each step: the process that seems to take it. The
 user's `hints` (--messages, --sender, --receiver) override it. A wrong guess affects only the diagram, never the
 verdict.
+
+A container's `path` is its variable and fields, with `EACH` for an index. It `is_named` if its name suggests a channel,
+`is_store` if that suggests a record of the past (`log`, `delivered`), and `is_consumed` if some member leaves it. An
+*envelope* is (sender, receiver, content), with None for an unknown end. `Indexing` says what the indices mean:
+RECEIVER_LAST is `inbox[receiver]` or `queue[sender][receiver]`, SENDER_LAST the reverse, and UNRELATED `msgs[round]`.
+The receiver `ANYONE` is an unknown one, and `OTHERS` stands for the steps of no particular process.
+`actors.by_state(step)` is the process whose variables change, and `by_argument` the one that the action names.
 """
 
 from __future__ import annotations
@@ -95,7 +102,7 @@ class ChannelSearch:
                 _is_inside(one.container.name, name) or _is_inside(name, one.container.name) for one in chosen
             )
             is_unread = candidate.signs.is_named and all(copy.receiver == ANYONE for copy in candidate.copies)
-            # An unread variable with parts of the messages, such as their payloads, is somebody's notes.
+            # A channel that nobody has read yet counts, unless it only holds parts of known messages, such as payloads.
             is_unread &= not all(copy.content in carried for copy in candidate.copies)
             is_likely = (candidate.connects and candidate.signs.count(True) >= 2) or is_unread
             is_further = self.is_named_by_user or (is_likely and not contents & seen)
@@ -115,7 +122,8 @@ class ChannelSearch:
         return {name for name in names if name}
 
     def _find_actors(self, containers: Sequence[Container]) -> Actors:
-        """Return the actors if these containers, and those that are evidently channels, are no process's state."""
+        """Return who takes each step. Changes in these containers, and in the evident channels, say nothing about
+        that."""
         channels = [*self._evident, *containers]
         paths = frozenset(one.path for one in channels)
         if paths not in self._actors:
@@ -172,6 +180,8 @@ class ChannelSearch:
             adders |= {actor} if is_added and actor else set()
             if actor and len(set(names)) == len(names):
                 votes[_vote(names, actor, is_added)] += 1
+        # With two indices the majority decides. With one, an outbox must be uncontested, and an inbox must be indexed
+        # by processes that mostly take from their own.
         if any(len(one.indices) == 2 for one in container.differences[:1]):
             return max((Indexing.RECEIVER_LAST, Indexing.SENDER_LAST, Indexing.UNRELATED), key=votes.__getitem__)
         if votes[Indexing.SENDER_LAST] and votes.total() == votes[Indexing.SENDER_LAST] + votes[Indexing.UNRELATED]:
@@ -184,6 +194,7 @@ class ChannelSearch:
         hints = self.trace.hints
         if indexing is Indexing.UNRELATED or hints.sender or hints.receiver:
             return False
+        # Look for a member that one process has `posted` to another's queue, although its fields name a third.
         posted = set()
         for step, member, indices, change in container.differences:
             named = address_message(member.value, (), Indexing.UNRELATED, hints)
@@ -198,7 +209,8 @@ class ChannelSearch:
         return False
 
     def _may_be_processes(self, container: Container, adders: set[str]) -> bool:
-        """Tell processes from other indices: from rounds if they are numbers, and from fields if they are strings."""
+        """Return whether the indices of a container may be processes. Numbers may as well be rounds, and strings the
+        fields of a record, so these must resemble the known processes, such as the `adders` of its members."""
         parties = adders | self._addresses[container.path]
         if all(isinstance(index, int) for index in container.indices):
             return not parties or any(party.lstrip("-").isdigit() for party in parties)
@@ -220,7 +232,8 @@ class ChannelSearch:
         return [access for access in accesses if not list_effects(self.trace, access[0]) & faults]
 
     def _count_foreign_takers(self, container: Container, actors: Actors) -> int:
-        """Return by how many the steps that take from another's container outnumber those that take from their own."""
+        """Return the number of steps that take from another process's container, minus those that take from their
+        own."""
         balance = 0
         for step, indices, is_added in self._list_accesses(container):
             if not is_added and (actor := actors.by_state(step)):
@@ -231,6 +244,8 @@ class ChannelSearch:
         """Return whether a container is a channel rather than, say, a log, a table or the queue of a lock."""
         container = candidate.channel.container
         is_named, is_taken, has_fields = candidate.signs
+        # The less the members say about their ends, the more other evidence is needed: first both ends are fields, then
+        # only the receiver is known, then not even that.
         if has_fields:
             return container.is_named or is_taken or EACH not in container.path
         if container.is_store:
@@ -261,7 +276,10 @@ def _rank(candidate: Candidate) -> tuple[bool, int, Signs, int]:
 
 
 def _time_of(copy: Copy, candidate: Candidate) -> int:
-    """Broadcasts of different phases often look alike, so they are the same message only if one step sends them."""
+    """Return the step that sends a broadcast, and 0 for other messages, as a part of the identity of a message.
+
+    Broadcasts of different phases often look alike, so they are the same message only if one step sends them.
+    """
     return copy.sent if any(one.receiver == ANYONE for one in candidate.copies[:1]) else 0
 
 

@@ -4,6 +4,14 @@ A counterexample of the model checker TLC is a list of states. `find_messages` t
 that it can be drawn as a space-time diagram. `message_channels` guesses which variables hold messages, unless the
 user's *hints* name them, and `message_transit` follows each message through the run. That gives a `Copy` for each
 message and receiver, which is `sent` in one step and `ended` (received or lost) in another.
+
+A copy's `fate` is RECEIVED or DROPPED if the states show that, INFERRED if its receipt is a guess, and GONE if it was
+either received or dropped. If one step reads it and a later one removes it, the step that is not its receipt is in
+`peeked` or `removed`. A duplicate has its `original`. The receiver `ANYONE` is an unknown one, and the process `OTHERS`
+stands for the steps of no particular process.
+
+A *container* is a set, bag or sequence in the state, and a *channel* one that holds messages; `transit` has the
+channels with their copies. A step is *probed* if TLC has tried it again to find the messages that it `needed`.
 """
 
 from __future__ import annotations
@@ -149,6 +157,7 @@ def explain_no_diagram(trace: TlaTrace) -> str:
 
 
 def _explain_no_channel(trace: TlaTrace, search: ChannelSearch) -> str:
+    """Like `explain_no_diagram`, if no container is even a candidate. The advice names the likeliest one."""
     changing = [one for one in search.containers if any(difference.step for difference in one.differences)]
     named = [name for name in trace.states[0] if MESSAGE_NAME.search(name)]
     if (
@@ -194,7 +203,7 @@ def _is_probed(trace: TlaTrace) -> bool:
 
 
 def _list_processes(transit: Transit) -> list[str]:
-    """Return the processes that send or receive, and the idle ones that have a queue beside theirs."""
+    """Return the processes that send or receive, and the idle ones that are indices of a channel such as `inbox[p]`."""
     names = {name for copy in transit.copies for name in (copy.sender, copy.receiver)} - {ANYONE}
     for channel in transit.channels:
         indices = {name_of(index) for index in channel.container.indices}
@@ -274,6 +283,7 @@ def _find_overtaking(messages: Messages, transit: Transit) -> Overtaking | None:
             if not copy.original:
                 latest[copy.sender][copy.sender] = step if copy.sender != OTHERS else 0
                 pasts[copy.message] = dict(latest[copy.sender])
+    # `late` is overtaken if it is still pending at the receipt of `early`, whose vector clock includes its send.
     for early in reversed(receipts[-MAX_SEARCHED:]):
         for late in messages.copies:
             is_pending = late.ended is None or (late.ended > (early.ended or 0) and not late.lost)

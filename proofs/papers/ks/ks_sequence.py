@@ -89,7 +89,7 @@ def arrive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
 
 
 def receive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """Return the action in which j delivers the arrived M, at any time that the algorithm above allows."""
+    """Return the action in which j delivers the arrived M, whenever an algorithm on top of the channels likes."""
     guard = And(s.arrived(j, M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
     return Action("delivery", guard, replace(s, pasts=s.pasts.after_delivery(j, M)))
 
@@ -147,6 +147,7 @@ def numbers_not_needed(steps: Steps) -> Iterable[Condition]:
 
 
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, non-FIFO channels"
+# CO is causal order. `on_paper` is what Z3 does not check: fair scheduling takes a step that stays possible.
 THEOREMS = (
     Theorem("C-KS-SC-SEQUENCE", SOURCE, "sequence numbers and a vector of the last in sequence make channels FIFO",
             (INDUCTION,), channels_are_fifo, assumptions=(RELIABLE,), on_paper=("fairness",), steps=LABELS,

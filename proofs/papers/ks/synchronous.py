@@ -162,6 +162,7 @@ def safety_and_liveness_b(steps: Steps) -> Iterable[Condition]:
 
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, synchronous unicast"
 ASSUMPTIONS = ("no copy is lost or duplicated", "every message goes to one other process")
+# `on_paper` is what Z3 does not check: fair scheduling takes a step that stays possible.
 THEOREMS = (
     Theorem("C-KS-SC-SYNC", SOURCE, "synchronous unicast: causal order with no control information", (INDUCTION,),
             safety_and_liveness, assumptions=(*ASSUMPTIONS, "a send and its delivery are one step (KS-27a)"),

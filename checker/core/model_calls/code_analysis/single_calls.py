@@ -2,14 +2,16 @@
 
 A *full check* repeats each call, to find a model that is not a pure function. One call is enough if three facts hold:
 
-1. The code reaches nothing nondeterministic. That is decided once (`reachable`, `effects`).
-2. No *variable* of the model has changed: no global, attribute or other object that outlives a call. They are compared
-   with saved copies after every call.
-3. The call has not seen the iteration order of a set. The model runs with *probes* in its code, which record that
-   (`order_probes`). It is known only afterwards, so the caller repeats a call that `may_depend_on_sets`.
+1. The code reaches nothing nondeterministic. That is decided once (`reachable`, `effects`). 2. No *variable* of the
+model has changed: no global, attribute or other object that outlives a call. They are compared with saved copies after
+every call. 3. The call has not seen the iteration order of a set. The model runs with *probes* in its code, which
+record that in `seen.bits` (`order_probes`); `ordered(x)` is the probe for "the order of x is used". It is known only
+afterwards, so the caller repeats a call that `may_depend_on_sets`.
 
-As in `snapshots`, the model gets copies of its mutable arguments, and its results are copied to *snapshots*, which it
-cannot reach. `layouts` makes these copies fast, and computes their *forms*: the keys by which states are compared.
+A model may change its arguments in place, so it gets copies of the mutable ones. Its results are copied to *snapshots*,
+which it cannot reach. A value that `is_plain` is immutable, and needs neither. `freeze` computes the *form* of a value,
+the hashable key by which states are compared. A *layout* is a fast way to copy the values of one structure, and to get
+their forms.
 """
 
 from __future__ import annotations
@@ -93,8 +95,8 @@ def remove_patch() -> None:
 class SingleCaller:
     """Calls a model's methods once each, on copies of the arguments, and returns snapshots of the results.
 
-    It replaces `pure`, which does the same more slowly and watches less. The constructor analyses the model, and raises
-    NotAnalysable if that fails.
+    It replaces `pure`, which does the same more slowly and watches less; `pure.is_mutable` says whether any value so
+    far was mutable. The constructor analyses the model, and raises NotAnalysable if that fails.
     """
 
     def __init__(self, pure: PureModel) -> None:
@@ -168,7 +170,8 @@ class SingleCaller:
             raise VariableChanged
         if self._caches and [*map(len, self._caches)] != self._cache_sizes:
             self._require_immutable_cached_results()
-        # A state may hold a lambda or inner function. With and without probes, equal states would then differ.
+        # `held_code` is the code of the lambdas and inner functions that states have held. If the patch replaces such
+        # code, equal states would differ with and without probes.
         if len(held_code) != self._held_code_count:
             if not self._replaced_code.isdisjoint(held_code):
                 raise VariableChanged
@@ -186,6 +189,8 @@ class SingleCaller:
 
     def may_depend_on_sets(self) -> bool:
         """Return whether the last call has used the order of a set, or may have returned a dict in such an order."""
+        # A *loose* value is a dict or generator that was filled from a set (LOOSE_MADE). Its order shows if the call
+        # has iterated over any such value (OTHER_ORDER), or may have returned it.
         may_show_loose_value = seen.bits & OTHER_ORDER or self._pure.is_mutable
         return bool(seen.bits & SET_ORDER or (seen.bits & LOOSE_MADE and may_show_loose_value))
 
@@ -198,6 +203,7 @@ class SingleCaller:
         return bool(seen.bits & ADDRESS)
 
     def _copy_each(self, values: tuple[Any, ...]) -> tuple[Any, ...]:
+        """Return the arguments with each mutable one replaced by a copy."""
         copies = []
         for value in values:
             if entry := self._copiers.get(id(value)):

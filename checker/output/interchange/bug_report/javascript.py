@@ -7,6 +7,16 @@ precede ships for a library. Its *view* is the value that a replica shows.
 A *full* test runs each step in a harness that gives every replica its own clock and random numbers. A *plain* one is
 only calls and an assertion, without the `idle` lines, which a trial run has not entered. An operation may take an
 argument `pick`, a function that makes its choices, such as the position of an insertion.
+
+`calls` plans what is the same in every language. A `Call` is a step (`move`), with the variable that gets its update
+(`result`) or from which a receipt takes it (`update`). The *conclusion* says how the bug shows: as an exception
+("failure"), as two unequal views ("difference"), or as the views of the trace ("recorded"). `Detail` selects the
+version: FULL; SHORT, without unused definitions; PLAIN; or MINIMAL, which also omits the seed and the copying of
+updates.
+
+`source.is_shipped` says that a wrapper is unchanged. A class with a method `sync` (`is_sync`) makes packets for its
+peers instead of returning updates. Its `refusals` are documented exceptions, which are no bugs. In a template, a *pin*
+is a line that replaces the clock or a random generator.
 """
 
 from __future__ import annotations
@@ -36,7 +46,8 @@ from .calls import (
 )
 from .pruning import drop_idle_branches, drop_idle_pins, drop_lines_for_others, drop_unused, fill_template, select_lines
 
-# These patterns rely on the layout of precede's own files, and are used only for those.
+# These patterns rely on the layout of precede's own files, and are used only for those. They match a function, a
+# top-level `let`, the method `setup`, a block with one statement, any other method, and a static attribute.
 _FUNCTION = re.compile(r"^(?://.*\n)*(?:async )?function (?P<name>\w+)\(.*(?:; }|\n(?:[ \t].*\n)*})\n\n?", re.MULTILINE)
 _VARIABLE = re.compile(r"^let (?P<name>\w+)(?: = \d+)?;.*\n", re.MULTILINE)
 _SETUP = re.compile(r"^  static async setup\(\) {\n((?:    .*\n)+)  }\n\n*", re.MULTILINE)
@@ -46,6 +57,7 @@ _METHOD = re.compile(
 )
 _DECLARATION = re.compile(r"^  static (?!refusals)\w+ = (?:\[\n(?:    .*\n)+  \];|.*)\n", re.MULTILINE)
 
+# These match an import statement, and the quoted names in a call that loads a package.
 _IMPORT = re.compile(r"""^import\s+(?:([\w$\s,*{}]+?)\s*from\s*)?(["'][^"'\n]+["']);?""", re.MULTILINE)
 _LOADED_NAMES = re.compile(r"""\b(?:require|import|library)\(((?:["'][^"'\n]+["'],? ?)+)\)""")
 
@@ -70,6 +82,7 @@ def write_javascript_test(trace: Trace, source: ClassSource, detail: Detail, idl
 
 
 def _write_full_body(trace: Trace, source: ClassSource, code: str, detail: Detail) -> str:
+    """Return the harness (report.js) with the class and the steps. `code` is the result of `_convert_module`."""
     is_sync = bool(read_declarations(trace).get("sync"))
     steps = "".join(f"{line}\n" for line in _list_statements(trace, code, is_sync))
     switches = {"full": detail is Detail.FULL, "sync": is_sync, "refusals": "refusals" in code}
@@ -81,11 +94,14 @@ def _write_full_body(trace: Trace, source: ClassSource, code: str, detail: Detai
 
 
 def _write_plain_body(trace: Trace, source: ClassSource, code: str, detail: Detail, idle: Set[str]) -> str:
+    """Like `_write_full_body`, for a plain test (report_plain.js)."""
+    # Keep only the pins that the trial run has used.
     template = select_lines((FOLDER / "report_plain.js").read_text("utf-8"), "//", {"seed": detail is Detail.PLAIN})
     template = drop_idle_pins(template, idle)
     if "crypto" not in template:
         template = template.replace('require("module").syncBuiltinESMExports();\n', "")
     template = drop_unused(template, _VARIABLE, r"\b{}\b")
+    # Write the steps, and cut the wrapper down to what they call.
     statements = list(_list_plain_statements(trace, code, detail, "elapsed" in template))
     if source.is_wrapper:
         if detail.is_shortest_for(source):
@@ -118,6 +134,7 @@ def _inline_wrapper(code: str) -> str:
     """Return a shipped wrapper as the class `Replica`, after the statements of its method `setup`."""
     setup = "".join(textwrap.dedent(body) for body in _SETUP.findall(code))
     code = re.sub(r"^return \w+;\n", "", _SETUP.sub("", code), flags=re.MULTILINE)
+    # The statements of `setup` now run at the top level, so `let x;` and its one assignment become `const x = ...`.
     for declaration in re.findall(r"^let (.*);$", code, re.MULTILINE):
         code = code.replace(f"let {declaration};\n", "")
         for name in declaration.split(", "):
@@ -137,7 +154,10 @@ def _inline_wrapper(code: str) -> str:
 
 
 def _convert_module(source: ClassSource) -> str:
-    """Return the source as the body of a function that returns the class. So its imports follow the pinning."""
+    """Return the source as the body of a function that returns the class.
+
+    A static import would run first. Here the library is loaded only after the clock and random numbers are pinned.
+    """
     code = re.sub(r"\A#!.*", "", source.text)
     if source.is_wrapper:
         return re.sub(r"^serve\((\w+)\);?$", r"return \1;", code, flags=re.MULTILINE)
@@ -180,7 +200,10 @@ def _convert_import(match: re.Match[str]) -> str:
 
 
 def _simplify_wrapper(code: str, path: Path, users: str, is_short: bool) -> str:
-    """Return the code of a shipped wrapper without its need for the runner; if `is_short`, only the parts in use."""
+    """Return a wrapper that loads its library itself, and not by the function `library` of precede's runner.
+
+    If `is_short`, keep only the parts that it or the code `users` calls. `path` is the wrapper's file.
+    """
 
     def load(match: re.Match[str]) -> str:
         names = re.findall(r'"([^"]+)"', match[1])
@@ -267,7 +290,8 @@ def _write_call(call: Call, code: str, is_sync: bool) -> str:
 
 
 def _guard_receipt(call: Call, statement: str, is_minimal: bool = False) -> str:
-    """Return a statement that skips a receipt if, after a repair, the operation is refused or sends nothing."""
+    """Make a receipt conditional on its update: with a repaired library, the operation may be refused or send
+    nothing."""
     if not call.update or call.result:
         return statement
     return f"if ({call.update if is_minimal else f'isSent({call.update})'}) {statement}"
@@ -312,6 +336,7 @@ def _list_libraries(code: str, path: Path) -> Iterator[str]:
 
 
 def _find_version(package: str, path: Path) -> str | None:
+    """Return the version of an npm package, as installed for the file `path` or the current folder; None if absent."""
     for folder in (*path.absolute().parents, Path.cwd(), *Path.cwd().parents):
         with suppress(OSError, ValueError, LookupError, TypeError):
             return str(json.loads((folder / "node_modules" / package / "package.json").read_bytes())["version"])

@@ -42,12 +42,14 @@ if TYPE_CHECKING:
     from precede.checker.support.process_pool import Handler, ProcessPool, Task
 
 RECEIVE, SEND, INTERNAL_CALL, FACTS = range(4)
-"""The kinds of call. A request begins with a model state; for RECEIVE and FACTS a copy follows (-1: none)."""
+"""The kinds of call. FACTS asks which messages a state or copy says must still reach whom. A request begins with a
+model state; for RECEIVE and FACTS a copy follows (-1: none)."""
 
 FORK_SECONDS, SPAWN_SECONDS = 0.02, 1.0
 """Workers start when the calls so far have taken this long: for each forked worker, or for all spawned ones."""
 CALLS_BEFORE_WORKERS = FULLY_CHECKED_CALLS
-"""They wait for the first full checks and the analysis of the model's code, which forked workers then inherit."""
+"""The first calls are repeated to test the model, and then its code is analysed. Workers start only after that, so that
+forked ones inherit the result."""
 MIN_SHARED_SECONDS = 0.001
 """A batch that takes less time is not shared."""
 BLOCK_SECONDS = 0.02
@@ -307,6 +309,7 @@ class ParallelCaller:
 
     def _start_workers(self, seconds: float) -> None:
         """Start workers if calls of `seconds` in all justify it, and the model allows it. Forking is preferred."""
+        # `watch` enforces the limits of the running search, and stops the pool when that ends.
         self._pool, watch, space = None, active_monitor(), self._space
         count = min(watch.limits.worker_count, cpu_count()) if watch else 1  # more would only take turns
         if self.is_alone or watch is None or count < 2 or seconds < count * FORK_SECONDS:
@@ -325,7 +328,7 @@ class ParallelCaller:
         watch.replace_pool(None)
         self.before_fork()
         may_fork = can_fork() and self._forks < MAX_FORKS
-        # A dict that is filled from a set has another order where strings hash differently.
+        # `findings` says that the model fills a dict from a set. Its order changes where strings hash differently.
         may_spawn = self._may_spawn and self._spawns < MAX_SPAWNS and not space.calls.findings
         spawns = may_spawn and (not may_fork or current_memory() > MAX_FORK_BYTES)
         can_start = seconds >= SPAWN_SECONDS if spawns else may_fork

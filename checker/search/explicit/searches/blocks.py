@@ -45,8 +45,8 @@ class BlockBuffers:
     """The buffers of `count` parts with up to `rows` states each.
 
     The successors of part i lie in the common `successors`, from index `starts[i]` on. A state has at most `fanout`
-    successors, each a vector of `width` integers. In `claims`, `visited` notes the slot of its hash index that each
-    successor has taken.
+    successors, each a vector of `width` integers. `claims` is scratch space for the set of visited states: the slot of
+    its hash index that each successor has taken.
     """
 
     def __init__(self, search: Search, count: int, rows: int) -> None:
@@ -60,7 +60,8 @@ class BlockBuffers:
         columns = (array.reshape(-1, *array.shape[2:]) for array in (vectors, hashes, parents, actions))
         self.successors = Successors._make((*columns, np.zeros(1, np.int64)))
         self.claims = _sparse_zeros((2, count * capacity))
-        # The five lists of `MissingSteps`, in the order of its fields: pairs, locals, others, joints and rows.
+        # The five lists of `MissingSteps`: missing receipts as (local state, packet), sends, other steps of one
+        # process, steps of all processes together, and the states that wait.
         lists = [_sparse_zeros((count, *shape)) for shape in ((pairs, 2), (rows * n,), (rows * n,), (rows, n), (rows,))]
         self._counters = np.zeros((count, COUNTERS + PADDING // 8), np.int64)
         self.parts: list[ThreadBuffers] = []
@@ -137,9 +138,10 @@ class BlockSearch(Search):
     def store_and_compute(
         self, phases: Sequence[Phase], compute: Callable[[], bool], lists: list[MissingSteps]
     ) -> bool:
-        """Run the `phases` that store the block's successors, which may not read the state space.
+        """Store the block's successors while `compute` computes the missing steps, and return its result.
 
-        Meanwhile call `compute`, which computes the missing steps in `lists`, and return its result.
+        Each of the `phases` is a list of tasks that store successors in parallel. They must not read the state space,
+        since `compute` changes it. `lists` has the missing steps of each part.
         """
         threads, results = 1, []
         if self._is_parallel:

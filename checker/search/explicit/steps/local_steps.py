@@ -4,19 +4,25 @@ The model knows nothing of causality. It says, for example, "on this packet I go
 adds the process's causal past: it sets the bit CAUSAL_ORDER in `flags` if a message that must precede m is undelivered,
 extends the past by the delivery, and stores the new local state and the transmitted packets.
 
-The kernels read the model's side from `ModelTables`, and write into `SpaceTables`. An *alternative* (`answer`) is one
-possible reaction of the model. A *held* message is received but not delivered. `protocol_tables` explains *stored* and
-*carried* messages, which few models need.
+The kernels (compiled functions) read the model's reactions from `ModelTables`, and write into `SpaceTables`. To
+*intern* a value is to look it up in its table, and to add it if it is new. Most arguments are numbers of table entries:
 
-Most arguments are numbers of table entries. `local` is the local state before the step, and `past` its causal past as
-far as the step has extended it. `current` is the send event of the message that is sent or received (0: none), and
-`incoming` the list of further messages that the received packet carries. `kind` is SENDING, RECEIVING or INTERNAL.
+- `local` is the *local state* before the step: a model state, its causal past, and its *held* messages, which are
+  received but not delivered. `past` is that past as far as the step has extended it.
+- `answer` is one *alternative*, a possible reaction of the model, and `kind` is SENDING, RECEIVING or INTERNAL.
+- `message` and `copy` are a message and a packet as the model sees them, without pasts. `find_event` finds the send
+  `event` that a message refers to. `current` is that of the message being sent or received (0: none).
 
-A *local state* is a model state with its past and its held messages. A `copy` is a packet as the model sees it, without
-a past. `depends` matters for *semantic* order, in which the model says on which earlier event of its process a step
-depends; the past then lists these events in a *timeline*. *Facts* are what the property Minimality checks. With
-*partial sends*, a crash may *cut off* packets of the last step, which the list of held messages then keeps in its
-*tail*.
+Minimality (`judge_facts`) checks that states and packets hold just the information that causal order needs. The rest
+serves features that few models use:
+
+- Forwarding (`protocol.forwards`): a packet *carries* further messages in its control information, which its receiver
+  *stores*, to deliver or pass on later. `incoming` lists those of the received packet.
+- Partial sends: a crash may *cut off* packets of the last step. These packets, negated, and then the stored messages
+  form the *tail* of the linked list of held messages.
+- Semantic order: a step `depends` on one earlier event of its process, and the past lists these in a *timeline*.
+- Recovery: a model state survives a crash. The crashed local state has that one in `earlier`, a field which
+  otherwise counts the sends before the last restart.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -118,7 +124,8 @@ def report_unknown_message(rules: StepRules, result: int, process: int) -> None:
 
 @inlined
 def kind_bits(protocol: ProtocolTables, answer: int) -> int:
-    """Return the bits of an alternative in `protocol.kinds`."""
+    """Return the bits of an alternative: ATOMIC (it delivers a set at once), OPTIONAL (it need never be taken) and
+    RAISES (the call has raised an exception)."""
     return protocol.kinds[answer] if answer < len(protocol.kinds) else 0
 
 
@@ -133,7 +140,7 @@ def find_stored_by(space: SpaceTables, model: ModelTables, message: int, local: 
 def resolve_batch(
     space: SpaceTables, model: ModelTables, copy: int, local: int, past: int, current: int, incoming: int
 ) -> int:
-    """Return the list of the send events in a copy's control information. Unknown messages are mere names."""
+    """Return the list of the send events that a copy carries. A message that the process does not have is left out."""
     protocol, count = model.protocol, 0
     for place in range(protocol.first_named[copy], protocol.first_named[copy + 1]):
         message = protocol.named[place]
@@ -266,7 +273,7 @@ def held_after_step(
     arrived: int,
     first_packet: int,
 ) -> int:
-    """Return the list of held messages after a step, with its tail (see `protocol_tables`).
+    """Return the list of held messages after a step, with its tail.
 
     `arrived` is the message that reaches the process, or 0. The step's packets begin at `first_packet`.
     """
@@ -429,7 +436,7 @@ def build_restart(space: SpaceTables, model: ModelTables, local: int, start: int
     locals = space.locals
     earlier = locals.sent[local]
     if model.protocol.recovers:
-        start, earlier = locals.earlier[local], 0  # see `protocol_tables`
+        start, earlier = locals.earlier[local], 0  # the model state that has survived
         if start == CRASHED_ID:
             add_silent_step(space, local, FAILED)
             return
@@ -460,6 +467,7 @@ def build_crash(space: SpaceTables, protocol: ProtocolTables, local: int, surviv
             sender = space.system.processes + owner  # which gives the notice a channel of its own
             notice = intern_packet(space, 0, protocol.notices[owner, to], sender, to, protocol.carried, 0)
             append_packet(local_packets, notice)
+    # A process that recovers keeps its held messages too, as stored ones. `-stored` is a list with only a tail.
     stored = store_events(space, past, items, item, 0, protocol.events) if protocol.recovers else 0
     crashed = intern_local(space, CRASHED_ID, past, -stored, survivor if protocol.recovers else earlier)
     commit_step(space, crashed, locals.flags[crashed], first_packet, False)
