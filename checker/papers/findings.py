@@ -212,15 +212,15 @@ def markdown_table(titles: Sequence[str], rows: Iterable[Sequence[str]]) -> Iter
     yield ""
 
 
-def format_row_verdict(row: RegistryRow) -> str:
-    """Format the verdict, with the length of its counterexample and any qualifier."""
-    evidence, text = main_evidence(row), row.verdict
+def format_row_verdict(row: RegistryRow, wording: str | None = None) -> str:
+    """Format the verdict, or `wording` in its place, with the length of its counterexample and any qualifier."""
+    evidence, text = main_evidence(row), wording or row.verdict
     if row.verdict == "refuted" and evidence is not None:
         violations = (e for e in evidence.expect.values() if e.verdict == "violated")
         steps = next((e.steps for e in violations if e.steps is not None), None)
         if steps is not None:
             fewest = " (perhaps not the fewest)" if evidence.is_search else ""
-            text = f"refuted, {counted(steps, 'step')}{fewest}"
+            text += f", {counted(steps, 'step')}{fewest}"
     return f"{text} ({row.sense})" if row.sense else text
 
 

@@ -274,8 +274,9 @@ def _read_manual_section(model: str) -> _ManualSection:
 
 def _count_verdicts(rows: Iterable[RegistryRow]) -> str:
     counts = Counter(row.verdict for row in rows if row.is_claim)
-    parts = ", ".join(f"{counts[verdict]} {verdict}" for verdict in VERDICTS if counts[verdict])
-    return f"{counts.total()} claims: {parts.replace('holds up to', 'checked up to a bound')}"
+    wordings = {"holds up to": "checked up to a bound"}
+    parts = ", ".join(f"{counts[verdict]} {wordings.get(verdict, verdict)}" for verdict in VERDICTS if counts[verdict])
+    return f"{counts.total()} claims: {parts}"
 
 
 def _bullet_list(items: Iterable[str]) -> str:
@@ -332,9 +333,10 @@ def _describe_step(step: TraceStep, trace: Trace) -> str:
 
 
 def _verdict_cell(row: RegistryRow, parse_task: TaskParser) -> str:
-    verdict = format_row_verdict(row).replace("holds up to", "holds up to a bound")
+    wordings = {"holds up to": "holds up to a bound"}
     if not row.is_claim and row.id.startswith(RECONSTRUCTED_PREFIXES):
-        verdict = verdict.replace("refuted", "fails in our reconstruction")
+        wordings["refuted"] = "fails in our reconstruction"
+    verdict = format_row_verdict(row, wordings.get(row.verdict))
     method = describe_method(row, parse_task).removeprefix("simulation: ")
     parts = [f"**{verdict}**", method.replace("any number", "any number of processes")]
     if row.verdict == "refuted" and (trace := find_stored_trace(row.id)):
