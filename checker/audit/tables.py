@@ -39,6 +39,7 @@ UNHANDLED = "received, not handled"
 """The `word` of a receive span whose message no span of its service handles, although others of its topic are."""
 UNUSABLE_BITS = {"time": 1, "destinations": 2, "partition": 4, "channel": 8, "group": 16, "status": 32}
 """The bit that is set in the column `unusable` if a line's value for this optional field cannot be used."""
+_UNUSABLE_LEGEND = ", ".join(f"{bit} {field}" for field, bit in UNUSABLE_BITS.items())
 MAX_DISPLAY_LENGTH = 60
 KIND_NAMES = ("other", "send", "deliver", "receive")
 MAX_NAME_LENGTH = 1000
@@ -66,7 +67,7 @@ EVENTS = pa.schema(
         _column("channel", pa.string(), "its topic or queue, with the partition; or null"),
         _column("name", pa.string(), "of a send: what to call the message in place of its id; or null"),
         _column("word", pa.string(), "the log's word for an event of kind 0 or 4, or the problem code for -1; or null"),
-        _column("unusable", pa.int8(), "optional fields whose values were unusable: 1 time, 2 destinations, summed"),
+        _column("unusable", pa.int8(), f"optional fields whose values were unusable, summed: {_UNUSABLE_LEGEND}"),
         _column("key", pa.string(), "the key of the message, such as an order id; or null"),
         _column("group", pa.string(), "the consumer group of a delivery; or null"),
         _column("service", pa.string(), "the service of which the process is a replica; or null"),
@@ -127,7 +128,7 @@ PARTS = pa.schema(
 EXECUTIONS = pa.schema(
     [
         EXECUTION_COLUMN,
-        _column("verdict", pa.string(), "synchronous, causal, fifo, none, or incomplete where nothing is violated"),
+        _column("verdict", pa.string(), "synchronous, causal, race, fifo, none, or incomplete if nothing is violated"),
         _column("processes", pa.int64(), "processes"),
         _column("events", pa.int64(), "events of the log"),
         _column("messages", pa.int64(), "messages with a send"),
