@@ -3,7 +3,9 @@
 The faults of these models begin where no test run reaches, so only the translation can catch them.
 """
 
+import io
 import logging
+import sys
 import textwrap
 from pathlib import Path
 from random import Random
@@ -12,6 +14,8 @@ import pytest
 
 from precede import prove
 from precede.checker.core.loading import load_model
+from precede.checker.prover.long_runs.model_code import ModelCode
+from precede.checker.prover.trusted.smt.solver import is_valid
 from precede.checker.prover.trusted.symexec.context import ignoring_bookkeeping
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
@@ -47,6 +51,10 @@ SEEN = "SEEN = []\n"
 ENUM = "import enum\nclass E(enum.Enum):\n A = 1\n"
 LOG = "import io, logging\nlog = logging.Logger('test')\nlog.addHandler(out := logging.StreamHandler(io.StringIO()))\n"
 TAG = "@dataclass(frozen=True)\nclass Tag:\n x: int\n def __repr__(self): SEEN.append(1); return 'tag'\n"
+ORDERED = "@dataclass(order=True)\nclass A: x: int\n"
+ATTRS = "import attrs, copy, functools\n@attrs.define(order=True)\nclass A: x: int\n"
+LESS = " def __le__(self, other): return False\n"
+SLOTS = "import copy\n@dataclass(frozen=True)\nclass Slots:\n __slots__ = ('x',)\n x: int\n"
 EFFECT = "which Python calls implicitly"
 REFUSED = [
     (f"{BOX} def __repr__(self): {GROWS} ''", "str([C()])", EFFECT),
@@ -98,6 +106,44 @@ REFUSED = [
     ("BIG = 10**400", "f'{t + BIG:.1f}'", "as a float"),
     ("BIG = 10**5000", "str({(i, BIG)})", "too large to be formatted"),
     ("import copy", "copy.copy({i: t}.keys())", "are copied"),
+    ("import copy", "for x in V: copy.deepcopy([{i: t}.values()])", "are copied"),
+    (SLOTS, "copy.deepcopy([Slots(t)])", "copying a Slots fails"),
+    (f"{ATTRS}@attrs.frozen(getstate_setstate=False)\nclass C: x: int", "copy.copy(C(t))", "copying a C fails"),
+    (f"{ATTRS}class B: y = 2\n@attrs.define\nclass C(B):\n def __attrs_post_init__(self): self.y = 1",
+     "copy.copy(C())", "loses an attribute"),
+    (f"{ORDERED}@dataclass\nclass C(A):\n{LESS}", "C(i) >= C(t)", "generated __ge__"),
+    (f"{ATTRS}@attrs.define\nclass C(A):\n{LESS}", "C(i) >= C(t)", "generated __ge__"),
+    (f"{ORDERED}del A.__lt__, A.__gt__", "A(i) < A(t)", "is used as a number"),
+    (f"{ATTRS}B = A\n@attrs.define(order=True)\nclass A: y: int\nA.__lt__ = B.__lt__", "A(i) < A(t)", ""),
+    (f"{ATTRS}@attrs.define\nclass C: y: int\nC.__init__ = A.__init__", "C(t)", "no plain attrs class"),
+    (f"{ATTRS}A.__attrs_post_init__ = lambda self: None", "A(t)", "no plain attrs class"),
+    (f"{ATTRS}class B: __slots__ = ('x',)\n@attrs.frozen(slots=False)\nclass C(B): x: int", "C(t)", "no plain attrs"),
+    (f"{ATTRS}@attrs.define\nclass C:\n @functools.cached_property\n def y(self): return 1", "C()", "__getattr__"),
+    (f"{ATTRS}@attrs.frozen\nclass C: x: int\nC.__hash__.__globals__['hash'] = None", "{C(t)}", "(__hash__|is hashed)"),
+    (f"{SEEN}{TAG}from collections import defaultdict\nF = list[Tag(1)]", "str(defaultdict(F))", "an object in it"),
+    (f"{ATTRS}{BOX} def __eq__(self, other): return 1 // 0\n"
+     "@attrs.define(order=True)\nclass B:\n x: int\n y: C = attrs.field(order=False)",
+     "sorted([(B(i, C()),), (B(j, C()),)])", "has __eq__"),
+    (f"{LOG}log.addHandler(None)", "log.info('')", "None in place of a Handler"),
+    (f"{LOG}log.addHandler(io.StringIO())", "log.info('')", "a StringIO in place of a Handler"),
+    (f"{LOG}log.addHandler([out])", "log.info('')", "a list in place of a Handler"),
+    (f"{LOG}log.addHandler(logging.Formatter())", "log.info('')", "a Formatter in place of a Handler"),
+    (f"{LOG}log.parent = out", "log.info('')", "a StreamHandler in place of a Logger"),
+    (f"{LOG}log.addFilter(logging.Filter(('a', 'b')))", "log.info('')", "may fail in a Filter"),
+    (f"{LOG}log.addFilter(f := logging.Filter('t'))\nf.nlen = 9", "log.info('')", "may fail in a Filter"),
+    *((f"{LOG}log.{x}", "log.info('')", "may fail in a Logger")
+      for x in ("handlers = out", "parent = log", "handle = 0")),
+    *((f"{LOG}out.{x}", "log.info('')", "may fail in a StreamHandler")
+      for x in ("lock = 1", "filters = 1", "emit = open")),
+    (f"{LOG}import sys, types\nout.stream = types.SimpleNamespace(write=sys.exit, flush=int)",
+     "log.info('')", "in place of a stream"),
+    (f"{LOG}class S(str):\n def __mod__(self, x): pass\nout.setFormatter(logging.Formatter(S('%(name)s')))",
+     "log.info('')", "code of the model in a S"),
+    (f"{BOX} __dict__ = property(lambda self: 1 // 0)", "C()", "computes its __dict__"),
+    ("import numpy as np\nfrom collections import Counter", "c = Counter({i: np.arange(n)[0] > 0}); c - c",
+     "is a count"),
+    ("", "print('-' * 40)", "write it out"),
+    ("", "type(Pair(i, t)).__name__", "write the name of the class"),
 ]  # fmt: skip
 
 
@@ -105,6 +151,14 @@ REFUSED = [
 def test_implicit_code_that_may_have_an_effect_is_refused(definitions, body, message):
     with pytest.raises(Unsupported, match=rf"line \d+: .*{message}"):
         compare_function(function_source(body, definitions), Random(0))
+
+
+@pytest.mark.parametrize(("name", "body"), [("stdout", "print(t)"), ("stderr", "logging.info('')")])
+def test_a_standard_stream_that_takes_no_text_is_refused(monkeypatch, name, body):
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, name, io.BytesIO())
+        with pytest.raises(Unsupported, match="no open text file"):
+            compare_function(function_source(body, "import logging"), Random(0))
 
 
 def test_the_formatter_that_pyspark_leaves_in_a_shared_handler_is_accepted(monkeypatch):
@@ -133,6 +187,17 @@ def test_a_handler_of_a_parent_logger_is_refused(monkeypatch):
     ("from enum import *\nA, B, C = IntEnum('A', 'X'), StrEnum('B', 'X'), Enum('C', 'X', type=str)",
      "print(A.X, B.X, C.X)"),
     ("", "L = [i, t]\nreturn (lambda a=L.pop(0), b=L.pop(0): a - b)()"),
+    (f"{ORDERED}@dataclass\nclass C(A):\n{LESS}", "return C(i) <= C(t)"),
+    (f"{BOX}{LESS}", "return C(i) >= C(t)"),
+    (f"{ATTRS}@attrs.frozen(order=True, cache_hash=True, str=True)\nclass C: x: int",
+     "return copy.deepcopy([A(t), C(t)])[1] < copy.copy(C(i)), C(i) in {C(t)}, A(i) != A(t)"),
+    ("import copy\n@dataclass(frozen=True, slots=True)\nclass C: x: int",
+     "return copy.deepcopy((C(t), Pair(i, t)))[0].x"),
+    (f"{LOG}out.setFormatter(logging.Formatter('{{message}}', style='{{'))\nout.terminator = ''\n"
+     "log.addFilter(logging.Filter('a'))\nlog.propagate = 0", "log.info('')"),
+    ("import numpy as np", "return len(sorted(np.arange(n), reverse=True))"),
+    ("import copy, numpy as np",
+     "A = np.zeros((n, n), int)\ncopy.copy(A if t >= 0 else None)[0][0] = 1\nreturn A.tolist()"),
     ("import typing", "def g(x: typing.Optional[Pair], y: list[int] | None): pass"),
 ])  # fmt: skip
 def test_implicit_code_without_effects_is_translated(definitions, body):
@@ -145,12 +210,16 @@ def test_an_error_in_a_formatter_is_an_obligation():
 
 
 LOGS_A_NUMBER = """\
-import logging
+import copy, logging
+from collections import defaultdict
+from dataclasses import dataclass
+import numpy as np
 from precede.models import Model, Packet, Step
 BIG = 10**2200
 class Node:
     def __init__(self, n):
         self.x, self.y, self.clock, self.seen, self.history = 1, 1, [0] * n, set(), []
+        self.last, self.counts = None, defaultdict(int)
 class M(Model):
     def start(self, me, n):
         return Node(n)
@@ -163,10 +232,10 @@ class M(Model):
 """
 
 
-def translate(update, logged):
+def translate(update, logged, definitions=""):
     body = textwrap.indent(f"{update}\nlogging.debug('%s', {logged})", " " * 8)
     with ignoring_bookkeeping():
-        translate_direct(load(LOGS_A_NUMBER.format(body)).M())
+        return translate_direct(load(LOGS_A_NUMBER.format(body) + definitions).M())
 
 
 @pytest.mark.parametrize(("update", "logged"), [
@@ -179,6 +248,10 @@ def translate(update, logged):
     ("s.seen.add(2 * max(s.seen, default=1))", "max(s.seen, default=0)"),
     ("s.clock[0] *= 3; s.history.append(s.clock[0])", "s.history"),
     ("box = [0]; s.history.append(box); box[0] = BIG * BIG", "s.history"),
+    ("d = defaultdict(int, {0: 1}); d[BIG * BIG]", "d"),
+    ("d = defaultdict(int, {0: 1}); d[BIG * BIG]", "max(d)"),
+    ("d = defaultdict(int, {0: 1}); d[BIG * BIG]; s.history.append(d)", "s.history"),
+    ("r = range(BIG * BIG, len(s.clock))", "r"),
     ("s.x = max(t * t for t in (*s.clock, s.x))", "s.x"),
 ])  # fmt: skip
 def test_a_number_that_may_outgrow_the_limit_of_str_is_not_formatted(update, logged):
@@ -197,3 +270,59 @@ def test_a_number_that_may_outgrow_the_limit_of_str_is_not_formatted(update, log
 ])  # fmt: skip
 def test_a_number_that_grows_by_additions_may_be_formatted(update, logged):
     translate(update, logged)
+
+
+def test_the_report_of_long_runs_leaves_out_a_constant_that_cannot_be_printed():
+    code = load("BIG, LATE = 10**5000, 10**6\ndef code(): return BIG + LATE").code
+    assert ModelCode([code]).constants == {10**6}
+
+
+LOUD = f"{SEEN}{ENUM} def __repr__(self): SEEN.append(1); return ''\n"
+ZERO = "z = np.zeros(len(s.clock), dtype=int)[0]\n"
+IN_A_MODEL = [
+    ("", "s.history.append({0: 1}.values())", "0", "items of a dict are stored; put list"),
+    ("", "s.last = ({0: 1}.keys(),)", "0", "items of a dict are stored"),
+    ("", "box = []; s.history.append(box); box.append({0: 1}.keys())", "0", ""),
+    ("", "s.history.append(np.array(s.clock)[1:])", "0", "a slice of an array is stored"),
+    (SLOTS, "s.last = Slots(0); copy.copy(s.last)", "0", "copying a Slots"),
+    (SLOTS, "box = [None]; s.last = box; box[0] = Slots(0); copy.deepcopy(s)", "0", ""),
+    ("log = logging.Logger('x')", "copy.deepcopy([log])", "0", "a logger is copied"),
+    (f"{SEEN}{TAG}", "s.counts[Tag(0)] += 1", "s.counts", "a global"),
+    (f"{SEEN}{TAG}", "box = []; s.history.append(box if s.clock[0] else ()); box.append(Tag(0))", "s.history", ""),
+    ("M.__repr__ = lambda self: 1 // 0", "box = [0]; s.history.append(box); box[0] = self", "s.history", ""),
+    (LOUD, "logging.info(s.counts); s.counts[E.A] += 1", "0", "a global"),
+    ("", f"{ZERO}sorted(s.clock, reverse=z > 0)", "0", "is the option reverse"),
+    ("", f"{ZERO}s.clock[:].sort(reverse=z > 0)", "0", "is the option reverse"),
+    ("", f"{ZERO}(z,) == ((0, 0), 1)", "0", "NumPy's, is compared with a tuple"),
+    ("", f"{ZERO}([z],) != ([[0, 0]], 1)", "0", "NumPy's, is compared with a list"),
+    # The body of the loop is first executed in the round in which the shapes are stable.
+    ("", "-(s.x > 0)\nfor t in s.seen: s.x = max(s.x, np.int64(t))\ns.seen.add(packet.control)\ns.x += 1",
+     "0", "NumPy's"),
+    ("", "", "self", "the model itself is formatted"),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize(("definitions", "update", "logged", "message"), IN_A_MODEL, ids=range(len(IN_A_MODEL)))
+def test_a_step_in_which_a_library_may_fail_is_refused(definitions, update, logged, message):
+    with pytest.raises(Unsupported, match=rf"line \d+: .*{message}"):
+        translate(update, logged, definitions)
+
+
+def test_a_statistic_is_tracked_if_reading_it_stores_a_key_that_cannot_be_printed():
+    model = translate("s.counts[Tag(0)]", "s.counts", f"{SEEN}{TAG}")
+    assert "state.counts" in model.translation.bookkeeping.used
+
+
+def test_a_key_that_was_only_read_is_formatted_too():
+    tag = "@dataclass(frozen=True)\nclass Tag:\n x: int\n def __repr__(self):\n  assert self.x == 0\n  return ''"
+    model = translate("d = defaultdict(int, {Tag(0): 1}); d[Tag(packet.control)]", "d", tag)
+    assert any("assert" in one.text and not is_valid(one.formula) for one in model.receive.obligations)
+
+
+@pytest.mark.parametrize(("definitions", "update", "logged"), [
+    (f"{ENUM} B = 2\n def __str__(self): return self.name", "s.counts[E.A] += 1; s.counts[E.B] += 1", "s.counts"),
+    ("log = logging.getLogger('x')", "s.history.append(tuple({0: 1}.values())); copy.deepcopy([s, log])", "s.history"),
+    (SLOTS, "s.history.append(Slots(0)); s.x += s.counts[packet.sender]", "(s.history, s.counts)"),
+])  # fmt: skip
+def test_a_statistic_may_be_copied_and_logged(definitions, update, logged):
+    translate(update, logged, definitions)

@@ -25,6 +25,8 @@ IMPLICIT = ("__init__", "__post_init__", "__call__", "__get__", "__set__", "_val
 """Members that Python uses although no code names them."""
 MAX_EXPONENT = 16
 """No run has more than 2**16 messages, so larger powers of two are of no use."""
+MAX_BITS = 2000
+"""A longer number is no count that a run could reach, and Python may refuse to print it (from 641 digits on)."""
 
 
 class ModelCode:
@@ -65,7 +67,8 @@ class ModelCode:
         self._seen[id(value)] = value
         parts: Iterable[object] = ()
         if isinstance(value, int) or (isinstance(value, float) and value.is_integer()):
-            self.constants.add(abs(int(value)))
+            if int(value).bit_length() <= MAX_BITS:
+                self.constants.add(abs(int(value)))
         elif isinstance(value, tuple | list | set | frozenset):
             parts = (*value, type(value))
         elif isinstance(value, dict):

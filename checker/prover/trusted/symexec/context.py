@@ -49,6 +49,8 @@ class Bookkeeping:
     """The untracked fields that hold a mutable object which the model can still change through another reference."""
     broken_by_writes: set[str] = field(default_factory=set)
     """The guarantees that some change of a tracked object breaks. That object may be in any `aliased` field."""
+    members: dict[tuple[str, str], None] = field(default_factory=dict)
+    """In order, the pairs of a field and a member of an Enum in it whose formatting may run code of the model."""
     hosts: set[type] = field(default_factory=set)
     """The classes of the objects that have an untracked field. Storing one in such a field may nest without bound."""
     multiplied: set[str] = field(default_factory=set)
@@ -74,7 +76,7 @@ def ignoring_bookkeeping() -> Iterator[Bookkeeping]:
 class Translation:
     """The facts that the evaluators of one model share.
 
-    Each method is executed at least twice, so it also sees the facts that a later method has added.
+    All methods are executed again until the `summary` stops changing, so each sees the facts that later code adds.
     """
 
     bookkeeping: Bookkeeping = field(default_factory=lambda: _bookkeeping.get(Bookkeeping(is_enabled=False)))
@@ -84,6 +86,8 @@ class Translation:
     look_alikes: set[type] = field(default_factory=set)
     """The classes that the model uses and that the formulas take for others: OrderedDict for dict, and NumPy's scalars
     for int and bool. The few operations that tell them apart are then refused."""
+    has_unregistered_logger: bool = False
+    """Whether the model has a logger that `logging.getLogger` does not return. Python cannot copy such a one."""
     magnitudes: Magnitudes = field(default_factory=Magnitudes)
     """The numbers that the model stores, and those that must not grow too large, as for `str`, which limits digits."""
     checked_caches: set[Any] = field(default_factory=set)
@@ -97,6 +101,11 @@ class Translation:
     def uses_arrays(self) -> bool:
         """Whether the model creates NumPy arrays."""
         return np.integer in self.look_alikes
+
+    def summary(self) -> object:
+        """Return the facts under which code that was executed earlier may have to be refused."""
+        fields = self.bookkeeping
+        return set(self.look_alikes), self.has_unregistered_logger, set(fields.aliased), set(fields.members)
 
     def next_serial(self, purpose: str) -> int:
         """Return 0, 1, 2 and so on for each purpose, to give new SMT functions distinct names."""

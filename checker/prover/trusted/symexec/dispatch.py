@@ -34,7 +34,7 @@ from .library.printing import call_logger_method
 from .operations.array_values import WHOLE, require_no_boolean, require_no_boolean_arithmetic
 from .operations.arrays import apply_ufunc, array_item, augment_items, call_array_method, set_array_item, slice_array
 from .operations.collection_methods import MUTATING_METHODS
-from .operations.dicts import dict_item, dict_with_item, with_all_keys
+from .operations.dicts import dict_item, dict_with_item, is_defaultdict, with_all_keys
 from .operations.formatting import call_string_method, format_tracked, format_with_percent
 from .operations.implicit_calls import call_operator, require_within
 from .operations.iteration import builtin_members, take_head
@@ -50,6 +50,7 @@ from .operations.untracked import (
     call_untracked_method,
     combine_untracked,
     format_untracked,
+    note_key_read,
     note_written,
     number_from,
     set_untracked_item,
@@ -65,7 +66,11 @@ def item(evaluator: Evaluator, value: Value, index: Value) -> Value:
         return array_item(evaluator, value, index)
     # A Counter gives 0 for a missing key, so the look-up cannot fail.
     if isinstance(value, Untracked) and value.kind is Counter:
-        return evaluator.call_method(value, "get", [index, smt.ZERO], {})
+        count = evaluator.call_method(value, "get", [index, smt.ZERO], {})
+        set_untracked_item(evaluator, value, index, smt.ZERO)  # it may be a defaultdict, which stores the key
+        return count
+    if is_defaultdict(value):
+        note_key_read(evaluator.translation, value, index)
     if sym.is_a(value, dict) or (isinstance(value, SymTuple) and is_dict_record(value.kind)):
         return dict_item(evaluator, value, index)
     if sym.is_a(value, *sym.SEQUENCES):

@@ -13,7 +13,7 @@ from enum import EnumType
 from typing import Any
 
 from .errors import Unsupported, UnsupportedWhile
-from .values import describe
+from .values import SymString, describe
 
 BUFFER_LOOP = (
     "keep the waiting packets in one list, and write `while ready := [p for p in pending if deliverable(p)]:` with "
@@ -99,8 +99,10 @@ def unsupported_attribute(owner: Any, name: str) -> Unsupported:
     what = f"the attribute {name} of {describe(owner)} is read"
     if name == "isEnabledFor":
         return Unsupported(what, "put only logging calls under `if log.isEnabledFor(...):`")
-    if isinstance(owner, str):
-        return Unsupported(what, "use strings only as fixed labels, and compare them with ==")
+    if isinstance(owner, SymString) and name == "value":
+        return Unsupported(what, "format the member of the Enum itself or its `name`, or compare it with other members")
+    if isinstance(owner, str | SymString):
+        return Unsupported(what, "use strings only as fixed labels, which you compare with == or format as they are")
     return Unsupported(
         what, ADVICE_BY_METHOD.get(name, "use the fields that __init__ sets, and the class's own methods")
     )

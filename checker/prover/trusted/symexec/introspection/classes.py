@@ -22,7 +22,8 @@ from abc import ABC, ABCMeta
 from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum, EnumType, IntEnum, StrEnum
 from functools import cache
-from types import FunctionType, MemberDescriptorType, SimpleNamespace, WrapperDescriptorType
+from itertools import product
+from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, SimpleNamespace, WrapperDescriptorType
 from typing import Any, Generic, Protocol, cast
 
 from precede.models import Model
@@ -35,10 +36,16 @@ from .declared_fields import (
     has_generated_order,
     is_attrs_class,
     is_frozen,
-    is_written_by_attrs,
 )
 from .definitions import find_definition
-from .provenance import find_module, is_attrs_method, is_dataclass_method, is_tuple_method, is_written_in_c
+from .provenance import (
+    find_module,
+    is_attrs_method,
+    is_dataclass_method,
+    is_tuple_method,
+    is_written_by_attrs,
+    is_written_in_c,
+)
 
 CACHED_FUNCTION = type(cache(len))
 """The type of a function under `functools.cache` or `lru_cache`."""
@@ -95,10 +102,7 @@ def is_generated(kind: type, name: str) -> bool:
     function = member.__func__ if type(member) in (staticmethod, classmethod) else member
     # attrs: `__repr__` and `__eq__` are compared with freshly generated ones. Others are recognised by their origin.
     if is_written_by_attrs(function):
-        if name in ("__repr__", "__eq__"):
-            return is_attrs_method(owner, name)
-        is_in_place = function.__qualname__.endswith(f"{owner.__name__}.{name}")  # and not copied from elsewhere
-        return is_attrs_class(owner) and (is_in_place or name not in (*FORMATTERS, "__hash__", *_OF_OBJECTS))
+        return is_attrs_method(owner, name)
     is_of_protocol = function is object.__init__ or find_module(function) == "typing"
     if is_of_protocol and name in ("__init__", "__subclasshook__") and hasattr(owner, "_is_protocol"):
         return True
@@ -266,6 +270,10 @@ def _check_names(kind: Any) -> None:
     """Raise Unsupported unless generated methods and `copy` find exactly the fields, and the class can be printed."""
     names = field_names(kind)
     require_ordinary_fields(kind.__name__, names)
+    # Python itself reads these entries, as `copy` reads `__dict__`. It does not call `__annotate__` in a step.
+    for base, name in product(kind.__mro__, sorted(_METADATA - {"__annotate__", "__annotate_func__"})):
+        if is_descriptor(member := vars(base).get(name)) and type(member) is not GetSetDescriptorType:
+            raise Unsupported(f"{kind.__name__} computes its {name}", "remove that definition")
     for name in (name for base in kind.__mro__ for name in _declared_fields(base) if name not in names):
         raise Unsupported(f"{kind.__name__} hides the field {name} of a base class", "keep it as a field")
     members = (one for base in kind.__mro__ for one in vars(base).values())
@@ -281,6 +289,8 @@ def _special_method_advice(name: str, member: Any) -> str:
     """Return what to write instead of a special method that is not translated."""
     if name == "__del__":
         return "remove it, and clean up in a method that the model calls by its name"
+    if name == "__getattr__" and is_written_by_attrs(member):
+        return "write @property in place of @cached_property, for which attrs adds that method"
     if getattr(member, "__module__", None) == "functools":
         return "remove @total_ordering, and define the comparisons that the model uses"
     return f"rename it to {name.strip('_')}, and call that method where Python called {name}"
@@ -298,10 +308,22 @@ def _check_attrs_class(kind: Any) -> None:
     has_setter = kind.__setattr__ is not object.__setattr__ and not is_frozen(kind)
     is_identity = is_frozen(kind) and kind.__eq__ is object.__eq__
     has_two_orders = has_generated_order(kind) and any(user_method(kind, name) for name in COMPARISONS.values())
-    if has_setter or is_identity or has_two_orders or not is_written_by_attrs(vars(kind).get("__init__")):
+    if has_setter or is_identity or has_two_orders or not _has_plain_attrs_constructor(kind):
         raise Unsupported(
             f"{kind.__name__} is no plain attrs class", "write @attrs.define or @attrs.frozen, without options"
         )
+
+
+def _has_plain_attrs_constructor(kind: Any) -> bool:
+    """Return whether attrs wrote `__init__` for the class as it is now, and each field can be read afterwards."""
+    if not is_attrs_method(kind, "__init__"):
+        return False
+    code = kind.__init__.__code__
+    # A frozen class without slots writes to `__dict__`. attrs overlooks that a slot of a plain base hides such a field.
+    plain_bases = [vars(base) for base in kind.__mro__ if "__attrs_attrs__" not in vars(base)]
+    has_slot = any(is_descriptor(base.get(name)) for base in plain_bases for name in _declared_fields(kind))
+    is_hidden = has_slot and "__dict__" in code.co_names
+    return not is_hidden and hasattr(kind, "__attrs_post_init__") == ("__attrs_post_init__" in code.co_names)
 
 
 def _check_dataclass(kind: Any) -> None:

@@ -14,10 +14,9 @@ from __future__ import annotations
 
 import dataclasses
 import sys
-from types import FunctionType
 from typing import Any, NamedTuple
 
-from .provenance import find_module, is_attrs_method, is_dataclass_method
+from .provenance import is_attrs_method, is_dataclass_method, is_written_by_attrs
 
 NO_DEFAULT = dataclasses.MISSING
 """Marks a field without a default, or without a factory."""
@@ -68,14 +67,6 @@ def _attrs_field(field: Any) -> DeclaredField:
     return DeclaredField(field.name, field.alias if field.init else None, default, factory, field.eq, field.order)
 
 
-def is_written_by_attrs(function: Any) -> bool:
-    """Return whether attrs has compiled this method, or defines it in its own module."""
-    if not isinstance(function, FunctionType):
-        return False
-    is_compiled = function.__code__.co_filename.startswith("<attrs generated")
-    return is_compiled or find_module(function) == "attr._make"
-
-
 def is_frozen(kind: Any) -> bool:
     """Return whether this is a frozen dataclass or attrs class."""
     if is_attrs_class(kind):
@@ -84,10 +75,9 @@ def is_frozen(kind: Any) -> bool:
 
 
 def has_generated_order(kind: Any) -> bool:
-    """Return whether `<` compares the fields that are `in_order`, as tuples."""
-    if is_attrs_class(kind):
-        return is_written_by_attrs(vars(kind).get("__lt__"))
-    return bool(getattr(getattr(kind, "__dataclass_params__", None), "order", False))
+    """Return whether `<`, `<=`, `>` and `>=` all compare the fields that are `in_order`, as tuples."""
+    is_generated = is_attrs_method if is_attrs_class(kind) else is_dataclass_method
+    return all(is_generated(kind, name) for name in ("__lt__", "__le__", "__gt__", "__ge__"))
 
 
 def has_generated_equality(kind: Any) -> bool:

@@ -14,21 +14,35 @@ import logging
 import re
 import sys
 import sysconfig
+import threading
 import time
-from collections.abc import Iterator
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from types import BuiltinMethodType, FunctionType, MethodType
+from types import BuiltinMethodType, FunctionType, MethodType, NoneType
 from typing import Any
 
 from ..errors import Unsupported
-from .classes import CACHED_FUNCTION
+from .classes import CACHED_FUNCTION, is_plain_enum
 from .provenance import find_module
 
 _ADVICE = "set that up in the application, and not in the file of the model"
 _STANDARD_LIBRARY = sysconfig.get_path("stdlib")
-_PARTS = ("handlers", "filters", "formatter", "_style", "stream", "parent")
-"""The attributes by which a logger or a handler refers to the objects that it calls."""
+_FLAG = (bool, int, NoneType)
+_SETTINGS: dict[type, dict[str, tuple[type, ...]]] = {
+    logging.Logger: {
+        "name": (str,), "level": (int,), "propagate": _FLAG, "disabled": _FLAG, "handlers": (list,), "filters": (list,),
+        "_cache": (dict,),
+    },
+    logging.Handler: {"level": (int,), "filters": (list,), "lock": (NoneType, type(threading.RLock()))},
+    logging.Filter: {"name": (str,), "nlen": (int,)},
+    logging.Formatter: {},
+    logging.PercentStyle: {"_fmt": (str,)},
+}  # fmt: skip
+"""The *roles* of parts, each given by its base class, with the exact types of the settings that `logging` relies on.
+
+An error in a logger, a filter or one of these settings reaches the model. One in a formatter or a stream does not."""
+_PLAIN_TYPES = (NoneType, bool, int, float, str, list, dict)
 _KNOWN_CLASSES = {
     "logging": (
         "Logger", "RootLogger", "Filter", "NullHandler", "StreamHandler", "FileHandler", "_StderrHandler", "Formatter",
@@ -44,73 +58,140 @@ _KNOWN_CLASSES = {
     "pyspark.logger.logger": ("JSONFormatter",),
 }  # fmt: skip
 """The accepted classes of all parts but streams, by their modules."""
-_KNOWN_FUNCTIONS = (open, time.gmtime, time.localtime)
-"""The functions that a file handler or a formatter may have among its settings."""
+_KNOWN_FUNCTIONS = {"_builtin_open": (open,), "converter": (time.gmtime, time.localtime)}
+"""The functions that a file handler or a formatter may have as a setting, by the name of that setting."""
 _KNOWN_ADVICE = f"use a StreamHandler or an open FileHandler, with a Formatter without defaults; or {_ADVICE}"
 
 
-def require_plain_logger(logger: logging.Logger) -> None:
-    """Raise Unsupported if a call such as `logger.debug(...)` may run code of the user."""
+def require_plain_logger(logger: object) -> None:
+    """Raise Unsupported if a call such as `logger.debug(...)` may run code of the user, or raise an error."""
     if logging.getLogRecordFactory() is not logging.LogRecord or _has_own_code(logging.LogRecord):
         raise Unsupported("logging runs code of the model in the factory of its records", _ADVICE)
-    # Without handlers, logging falls back on `lastResort` and the default formatter. It reports its errors to stderr.
-    parts = list(_find_parts([logger, logging.lastResort, logging.Formatter(), sys.stderr]))
-    streams = [sys.stderr, *(_attributes(part).get("stream") for part in parts)]
-    for part in parts:
-        has_other_filter = any(type(one) is not logging.Filter for one in _attributes(part).get("filters", ()))
-        if has_other_filter or _has_own_code(part):
-            what = "a filter" if has_other_filter else f"a {type(part).__name__}"
-            raise Unsupported(f"logging runs code of the model in {what}", _ADVICE)
-        is_stream = any(part is one for one in streams) and not isinstance(part, logging.Filterer | logging.Formatter)
-        if not is_stream and not _is_known(part):
-            what = "the format of a Formatter" if isinstance(part, logging.PercentStyle) else f"a {type(part).__name__}"
-            raise Unsupported(f"logging may fail in {what}, or run code of the model there", _KNOWN_ADVICE)
+    if any(type(name) is not str for name in logging.getLevelNamesMapping()):
+        raise Unsupported("the name of a log level is no string", "pass a string to addLevelName")
+    _require_working_stream("logging", sys.stderr)  # a handler reports its errors there
+    _require_formatter(vars(logging)["_defaultFormatter"])
+    if logging.lastResort is not None:
+        _require_handler(logging.lastResort)
+    chain: list[Any] = [logger]
+    for one in chain:
+        _require_part(one, logging.Logger)
+        for handler in one.handlers:
+            _require_handler(handler)
+        parent = getattr(one, "parent", one)
+        if type(one.manager) is not logging.Manager or any(parent is x for x in chain):
+            raise _failing_part(one)
+        if parent is not None:
+            chain.append(parent)
 
 
 def require_plain_named_logger(name: object) -> None:
     """Like `require_plain_logger`, for the result of `getLogger(name)`. Unless the name is a `str`, it may be any."""
-    if _has_own_code(logging.root.manager.loggerClass or logging.getLoggerClass()):
+    kind = logging.root.manager.loggerClass or logging.getLoggerClass()
+    if _has_own_code(kind) or not _is_installed(kind):
         raise Unsupported("logging runs code of the model in the class of its loggers", _ADVICE)
     require_plain_logger(logging.root)
     for known, logger in list(logging.root.manager.loggerDict.items()):
-        if isinstance(logger, logging.Logger) and (type(name) is not str or f"{name}.".startswith(f"{known}.")):
+        if type(logger) is not logging.PlaceHolder and (type(name) is not str or f"{name}.".startswith(f"{known}.")):
             require_plain_logger(logger)
 
 
 def require_plain_output() -> None:
-    """Raise Unsupported if `print` may run code of the user."""
-    if _has_own_code(sys.stdout) or _has_own_code(sys.stderr):
-        raise Unsupported("print runs code of the model, which has replaced sys.stdout or sys.stderr", _ADVICE)
+    """Raise Unsupported if `print` may run code of the user, or raise an error."""
+    for stream in (sys.stdout, sys.stderr):
+        _require_working_stream("print", stream)
 
 
-def _is_known(part: object) -> bool:
-    """Return whether this logger, handler, filter or formatter has an accepted class, and only plain settings."""
+def _require_working_stream(user: str, stream: Any) -> None:
+    """Raise Unsupported unless sys.stdout or sys.stderr accepts text. `user` is "print" or "logging"."""
+    if _has_own_code(stream):
+        raise Unsupported(f"{user} runs code of the model, which has replaced sys.stdout or sys.stderr", _ADVICE)
+    if stream is None:  # Python then writes nothing
+        return
+    with suppress(AttributeError, TypeError, ValueError):  # as for a closed, a binary or a read-only file
+        if _is_stream(stream):
+            stream.write("")
+            return
+    raise Unsupported(f"{user} may fail, since sys.stdout or sys.stderr is no open text file", _ADVICE)
+
+
+def _is_stream(stream: object) -> bool:
+    """Return whether `write` and `flush` are methods of a file, or are written in Python."""
+    methods = [getattr(stream, name, None) for name in ("write", "flush")]
+    return not isinstance(stream, type) and all(
+        isinstance(one, FunctionType | MethodType) or isinstance(getattr(one, "__self__", None), io.IOBase)
+        for one in methods
+    )
+
+
+def _require_handler(handler: Any) -> None:
+    """Raise Unsupported unless this is an accepted handler, with an accepted formatter and stream."""
+    _require_part(handler, logging.Handler)
+    if (formatter := vars(handler).get("formatter")) is not None:
+        _require_formatter(formatter)
+    stream = vars(handler).get("stream")
+    if stream is None and isinstance(handler, logging.FileHandler):  # an error in opening the file is not caught
+        raise _failing_part(handler)
+    if stream is not None and not _is_stream(stream):
+        raise Unsupported(f"logging has {_describe(stream)} in place of a stream", _KNOWN_ADVICE)
+
+
+def _require_formatter(formatter: Any) -> None:
+    """Raise Unsupported unless this is an accepted formatter, whose format shows only the fields of a record."""
+    _require_part(formatter, logging.Formatter)
+    _require_part(style := vars(formatter).get("_style"), logging.PercentStyle)
+    settings = vars(style)
+    reads_arguments = type(style) is logging.StrFormatStyle and re.search(
+        r"\{\w*[.\[]", settings["_fmt"]
+    )  # {args[0].x}
+    if reads_arguments or settings.get("_defaults"):
+        raise _failing_part(style)
+
+
+def _require_part(part: Any, role: type) -> None:
+    """Raise Unsupported unless the part has an accepted class for this role, and only plain settings and filters."""
     kind, settings = type(part), _attributes(part)
-    if kind.__name__ not in _KNOWN_CLASSES.get(find_module(kind), ()):
-        return False
-    if any(callable(one) and not any(one is x for x in _KNOWN_FUNCTIONS) for one in settings.values()):
-        return False
-    if isinstance(part, logging.FileHandler) and part.stream is None:  # an error in opening the file is not caught
-        return False
-    reads_arguments = kind is logging.StrFormatStyle and re.search(r"\{\w*[.\[]", settings["_fmt"])  # "{args[0].x}"
-    return not reads_arguments and not settings.get("_defaults") and isinstance(settings.get("level", 0), int)
+    if not issubclass(kind, role):
+        raise Unsupported(f"logging has {_describe(part)} in place of a {role.__name__}", _KNOWN_ADVICE)
+    for one in (part, *(x for x in settings.values() if type(x) not in _PLAIN_TYPES)):
+        if _has_own_code(one):
+            raise Unsupported(f"logging runs code of the model in {_describe(one)}", _ADVICE)
+    if kind.__name__ not in _KNOWN_CLASSES.get(find_module(kind), ()) or not _has_plain_settings(part, role):
+        raise _failing_part(part)
+    for one in settings["filters"] if issubclass(role, logging.Filterer) else ():
+        if type(one) is not logging.Filter:
+            raise Unsupported("logging runs code of the model in a filter", _ADVICE)
+        _require_part(one, logging.Filter)
+
+
+def _has_plain_settings(part: Any, role: type) -> bool:
+    """Return whether the part has the `_SETTINGS` of its role, and no other setting is called or hides a method."""
+    settings = vars(part)
+    for name, types in _SETTINGS[role].items():
+        kind = type(settings.get(name, ...))
+        if (int if is_plain_enum(kind) and issubclass(kind, int) else kind) not in types:
+            return False
+    for name, value in settings.items():
+        is_called = callable(value) or callable(getattr(type(part), name, None))
+        if is_called and not any(value is one for one in _KNOWN_FUNCTIONS.get(name, ())):
+            return False
+    return role is not logging.Filter or part.nlen == len(part.name)
+
+
+def _failing_part(part: object) -> Unsupported:
+    what = "the format of a Formatter" if isinstance(part, logging.PercentStyle) else _describe(part)
+    return Unsupported(f"logging may fail in {what}, or run code of the model there", _KNOWN_ADVICE)
+
+
+def _describe(part: object) -> str:
+    if isinstance(part, type):
+        return f"the class {part.__name__}"
+    return "None" if part is None else f"a {type(part).__name__}"
 
 
 def _attributes(part: object) -> dict[str, Any]:
     """Return the attributes of an instance; none for a class."""
     return {} if isinstance(part, type) else getattr(part, "__dict__", {})
-
-
-def _find_parts(todo: list[Any]) -> Iterator[object]:
-    """Yield these objects, and the loggers, handlers, filters, formatters and streams to which they lead."""
-    seen = set()
-    while todo:
-        if type(part := todo.pop()) is list:
-            todo += part
-        elif part is not None and id(part) not in seen:
-            seen.add(id(part))
-            yield part
-            todo += map(_attributes(part).get, _PARTS)
 
 
 def _has_own_code(part: object) -> bool:
@@ -140,9 +221,9 @@ def _is_own_code(member: object) -> bool:
     return isinstance(member, partial) or (isinstance(call, FunctionType) and not _is_installed(call))
 
 
-def _is_installed(function: FunctionType) -> bool:
-    """Return whether the function belongs to the standard library, to an installed package, or to precede."""
-    module = find_module(function)
+def _is_installed(definition: FunctionType | type) -> bool:
+    """Return whether a function or class belongs to the standard library, to an installed package, or to precede."""
+    module = find_module(definition)
     file = str(getattr(getattr(sys.modules.get(module), "__spec__", None), "origin", ""))
     return (
         file == "frozen"

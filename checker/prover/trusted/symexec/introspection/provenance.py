@@ -12,9 +12,12 @@ identity, so it is compared with the one that its library generates for a new cl
 
 from __future__ import annotations
 
+import builtins
 import collections
 import dataclasses
+import dis
 import sys
+from collections.abc import Iterable
 from functools import cache
 from types import FunctionType
 from typing import Any
@@ -60,14 +63,55 @@ def is_dataclass_method(owner: Any, name: str) -> bool:
         return False
     if name == "__repr__":  # so far, only its guard against recursion was compared
         return _have_same_code(_closure(function).get("user_function"), _closure(expected)["user_function"])
-    return name != "__hash__" or "hash" not in function.__globals__  # it looks up `hash` in the user's module
+    return not _has_shadowed_builtin(function)
+
+
+def is_written_by_attrs(function: Any) -> bool:
+    """Return whether attrs has compiled this function, or defines it in its own module."""
+    if not isinstance(function, FunctionType):
+        return False
+    is_compiled = function.__code__.co_filename.startswith("<attrs generated")
+    return is_compiled or find_module(function) == "attr._make"
 
 
 def is_attrs_method(owner: Any, name: str) -> bool:
-    """Return whether this `__repr__` or `__eq__` of the class is the one that attrs writes for its fields."""
-    if "__attrs_attrs__" not in vars(owner):
+    """Return whether attrs wrote this method for the fields of the class, and it is one whose effect is known.
+
+    Any other is not, such as the `__getattr__` that attrs adds for a `cached_property`.
+    """
+    function, fields = _own_function(owner, name), vars(owner).get("__attrs_attrs__")
+    if fields is None or not is_written_by_attrs(function) or _has_shadowed_builtin(function):
         return False
-    return _have_same_code(_own_function(owner, name), _own_function(_attrs_twin(owner), name))
+    written_as = function.__code__.co_name
+    match name:
+        case "__repr__" | "__eq__":
+            return _have_same_code(function, _own_function(_attrs_twin(owner), name))
+        case "__init__":
+            assigned = [one for one in fields if one.init or one.default is not sys.modules["attr"].NOTHING]
+            return written_as == name and _are_same(function.__globals__.get("attr_dict", {}).values(), assigned)
+        case "__lt__" | "__le__" | "__gt__" | "__ge__" if written_as == name:
+            compared = _closure(_closure(function)["attrs_to_tuple"])["attrs"]
+            return _are_same(compared, [one for one in fields if one.order])
+        case "__hash__" | "__str__":
+            return written_as == name and function.__qualname__ == f"{owner.__qualname__}.{name}"
+        case "__ne__":
+            return written_as == name
+        case "__setattr__":
+            return written_as in (name, "_frozen_setattrs")
+    # `copies.survives_copying` tries out the first two. No translated code calls the others.
+    return name in ("__getstate__", "__setstate__", "__delattr__", "__replace__", "__attrs_init__")
+
+
+def _are_same(a: Iterable[object], b: Iterable[object]) -> bool:
+    return list(map(id, a)) == list(map(id, b))
+
+
+def _has_shadowed_builtin(function: FunctionType) -> bool:
+    """Return whether a generated method reads a name such as `hash` to which the user's module gives another value."""
+    real, names = vars(builtins), function.__globals__
+    shadowed = {x for x in function.__code__.co_names if x in real and names.get(x, real[x]) is not real[x]}
+    steps = dis.get_instructions(function) if shadowed else ()
+    return any(one.opname == "LOAD_GLOBAL" and one.argval in shadowed for one in steps)
 
 
 @cache

@@ -14,6 +14,8 @@ n is the number of processes; `[0] * (n + 1)` is called *padded*. A call with no
 from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict
+from types import GenericAlias
+from typing import get_args
 
 from ...smt import terms as smt
 from ...smt.terms import Term
@@ -51,11 +53,20 @@ def make_counter(evaluator: Evaluator, source: Value = EMPTY_TUPLE, /) -> SymCol
     return sym.with_default(to_dict(evaluator, source), COUNTER)
 
 
+def _names_only_classes(alias: object) -> bool:
+    """Return whether a type such as `dict[int, list[int]]` has no object in it, which formatting would show."""
+    if arguments := get_args(alias):
+        return all(map(_names_only_classes, arguments))
+    return isinstance(alias, type) or alias is ... or type(alias) is str
+
+
 def make_defaultdict(evaluator: Evaluator, factory: Value, source: Value = EMPTY_TUPLE, /) -> SymCollection:
     """Evaluate `defaultdict(factory, source)`. The factory must give a constant that is empty or all zero.
 
     Python calls the factory for each missing key. Here it is called once, and a `Default` takes its place afterwards.
     """
+    if type(factory) is GenericAlias and not _names_only_classes(factory):
+        raise Unsupported("the factory of a defaultdict is a type with an object in it", "leave out its brackets")
     value = evaluator.call(factory, [], {})
     default = _guess_default(value)
 

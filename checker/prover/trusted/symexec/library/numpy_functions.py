@@ -209,5 +209,3 @@ def require_no_numpy_booleans(
     if function is range or function is enumerate:
         for number in (*args, *keywords.values()):
             require_no_boolean(evaluator, number, f"an argument of {function.__name__}")
-    if function is sorted and keywords.get("reverse") not in (smt.TRUE, smt.FALSE):
-        require_no_boolean(evaluator, keywords.get("reverse"), "the option reverse")

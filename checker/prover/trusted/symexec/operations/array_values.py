@@ -144,11 +144,11 @@ def item_like(evaluator: Evaluator, array: SymCollection, template: SymCollectio
     raise Unsupported("two arrays may differ in length", "select the same positions of both, or use whole arrays")
 
 
-def require_no_boolean(evaluator: Evaluator, value: Value, use: str) -> None:
+def require_no_boolean(evaluator: Evaluator, value: Value, use: str, advice: str = "put int(...) around it") -> None:
     """Refuse a Boolean in a model with arrays, for a `use` in which NumPy's do not behave as 0 and 1."""
     value = value.value if isinstance(value, sym.Maybe) else value
     if evaluator.translation.uses_arrays and isinstance(value, Term) and value.sort == smt.BOOL:
-        raise Unsupported(f"a Boolean, which may be NumPy's, is {use}", "put int(...) around it")
+        raise Unsupported(f"a Boolean, which may be NumPy's, is {use}", advice)
 
 
 def to_index(evaluator: Evaluator, value: Value, use: str) -> Term:

@@ -13,26 +13,24 @@ A copy for which that would not be exact raises Unsupported, so that the model i
 from __future__ import annotations
 
 from .. import values as sym
+from ..context import Translation
 from ..errors import Unsupported
 from ..evaluator import Evaluator
-from ..values import Value
-from ..values.heap import Sharing, find_sites, forget_origins
-from ..values.preconditions import require_data
+from ..values import Value, components
+from ..values.heap import Sharing, forget_origins
+from ..values.preconditions import is_data, unsupported_part
 from .array_values import map_array
 from .dicts import default_value, is_defaultdict
-from .untracked import require_shallow
+from .untracked import is_copyable, require_copyable_contents, require_shallow
 
 
 def shallow_copy(evaluator: Evaluator, value: Value, /) -> Value:
     """Evaluate `copy.copy(value)`."""
+    value = evaluator.unwrap(value)
     if sym.is_array(value):
         # NumPy copies the rows of a matrix too.
         return map_array(value, lambda x: x)
-    value = evaluator.unwrap(value)
-    require_data(value, "copied")
-    # These two classes mark the views of a dict, which Python cannot copy.
-    if sym.is_a(value, object, sym.Keys):
-        raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
+    _require_copyable(evaluator.translation, value)
     # Merely reading a key adds a value, such as an empty list, that the formulas do not record. The copy would share
     # it.
     if is_defaultdict(value) and sym.is_mutable(default_value(value.default)):
@@ -44,14 +42,27 @@ def deep_copy(evaluator: Evaluator, value: Value, /) -> Value:
     """Evaluate `copy.deepcopy(value)`. Parts that share an object do so in the copy too."""
     if sym.is_array(value):  # the copy of a view is an array of its own
         return shallow_copy(evaluator, value)
-    require_data(value, "copied")
+    for part in components(value):
+        _require_copyable(evaluator.translation, part)
     # `deepcopy` is recursive, so a field that the formulas leave out must not nest deeper with each step.
     require_shallow(evaluator.translation, value)
-    # Look for the view of a dict anywhere in the value. Unlike the view of an array, it has immutable contents.
-    if any(site.is_view and not sym.is_mutable(*site.initial.values()) for site in find_sites(value)):
-        raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
     _, line = evaluator.location
     name = f"the copy from line {line}"
     # `widen` finds the parts that may be one object, as in `[row] * n`. They are marked as shared in the copy, so that
     # changing them is refused. `overlaps=False` says that the copy shares nothing with the original.
     return evaluator.track(forget_origins(value), Sharing().widen({name: value}, evaluator.path, overlaps=False), name)
+
+
+def _require_copyable(translation: Translation, part: Value) -> None:
+    """Raise Unsupported unless Python copies this part of a value, apart from the parts inside it, without loss."""
+    if isinstance(part, sym.Untracked):
+        require_copyable_contents(translation, part)
+    elif is_copyable(translation, part):
+        return
+    elif part is sym.LOGGER:
+        raise Unsupported("a logger is copied, which may not be from getLogger", "create it with logging.getLogger")
+    elif is_data(part):
+        what = f"copying {sym.describe(part)} fails in Python, or loses an attribute"
+        raise Unsupported(what, "declare each attribute as a field, and leave out __slots__ and getstate_setstate")
+    else:
+        raise unsupported_part(part, "copied")

@@ -30,7 +30,7 @@ from ..values import EnumWord, SymCollection, SymString, SymTuple, Value, compon
 from ..values.constants import to_symbolic
 from ..values.preconditions import is_number, is_string, require_data
 from ..values.scopes import CAUGHT_ERROR, Slice, StarArgument
-from .dicts import is_counter
+from .dicts import is_counter, is_defaultdict, with_all_keys
 from .implicit_calls import call_implicitly, require_within
 from .iteration import iterate, map_items
 from .records import STEP_NAME
@@ -70,10 +70,39 @@ def format_tracked(evaluator: Evaluator, values: list[Value]) -> sym.FormattedSt
 
 def _format_collection(evaluator: Evaluator, items: SymCollection) -> None:
     """Check the formatting of each item of a collection."""
-    if not is_plainly_formatted(items):
+    if not _is_plainly_formatted(items):
         what = f"formatting {sym.describe(items)} may run code of the model"
         raise Unsupported(what, "format a plain list or dict with its items")
+    if has_hidden_numbers(items):
+        require_within(evaluator, magnitudes.stored_at(magnitudes.KEYS), magnitudes.text_limit())
+    # The keys that reading has added to a defaultdict have the classes of its other keys, but any contents.
+    keys = map(sym.key_of, sym.direct_parts(items)) if is_defaultdict(items) else ()
+    if not all(is_printable(part) for key in keys for part in components(key)):
+        items = with_all_keys(evaluator, items)
     map_items(evaluator, items, lambda item: evaluator.format_values([item]))
+
+
+def has_hidden_numbers(value: Value) -> bool:
+    """Return whether a value shows numbers beyond its known items: the ends of a range, or keys that were only read."""
+    return is_defaultdict(value) or sym.is_a(value, range)
+
+
+def is_printable(part: Value) -> bool:
+    """Return whether formatting this part of a value, apart from the parts inside it, runs no code of the model."""
+    if isinstance(part, str | SymString):
+        members = [word.member for word in possible_words(part) if isinstance(word, EnumWord)]
+        return all(_is_printable_constant(one.value) and not has_own_formatting(type(one)) for one in members)
+    if isinstance(part, SymTuple):
+        return not has_own_formatting(part.kind)
+    if isinstance(part, SymCollection):
+        return _is_plainly_formatted(part)
+    return part is None or part is sym.LOGGER or is_number(part) or isinstance(part, sym.Maybe | sym.FormattedString)
+
+
+def _is_printable_constant(value: object) -> bool:
+    if type(value) is int:
+        return abs(value) <= magnitudes.text_limit().largest
+    return type(value) is str and value.isprintable()
 
 
 def _format_record(evaluator: Evaluator, record: SymTuple) -> None:
@@ -115,7 +144,7 @@ def _run_formatters(evaluator: Evaluator, kind: type, value: Value) -> None:
             raise Unsupported(f"{what} returns no string", "return one")
 
 
-def is_plainly_formatted(items: SymCollection) -> bool:
+def _is_plainly_formatted(items: SymCollection) -> bool:
     """Return whether formatting a collection only formats its items. A Counter sorts them, and NumPy has options."""
     if is_counter(items):
         return all(isinstance(sym.value_of(branch.item), Term) for branch in items.branches)

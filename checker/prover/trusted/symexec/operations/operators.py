@@ -25,6 +25,7 @@ from ..introspection.classes import is_dict_record
 from ..rewrite_advice import operator_advice
 from ..values import SETS, Branch, EnumWord, SymCollection, SymTuple, Value
 from ..values.preconditions import order_key, require_data, require_hashable, require_one_type
+from .array_values import require_no_boolean
 from .dicts import is_counter, is_defaultdict, merge_dicts, to_dict
 from .iteration import iterate, to_set
 from .sequences import add_sequences, repeat_sequence
@@ -111,6 +112,8 @@ def _combine_dicts(evaluator: Evaluator, op: type[ast.operator], a: SymCollectio
 def _combine_counters(evaluator: Evaluator, op: str, a: SymCollection, b: SymCollection) -> SymCollection:
     """Apply the arithmetic operation to the two counts of each key, and keep the positive results."""
     require_one_type(to_set(evaluator, a), to_set(evaluator, b))
+    for entry in (*sym.direct_parts(a), *sym.direct_parts(b)):
+        require_no_boolean(evaluator, sym.value_of(entry), "a count")
     keys, found = iterate(evaluator, evaluator.binary(ast.BitOr, to_set(evaluator, a), to_set(evaluator, b))), []
     for bound, test, key, _ in sym.branches(keys):
         count = smt.arithmetic(op, *(sym.to_int(evaluator.item(x, key)) for x in (a, b)))

@@ -171,6 +171,8 @@ def add_sequences(evaluator: Evaluator, a: Value, b: Value) -> Value:
 def repeat_sequence(row: Value, times: Value) -> SymCollection:
     """Evaluate `[item] * processes` or `[item] * (processes + 1)`. Raises Unsupported for another repetition."""
     is_single = isinstance(row, SymTuple) and row.kind in (tuple, list) and len(row.items) == 1
+    if isinstance(row, str):
+        raise Unsupported("a string is repeated", "write it out in full")
     if not is_single or (times is not smt.PROCESS_COUNT and times is not smt.plus(smt.PROCESS_COUNT, 1)):
         raise Unsupported("this repetition has not one item for each process", "write [0] * processes, or use a dict")
     (item,) = row.items

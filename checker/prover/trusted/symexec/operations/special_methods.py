@@ -26,6 +26,7 @@ from .. import values as sym
 from ..errors import Unsupported
 from ..evaluator import Evaluator
 from ..introspection.classes import COMPARISONS, field_names, user_method
+from ..introspection.declared_fields import declares_fields, has_generated_order
 from ..values import SymTuple, Value
 from ..values.scopes import OneShotIterator
 from .array_values import to_index
@@ -87,6 +88,12 @@ def compare_operands(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Val
                 if not isinstance(result, Term) or result.sort != smt.BOOL:
                     raise Unsupported(f"{method.__name__} returns {sym.describe(result)}", "return True or False")
                 return result
+            # Only the method of `object` passes the question on. A generated one answers it, also if it is inherited.
+            if which in reflected and getattr(a.kind, COMPARISONS[which]) is not getattr(object, COMPARISONS[which]):
+                if declares_fields(a.kind) and not has_generated_order(a.kind):
+                    what = f"{a.kind.__name__} has a generated {COMPARISONS[which]}, but no order=True of its own"
+                    raise Unsupported(what, "give the class order=True, or define all its comparisons yourself")
+                break
     return evaluator.compare(op, a, b)
 
 

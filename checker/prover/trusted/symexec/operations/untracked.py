@@ -11,7 +11,8 @@ field *tracked*, that is, in the formulas. So a field that stays untracked canno
 
 Some operations cannot fail only under a *guarantee* about the contents. `counts.get(k, 0) + 1` needs that all values
 are numbers, and printing needs that no item has formatting code of its own. Printing and deep copies are recursive, so
-they need a bounded nesting. A field is tracked if some code needs a guarantee that other code breaks.
+they need a bounded nesting. precede itself copies each state, so no field may hold a view such as `d.keys()`. A field
+is tracked if some code needs a guarantee that other code breaks.
 
 `translation.bookkeeping` collects these facts for the whole model. `translation.magnitudes` bounds how large numbers
 can grow, because formatting a huge one raises an error; all untracked numbers share its entry UNTRACKED.
@@ -21,18 +22,20 @@ from __future__ import annotations
 
 import ast
 from collections import Counter, deque
+from itertools import product
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import magnitudes
 from .. import values as sym
 from ..context import Translation
-from ..errors import FieldIsUsed
+from ..errors import FieldIsUsed, Unsupported
 from ..evaluator import Evaluator
-from ..introspection.classes import field_names, has_own_formatting
+from ..introspection.classes import field_names
+from ..introspection.copies import survives_copying
 from ..values import SymCollection, SymTuple, Untracked, Value, components
-from ..values.preconditions import is_number, require_data, require_hashable
-from .formatting import is_plainly_formatted
+from ..values.preconditions import is_data, is_number, require_hashable, unsupported_part
+from .formatting import has_hidden_numbers, is_printable
 from .implicit_calls import require_within
 from .iteration import iterate, to_set
 
@@ -40,6 +43,7 @@ _IMMUTABLE = (int, object, tuple, frozenset)
 """The kinds of untracked values whose replacement by a tracked value can share no object with it."""
 _ONLY_NUMBERS, _PRINTABLE = "all values are numbers", "formatting runs no code of the model"
 _SHALLOW = "the nesting is bounded"
+_COPYABLE, _NO_VIEW = "`copy` keeps all parts", "no part is a view of a dict"
 
 
 def call_untracked_method(
@@ -109,35 +113,54 @@ def _combine_numbers(translation: Translation, op: type[ast.operator], a: Value,
 
 
 def _note_stored(translation: Translation, target: Untracked, item: Value) -> None:
-    """Record that an untracked value now holds this item, which must be plain data or a formatted string."""
-    translation.magnitudes.note_stored(magnitudes.UNTRACKED, *components(item))
+    """Record that an untracked value now holds this item. Raises Unsupported unless it is data or a text."""
+    _note_numbers(translation, item)
     for part in components(item):
-        if not isinstance(part, sym.FormattedString | SymTuple | SymCollection | sym.Maybe) and not is_number(part):
-            require_data(part, "stored")
-        if not is_printable(part):
+        if not (is_data(part) or is_number(part) or isinstance(part, sym.FormattedString)):
+            raise unsupported_part(part, "stored")
+        if isinstance(part, str | sym.SymString) and target.fields:
+            # A member of an Enum is a constant, so `format_untracked` can still execute its own `__str__`.
+            words = [word for word in sym.possible_words(part) if not is_printable(word)]
+            translation.bookkeeping.members |= dict.fromkeys(product(sorted(target.fields), words))
+        elif not is_printable(part):
             _note_guarantee(translation, target, breaks=_PRINTABLE)
-        # An object that already has an identity (`origins`) can be changed later through another reference.
-        if sym.is_mutable(part) and sym.origins_of(part):
+        if not is_copyable(translation, part):
+            _note_guarantee(translation, target, breaks=_COPYABLE)
+        if sym.origins_of(part):  # it is an object that code can change
             _note_alias(translation, target)
-            # An object of these classes has untracked fields itself, so a chain of them can grow with each step.
-            if part.kind in translation.bookkeeping.hosts:
+            if part.kind in translation.bookkeeping.hosts:  # it may join the state, and then store the next one
                 _note_guarantee(translation, target, breaks=_SHALLOW)
+    _require_no_array_view(item)
 
 
-def is_printable(part: Value) -> bool:
-    """Return whether formatting this part of a value, apart from the parts inside it, runs no code of the model."""
-    if isinstance(part, str | sym.SymString):
-        members = [word.member for word in sym.possible_words(part) if isinstance(word, sym.EnumWord)]
-        return all(_is_printable_constant(one.value) and not has_own_formatting(type(one)) for one in members)
-    if isinstance(part, SymTuple):
-        return not has_own_formatting(part.kind)
-    return not isinstance(part, SymCollection) or is_plainly_formatted(part)
+def _note_numbers(translation: Translation, value: Value) -> None:
+    """Record that untracked fields may hold all numbers in the value."""
+    parts = list(components(value))
+    hidden = [magnitudes.stored_at(magnitudes.KEYS)] if any(map(has_hidden_numbers, parts)) else []
+    translation.magnitudes.note_stored(magnitudes.UNTRACKED, *parts, *hidden)
 
 
-def _is_printable_constant(value: object) -> bool:
-    if type(value) is int:
-        return abs(value) <= magnitudes.text_limit().largest
-    return type(value) is str and value.isprintable()
+def _require_no_array_view(value: Value) -> None:
+    """Raise Unsupported if an array in the value may share its memory with another, which precede cannot copy."""
+    if not sym.is_array(value):
+        for part in sym.direct_parts(value):
+            _require_no_array_view(part)
+    elif any(one.site and (one.site.is_view or one.site.has_twins) for one in value.origins):
+        raise Unsupported("a row, a column or a slice of an array is stored", "store its .copy()")
+
+
+def is_copyable(translation: Translation, part: Value) -> bool:
+    """Return whether `copy` gives an equal value for this part of a value, apart from the parts inside it."""
+    if part is sym.LOGGER:
+        return not translation.has_unregistered_logger
+    if isinstance(part, SymTuple) and is_data(part):
+        return survives_copying(part.kind)
+    return is_data(part) or is_number(part) or isinstance(part, sym.FormattedString)
+
+
+def require_copyable_contents(translation: Translation, value: Untracked) -> None:
+    """Record that code copies an untracked value."""
+    _note_guarantee(translation, value, needs="" if value.kind is int else _COPYABLE)
 
 
 def combine_untracked(translation: Translation, op: type[ast.operator], a: Value, b: Value) -> Untracked | None:
@@ -169,6 +192,8 @@ def format_untracked(evaluator: Evaluator, value: Untracked) -> None:
     require_within(evaluator, value, magnitudes.text_limit())
     _note_guarantee(evaluator.translation, value, needs="" if value.kind is int else _PRINTABLE)
     require_shallow(evaluator.translation, value)
+    members = list(evaluator.translation.bookkeeping.members) if value.kind is not int else []
+    evaluator.format_values([member for name, member in members if name in value.fields])
 
 
 def require_shallow(translation: Translation, value: Value) -> None:
@@ -190,18 +215,29 @@ def note_written(translation: Translation, target: Value, value: Value) -> None:
     holders = frozenset(bookkeeping.aliased - bookkeeping.used)
     if not all(map(is_printable, components(value))):
         bookkeeping.broken_by_writes.add(_PRINTABLE)
+    if not all(is_copyable(translation, part) for part in components(value)):
+        bookkeeping.broken_by_writes.add(_COPYABLE)
+    if any(isinstance(part, SymTuple | SymCollection) and not is_data(part) for part in components(value)):
+        bookkeeping.broken_by_writes.add(_NO_VIEW)
     is_field = isinstance(target, SymTuple) and field_names(target.kind)
     if any(sym.is_mutable(part) for part in components(value) if is_field or part is not value):
         bookkeeping.broken_by_writes.add(_SHALLOW)  # the next step may write into that part, and so on
     if holders:
         for guarantee in bookkeeping.broken_by_writes:
             _note_guarantee(translation, Untracked(object, holders), breaks=guarantee)
-        translation.magnitudes.note_stored(magnitudes.UNTRACKED, *components(value))
+        _note_numbers(translation, value)
+
+
+def note_key_read(translation: Translation, mapping: SymCollection, key: Value) -> None:
+    """Record that reading a tracked defaultdict may have stored the key in it, which the formulas do not show."""
+    translation.magnitudes.note_stored(magnitudes.KEYS, *components(key))
+    note_written(translation, mapping, key)
 
 
 def _note_alias(translation: Translation, value: Untracked) -> None:
     """Record that the value holds an object which the model can still change under another name."""
     translation.bookkeeping.aliased |= value.fields
+    _note_guarantee(translation, value, needs=_NO_VIEW)
     for guarantee in translation.bookkeeping.broken_by_writes if value.fields else (_PRINTABLE,):
         _note_guarantee(translation, value, breaks=guarantee)
 

@@ -134,6 +134,8 @@ def _bind_member(evaluator: Evaluator, member: Any, instance: Value, kind: type)
     if type(member) is WrapperDescriptorType:
         what = f"{member.__objclass__.__name__}.{member.__name__} is used"
         raise Unsupported(what, "use ordinary assignments and operators, in a class that is not frozen")
+    if member is vars(type)["__name__"] or member is vars(object)["__class__"]:
+        raise Unsupported("the name or the class of an object is looked up", "write the name of the class as a string")
     if is_descriptor(member):
         raise Unsupported(f"a member of {kind.__name__} is a {type(member).__name__}", "use a method or a property")
     return to_symbolic(member)

@@ -32,7 +32,7 @@ from ..introspection.classes import field_names, is_dict_record
 from ..introspection.names import Definition, assigned_names, mentioned_names
 from ..introspection.none_tests import is_never_none, is_only_tested_for_none
 from ..introspection.type_expressions import require_plain_type
-from ..operations.array_values import Span, to_index
+from ..operations.array_values import Span, require_no_boolean, to_index
 from ..operations.arrays import compare_arrays, invert_mask
 from ..operations.collection_methods import APPENDING_METHODS, MUTATING_METHODS, PlainInt
 from ..operations.dicts import merge_dicts, to_dict
@@ -281,6 +281,14 @@ def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
     # A deque rejects a NumPy integer as `maxlen`. Only the syntax can show that it is none.
     if function is deque and any(x.arg == "maxlen" and _is_plain_int(evaluator, x.value) for x in node.keywords):
         keywords["maxlen"] = PlainInt(keywords["maxlen"])
+    # Likewise a sort rejects a Boolean of NumPy as `reverse`, even one whose value is known.
+    is_sort = (
+        function is sorted
+        or function is list.sort
+        or (isinstance(function, BoundMethod) and function.function == "sort")
+    )
+    if is_sort and any(x.arg == "reverse" and not _is_plain_int(evaluator, x.value) for x in node.keywords):
+        require_no_boolean(evaluator, keywords["reverse"], "the option reverse", "write True or False")
     first_obligation = len(evaluator.obligations)
     result = evaluator.call(function, args, keywords)
     # `next` on items of unknown order requires that there is only one. That obligation is dropped if the code only

@@ -118,7 +118,7 @@ def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:
     sharing = Sharing()
     methods = (*METHODS, "internal") if overrides(model, "internal") else METHODS
     for _ in range(MAX_WIDENINGS):  # a set that is empty at first shows its shape only after some steps
-        before, actions, errors = (state_shape, control_shape, sharing), [], []
+        before, actions, errors = (state_shape, control_shape, sharing, translation.summary()), [], []
         for name in methods:
             action = Action(name, source_location(getattr(model, name)))
             evaluator = Interpreter(translation, location=action.location)
@@ -137,7 +137,7 @@ def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:
                     raise
                 errors.append(error)  # it may be due to a collection that has only been seen empty
             actions.append((action, evaluator))
-        if before == (state_shape, control_shape, sharing):
+        if before == (state_shape, control_shape, sharing, translation.summary()):
             break
     else:
         raise Unsupported("the state grows deeper with each step", STORABLE_ADVICE).at(action.location)

@@ -31,8 +31,9 @@ from ..context import Translation
 from ..encoding.shapes import Fields, Fixed, Shape
 from ..errors import FieldIsUsed
 from ..introspection.classes import field_names
+from ..operations.formatting import is_printable
 from ..operations.implicit_calls import too_large_error
-from ..operations.untracked import is_printable, require_fit
+from ..operations.untracked import require_fit
 from ..values import SymCollection, SymTuple, Untracked, Value, components
 from ..values.heap import Sharing
 

@@ -144,7 +144,7 @@ class SymbolicProtocol:
 
     def summary(self) -> object:
         """Return the inferred facts on which the translation of a method depends, to detect when they stop changing."""
-        return self.state, self.control, list(self.signals), self.relays, self.sharing
+        return self.state, self.control, list(self.signals), self.relays, self.sharing, self.translation.summary()
 
     def handler(self, name: str, kind: int | None = None) -> Handler:
         """Return the handler of a method."""

@@ -23,6 +23,7 @@ from precede.models import Model
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
+from ..context import active_translation
 from ..errors import Unsupported
 from ..introspection.classes import field_names, is_plain_enum, is_record
 from ..introspection.log_handlers import require_plain_logger
@@ -48,6 +49,8 @@ def _convert_constant(value: Any) -> Value:
         return value
     if kind in (logging.Logger, logging.RootLogger):  # all loggers that run no code of the model are one value
         require_plain_logger(value)
+        if value is not logging.root and logging.root.manager.loggerDict.get(value.name) is not value:
+            active_translation().has_unregistered_logger = True
         return sym.LOGGER
     if is_plain_enum(kind):
         return EnumWord(value)

@@ -20,7 +20,7 @@ from __future__ import annotations
 
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Iterator, Sequence
-from itertools import combinations
+from itertools import combinations, compress, product
 from types import FunctionType
 
 from ...smt import terms as smt
@@ -39,8 +39,8 @@ from .representation import (
     SymTuple,
     TruthOnly,
     Value,
-    components,
     describe,
+    direct_parts,
     forget_indexes,
     is_a,
     is_array,
@@ -236,6 +236,44 @@ def _require_no_own_equality(*values: Value) -> None:
             raise Unsupported(what, "write `is None`, or compare values of one type")
 
 
+def require_harmless_equality(a: Value, b: Value) -> None:
+    """Raise Unsupported if `a == b` may raise an error or run code of the model, where its result is not needed."""
+    _require_no_own_equality(*_compared_parts(a), *_compared_parts(b))
+    if active_translation().uses_arrays:
+        _require_no_broadcast(a, b)
+
+
+def _compared_parts(value: Value) -> Iterator[Value]:
+    """Yield the value, and all values inside it at which `==` may look."""
+    yield value
+    for part in _compared_items(value):
+        yield from _compared_parts(part)
+
+
+def _compared_items(value: Value) -> list[Value]:
+    """Return the items or fields of a value, without the fields that a generated `==` ignores."""
+    if isinstance(value, SymTuple) and (declared := declared_fields(value.kind)):
+        return list(compress(value.items, (one.in_equality for one in declared)))
+    return list(direct_parts(value))
+
+
+def _require_no_broadcast(a: Value, b: Value) -> None:
+    """Raise Unsupported if `a == b` may compare a number with a collection. NumPy's numbers then give an array."""
+    a, b = (x.value if isinstance(x, Maybe) else x for x in (a, b))
+    collections = [x for x in (a, b) if isinstance(x, SymTuple | SymCollection)]
+    if collections and (isinstance(a, Term) or isinstance(b, Term)):
+        what = f"a number, which may be NumPy's, is compared with {describe(collections[0])}"
+        raise Unsupported(what, "compare values of one type")
+    if len({x.kind for x in collections}) > 1 and any(issubclass(x.kind, KeyedRecord) for x in collections):
+        raise Unsupported(
+            "dicts with different keys are compared, and may hold NumPy's numbers", "compare single items"
+        )
+    items = _compared_items(a), _compared_items(b)
+    is_paired = isinstance(a, SymTuple) and isinstance(b, SymTuple)
+    for x, y in zip(*items, strict=False) if is_paired else product(*items):
+        _require_no_broadcast(x, y)
+
+
 def _sequences_equal(a: Value, b: Value) -> Term | None:
     """Return the formula `a == b` for sequences or records whose items can be paired; None for other values."""
     if is_padded(a) and is_padded(b):
@@ -247,7 +285,7 @@ def _sequences_equal(a: Value, b: Value) -> Term | None:
         if len(a.items) == len(b.items):
             return smt.and_(*map(equal, a.items, b.items))
         for x, y in zip(a.items, b.items, strict=False):  # Python compares the items of tuples before their lengths
-            _require_no_own_equality(*components(x), *components(y))
+            require_harmless_equality(x, y)
         return FALSE
     if is_vector(a) and is_vector(b) and a.kind is b.kind is not object:
         p = smt.fresh(PROCESS)

@@ -19,12 +19,14 @@ from itertools import combinations_with_replacement, compress, product
 from types import FunctionType
 from typing import Any
 
+from precede.models import Model
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
 from ..introspection.classes import is_generated
 from ..introspection.declared_fields import declared_fields, has_generated_order, is_frozen
+from .formulas import require_harmless_equality
 from .representation import SETS, SymCollection, SymTuple, Transient, Value, components, tuple_of
 from .scopes import Closure, OneShotIterator
 from .strings import EnumWord, SymString, possible_words
@@ -42,15 +44,32 @@ def is_number(value: Value) -> bool:
     return isinstance(value, Term) or (isinstance(value, sym.Untracked) and value.kind is int)
 
 
+def is_data(part: Value) -> bool:
+    """Return whether this part of a value is None, a number, a string, a record or a collection with items of its own.
+
+    A view such as `d.keys()` is none: it follows its dict, and neither Python nor precede can copy it.
+    """
+    if isinstance(part, SymCollection):
+        return part.kind in (range, sym.Mixed, *sym.SEQUENCES, *SETS, *sym.MUTABLE_COLLECTIONS)
+    if isinstance(part, SymTuple):
+        return part.kind not in (object, sym.Keys)
+    return part is None or isinstance(part, Term | sym.Maybe | str | SymString)
+
+
 def require_data(value: Value, use: str) -> None:
     """Raise Unsupported if the value has a part whose operators are unknown. `use` is a word like "hashed"."""
     for part in components(value):
-        if not (
-            part is None
-            or (use == "copied" and (part is sym.LOGGER or isinstance(part, sym.Untracked)))
-            or isinstance(part, Term | SymTuple | SymCollection | sym.Maybe | str | SymString)
-        ):
-            raise Unsupported(f"{sym.describe(part)} is {use}", "use numbers, strings, tuples and sets")
+        if not is_data(part) and not isinstance(part, SymTuple | SymCollection):  # the operators of views are known
+            raise unsupported_part(part, use)
+
+
+def unsupported_part(part: Value, use: str) -> Unsupported:
+    """Return the error for a part of a value that is no data. `use` is a word like "copied"."""
+    if isinstance(part, SymTuple | SymCollection):
+        return Unsupported(f"the keys, values or items of a dict are {use}", "put list(...) around them")
+    if isinstance(part, Model):
+        return Unsupported(f"the model itself is {use}", "use its fields, or a fixed string, in its place")
+    return Unsupported(f"{sym.describe(part)} is {use}", "use numbers, strings, tuples and sets")
 
 
 def require_hashable(value: Value) -> None:
@@ -156,7 +175,11 @@ def order_key(value: Value) -> Value:
 def _at_first_difference(x: Value, y: Value, rest: Term) -> Term:
     """Python orders two sequences by their first unequal items; `rest` is the condition for those after x and y."""
     here = _orderable(x, y)
-    return rest if here is rest else smt.ite(sym.equal(x, y), rest, here)
+    if here is not rest:
+        return smt.ite(sym.equal(x, y), rest, here)
+    if here is not smt.FALSE:
+        require_harmless_equality(x, y)
+    return rest
 
 
 def mutable_depth(value: Value) -> int:
