@@ -19,7 +19,8 @@ Terms:
 - A *strategy* pairs a *theory*, the axioms for one kind of algorithm, with a way to guess invariants. Its `encoding` is
   the model as formulas. An invariant is a list of *conjuncts*.
 - A `Problem` is a model with its properties and `bounds`. A model is *direct* if it has no buffers, relays or signals.
-- `Unsupported` is the error for code that cannot be translated. record.py explains each field of the `Outcome`.
+- `Unsupported` is the error for code that cannot be translated. The `Outcome` keeps it in its field `outside`, and in
+  `stopped` why the work ended early; record.py explains its other fields. An *open* property has no verdict.
 """
 
 from __future__ import annotations
@@ -119,8 +120,9 @@ def prove_model(
     No other property gets a verdict, except a hint that is violated. The problem's bound applies to the explorations
     before and after the proof; with `may_lower_sends`, they get fewer sends if relays or crashes make them large. If
     the bound allows a crash, the proof covers any number of them. `hints` are further candidates for the invariant.
-    `effort` multiplies Z3's resource limits. After `seconds`, or at Ctrl-C, the outcome is open. Raises UsageError for
-    assumptions or properties that no proof covers, and the errors of a model or a property.
+    Z3 must confirm the proof under so many random `seeds`, and `effort` multiplies its resource limits. After
+    `seconds`, or at Ctrl-C, the outcome is open. Raises UsageError for assumptions or properties that no proof covers,
+    and the errors of a model or a property.
     """
     require_provable(problem)
     if "CausalOrder" in (*problem.calls.model.claims, *problem.properties):  # it comes first, as others rely on it
@@ -128,7 +130,7 @@ def prove_model(
     outcome, started = Outcome(problem, seeds), time.monotonic()
     attempt = _ProofAttempt(outcome, hints, effort, None if seconds is None else started + seconds, on_text)
     try:
-        with (
+        with (  # the time limit must also end a call of the model that never returns
             nullcontext() if seconds is None else poll_stuck_calls(lambda _: attempt.seconds_left()),
             ignoring_bookkeeping() as attempt.bookkeeping,
         ):
@@ -227,10 +229,11 @@ class _ProofAttempt:
     def run(self, may_lower_sends: bool = False) -> None:
         """Model-check the small bound, keep the best outcome of the strategies, then search larger runs."""
         outcome = self.outcome
-        strategies, lookahead = tee(self._all_strategies())  # lazy, since creating a strategy translates the model
+        # Creating a strategy translates the model, so they are made on demand. `lookahead` peeks without using one up.
+        strategies, lookahead = tee(self._all_strategies())
         properties = [*self.problem.properties, *(hint for hint in self.hints if hint.name not in outcome.names)]
         bounded = self._model_check(self.problem, properties, None if self.loaded.model.direct else INITIAL_STATE_LIMIT)
-        if _has_hit_state_limit(bounded):
+        if _has_hit_state_limit(bounded):  # a longer check is worth its time only if the model can be translated
             first = next((strategy for strategy in lookahead if not isinstance(strategy, Unsupported)), None)
             if first is None and (obstacle := next(strategies, None)):  # no proof can follow: report why
                 self._try_strategy(obstacle)
@@ -256,6 +259,7 @@ class _ProofAttempt:
     ) -> CheckOutcome:
         """Finish a check that has hit its state limit: with fewer sends if relays or crashes are the cause."""
         encoding = strategy and strategy.encoding
+        # With second copies, as in flooding, a message reaches a process in several packets, and states multiply.
         has_second_copies = isinstance(encoding, SymbolicProtocol) and encoding.traffic.second_copies
         if may_lower_sends and (has_second_copies or self.bounds.crashes):
             self._lower_sends()
@@ -352,13 +356,13 @@ class _ProofAttempt:
             self.outcome.sending = sending._replace(blocked=True, explanation=explanation)
 
     def _try_strategy(self, strategy: Strategy[Any] | Unsupported) -> None:
-        """Sample runs, search for an invariant, and check it again."""
+        """Sample runs, search for an invariant, and test it. An `Unsupported` in place of a strategy is recorded."""
         try:
             if isinstance(strategy, Unsupported):
                 raise strategy
             if self._check_samples(samples := strategy.sample_runs()):
                 proved, conjuncts = self._prove_by_induction(strategy, samples)
-                asked = [name for name in proved if name in self.outcome.names]
+                asked = [name for name in proved if name in self.outcome.names]  # without the lemma
                 if asked and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
                     self.outcome.proved, self.outcome.invariant = asked, conjuncts
                     self.outcome.has_causal_order_lemma = asked != proved
@@ -396,6 +400,7 @@ class _ProofAttempt:
         for item in self.problem.properties:
             if isinstance(item, str) or not item.covers_signals or item.name not in outcome.proved:
                 continue
+            # A property that raised an exception on every signal of the runs was evidently written for copies only.
             always_raised = bool(outcome.skipped[item.name]) and not outcome.long_runs.judged_signals[item.name]
             with defer_signals():
                 coverage = check_signals(item, self.loaded.model, protocol, always_raised)
@@ -424,6 +429,7 @@ class _ProofAttempt:
         requirements = translate_requirements(self.problem, self.hints, strategy.encoding, strategy.is_weak_order)
         search = strategy.create_search(samples, requirements.hints, self.effort, self.deadline)
         checker = ProofChecker(self.problem, requirements, search.solver, outcome.seeds)
+        # For the report: footnotes, what the proof assumes, and the candidates that were dropped and guessed.
         outcome.notes = strategy.notes
         outcome.lemmas = [*search.conditions.lemmas, *sorted(strategy.encoding.translation.hypotheses)]
         outcome.lost, outcome.guessed = search.dropped, search.candidates()
@@ -434,9 +440,10 @@ class _ProofAttempt:
                 proved = checker.conclude()
         except InvalidProof as error:
             outcome.stopped, proved = f"{error}; {INTERNAL_ERROR}", []
-        outcome.conditions = len(outcome.uses)
+        outcome.conditions = len(outcome.uses)  # `uses` maps each proved condition to the conjuncts that it needed
         outcome.hard = len(outcome.uses.keys() & checker.hard)
         outcome.queries = list(queries.values())
+        # The invariant is printed in the order in which its conjuncts were guessed.
         order = [*search.candidates(), *checker.invariant]
         return proved, sorted(set(checker.invariant), key=order.index)
 
@@ -446,12 +453,12 @@ class _ProofAttempt:
         """Let the search propose an invariant for each property, and the checker judge it. Fill in `queries`."""
         outcome, theory = self.outcome, search.conditions
         for name in checker.names:
-            target = checker.target_of(name)
+            target = checker.target_of(name)  # the conditions to prove, and the conjuncts that the invariant must have
             if target is None:
                 outcome.reasons[name] = _explain_missing_goals(name, self.bounds, strategy)
                 continue
             proof = search.find_invariant(target.goals, target.conjuncts)
-            failed = proof.failed or checker.check(name, proof.conjuncts, proof.uses)
+            failed = proof.failed or checker.check(name, proof.conjuncts, proof.uses)  # an unproved condition, or None
             if failed is None:
                 outcome.uses |= proof.uses
                 queries |= {one: _export_query(theory, one, checker.confirmed[one], "proved") for one in proof.uses}
@@ -477,11 +484,13 @@ class _ProofAttempt:
             )
 
         error_text = f"the invariant that Z3 proved is false in a run; {INTERNAL_ERROR}"
+        # First the conjuncts that need the global state, which the strategy explores itself.
         for is_true in strategy.check_global_states(conjuncts, self.outcome.global_sends):
             self.outcome.global_states += 1
             if not is_true:
                 self.outcome.stopped = error_text
                 return False
+        # Then those about a single state or copy, which the model checker takes as two properties.
         if not any(map(strategy.is_local, conjuncts)):
             return True
         problem = strategy.problem

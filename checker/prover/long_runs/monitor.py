@@ -142,7 +142,7 @@ class Monitor:
         p = message.sender
         index = len(self.messages)
         sent = None
-        if index == MAX_PAST:
+        if index == MAX_PAST:  # explicit pasts have become too large: stop keeping them, and checking what reads them
             self._sampled = []
         if self._sampled:
             past = self._pasts[p]
@@ -166,6 +166,7 @@ class Monitor:
         """Return the mask of the messages that Delivery or Agreement wants every live destination to deliver."""
         if name == "Agreement":
             return self._delivered_somewhere
+        # Delivery wants all messages; but if a crash can cut a send short, only those that a live process knows.
         if not self._cuts_sends:
             return (1 << len(self.messages)) - 1
         live = (p for p in self._sent_by if p not in self.down)
@@ -184,6 +185,8 @@ class Monitor:
 
     def _add_event(self, p: int, step: Step, added: int) -> int:
         """Add an event that puts the messages `added` into the past of p; return the mask that it had without them."""
+        # Under causal order, the event follows the whole past of p. Under semantic order, it follows only the event of
+        # p with the number `depends_on`, where 0 means none.
         if step.depends_on is None:
             before = self._past_masks[p]
             self._past_masks[p] = before | added
@@ -237,7 +240,7 @@ class Monitor:
         return delivered
 
     def check_pasts(self, p: int, step: Step) -> None:
-        """Check the properties that read the past. They get a third of the run's work."""
+        """Check the properties that read the past, and put off the next check so that they get a third of the work."""
         if not self._sampled:
             return
         before = self._meter.total
@@ -254,6 +257,7 @@ class Monitor:
         why = "nothing can happen any more" if loop is None else "the last steps can go on for ever, fairly"
         for name in ("Delivery", "Agreement"):
             owed = self._owed(name)
+            # For the statistics, count the owed copies that no earlier check has counted.
             copies = sum((mask & owed).bit_count() for mask in self._addressed.values())
             new_copies, self._judged[name] = max(0, copies - self._judged[name]), copies
             if self._checks(name, new_copies):
@@ -271,15 +275,11 @@ class Monitor:
             raise ModelError(f"process {p} delivers {_label(message)}, which is not addressed to it")
         if self._checks("Integrity") and p not in record.lacking:
             raise Violation("Integrity", f"process {p} delivers {_label(message)} twice", p, message)
-        self._checks("NoNeedlessDelay")  # the message could have been held back
-        has_predecessors = p in record.lacking and record.predecessors & self._addressed[p]
-        if has_predecessors and self._checks("CausalOrder") and (missing := record.predecessors & self.undelivered[p]):
-            overtaken = _label(self._oldest(missing))
-            raise Violation("CausalOrder", f"process {p} delivers {_label(message)} before {overtaken}", p, message)
-        earlier = self._sent_by[message.sender] & self._addressed[p] & ((1 << record.index) - 1)
-        if p in record.lacking and earlier and self._checks("FifoOrder") and (missing := earlier & self.undelivered[p]):
-            overtaken = _label(self._oldest(missing))
-            raise Violation("FifoOrder", f"process {p} delivers {_label(message)} before {overtaken}", p, message)
+        self._checks("NoNeedlessDelay")  # only to count an instance: the message could have been held back
+        if p in record.lacking:
+            self._check_order("CausalOrder", p, message, record.predecessors)
+            sent_earlier = (1 << record.index) - 1
+            self._check_order("FifoOrder", p, message, self._sent_by[message.sender] & sent_earlier)
         self._delivered_somewhere |= 1 << record.index
         self._add_event(p, step, record.predecessors | 1 << record.index)
         self.undelivered[p] &= ~(1 << record.index)
@@ -289,6 +289,13 @@ class Monitor:
             record.predecessors = 0  # keeps memory linear
         if self._sampled and record.sent:
             self._pasts[p] = self._pasts[p].after_delivery(record.sent, p, step.depends_on)
+
+    def _check_order(self, name: str, p: int, message: Message, earlier: int) -> None:
+        """Check that p, which delivers `message`, has delivered all its messages in the mask `earlier`."""
+        # If there are none, the delivery could not violate the property, and does not count as an instance of it.
+        if earlier & self._addressed[p] and self._checks(name) and (missing := earlier & self.undelivered[p]):
+            overtaken = _label(self._oldest(missing))
+            raise Violation(name, f"process {p} delivers {_label(message)} before {overtaken}", p, message)
 
     def _check(self, item: str | UserProperty, p: int, step: Step) -> None:
         """Check Minimality (the only built-in `item`) or a user's property on the step's new state and packets."""
@@ -344,6 +351,7 @@ class Monitor:
         return self._records[message]
 
     def _oldest(self, mask: int) -> Message:
+        """Return the message of the mask that was sent first."""
         lowest_bit = mask & -mask
         return self.messages[lowest_bit.bit_length() - 1]
 

@@ -1,7 +1,8 @@
 """The result of the long test runs of a theorem: how large each run became, what it left untested, and any violation.
 
-`precede prove` prints it below the proof, with one line for each run, and as the JSON field `long_runs`. A *workload*
-is a pattern of traffic (workloads.py), and a *signal* is a control message.
+After a proof, `precede prove` tests the Python model itself in a few random runs of very many messages. It prints this
+result below the proof, with one line for each run, and as the JSON field `long_runs`. A *workload* is a run's pattern
+of traffic (workloads.py), and a *signal* is a control message.
 """
 
 from __future__ import annotations
@@ -46,17 +47,17 @@ class LongRuns:
 
     runs: list[RunSize] = field(default_factory=list)
     constants_beyond: list[int] = field(default_factory=list)
-    """The integers in the model's code that no run's number of messages exceeded."""
+    """The integers in the model's code that no run's number of messages exceeded. A bug may hide beyond them."""
     sampled: list[str] = field(default_factory=list)  # the properties that were checked at only some steps
     never_ran: dict[str, list[int]] = field(default_factory=dict)  # by file, the model's lines that no run executed
-    violation: Violation | None = None  # the one that decides the exit code
+    violation: Violation | None = None  # the most serious one, which decides the exit code
     schedule: Schedule = ()  # the events of its run
     violations: dict[str, Violation] = field(default_factory=dict)  # all of them, by property
     lesser: list[tuple[Violation, Schedule]] = field(default_factory=list)  # the others, with the events of their runs
     evaluated: Counter[str] = field(default_factory=Counter)  # by property, the cases that could have violated it
     judged_signals: Counter[str] = field(default_factory=Counter)
     skipped_signals: Counter[str] = field(default_factory=Counter)
-    """For each property of packets, the number of signals to which it could be applied, and that of the others."""
+    """By property of packets, on how many signals it gave an answer, and on how many it could not be evaluated."""
 
     @property
     def violating_run(self) -> RunSize:
@@ -69,7 +70,7 @@ class LongRuns:
         return next(run for run in self.runs if run.violated == name)
 
     def add_violation(self, violation: Violation, schedule: Schedule) -> None:
-        """Record a violation with its run. It becomes `violation` if its exit code beats that of all earlier ones."""
+        """Record a violation with its run. It becomes `violation` if it is more serious than all earlier ones."""
         self.violations[property_name(violation.item)] = violation
         if self.violation is not None:
             if worst_exit_code([self.violation.exit_code, violation.exit_code]) == self.violation.exit_code:
@@ -108,7 +109,7 @@ class LongRuns:
         }
 
     def record_trace(self, calls: ModelCalls) -> Trace | None:
-        """Return the counterexample as a trace; a lesser one if it exceeds the limits of traces; or None."""
+        """Return the trace of `violation`. If its run is too long for a trace, try the `lesser` ones; else None."""
         if self.violation is None:
             return None
         for violation, schedule in [(self.violation, self.schedule), *self.lesser]:

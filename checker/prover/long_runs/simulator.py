@@ -33,7 +33,8 @@ from .work import WORK_PER_COPIED_ITEM, WORK_PER_ITEM, WorkMeter
 Channel = tuple[int, int]
 """(sender, receiver)."""
 MAX_IDLE_ROUNDS = 50
-"""A protocol may never become quiescent, as when a token circulates. Waiting ends after so many rounds."""
+"""In a *round*, each process receives all that it can and takes an internal step. A protocol may never become
+quiescent, as when a token circulates, so waiting ends after so many rounds."""
 DELAYED_ROUNDS = 3
 """A blocked sender waits so many rounds before the delayed channels move too, which would use up their backlog."""
 CALLS_PER_POLL = 16
@@ -94,19 +95,24 @@ class Simulator:
         message = Message(p, self._send_counts[p] + 1, frozenset(dests[:1] if self.load == "unicast" else dests))
         if self._try_send(message):
             return True
-        for delayed in (self.delayed, set[Channel]()):
-            for _ in range(DELAYED_ROUNDS if delayed else MAX_IDLE_ROUNDS):
-                steps = len(self.schedule)
-                for q in self.processes:
-                    while self._receive(q, delayed):
-                        if q == p and self._try_send(message):
-                            return True
-                    if self._take_internal(q) and q == p and self._try_send(message):
+        return any(self._wait_to_send(message, delayed) for delayed in (self.delayed, set[Channel]()))
+
+    def _wait_to_send(self, message: Message, delayed: set[Channel]) -> bool:
+        """Run the system without the `delayed` channels until the blocked sender can send; return whether it did."""
+        p = message.sender
+        for _ in range(DELAYED_ROUNDS if delayed else MAX_IDLE_ROUNDS):
+            steps = len(self.schedule)
+            # The sender tries again after each of its own steps, and at the end of the round.
+            for q in self.processes:
+                while self._receive(q, delayed):
+                    if q == p and self._try_send(message):
                         return True
-                if self._try_send(message):
+                if self._take_internal(q) and q == p and self._try_send(message):
                     return True
-                if steps == len(self.schedule):
-                    break
+            if self._try_send(message):
+                return True
+            if steps == len(self.schedule):  # nothing can move
+                break
         return False
 
     @property
@@ -123,6 +129,7 @@ class Simulator:
             positions = [i for i, packet in enumerate(last) if packet.to == to]
             queue = self._inboxes[to][p]
             tail = queue[-len(positions) :]
+            # They can be lost only if the receiver has taken none of them, so that they still end the queue.
             is_in_transit = list(map(id, tail)) == [id(last[i]) for i in positions]
             if is_in_transit and self.random.random() < share:
                 del queue[-len(positions) :]
@@ -147,7 +154,7 @@ class Simulator:
     def drain(self) -> bool:
         """Release all channels, and run until quiescence or until deliveries cease; return whether all were made.
 
-        Delivery is violated only at quiescence, or if a global state recurs. A run that merely makes no progress
+        The property Delivery fails only at quiescence, or if a global state recurs. A run that merely makes no progress
         for a long time is cut off without a verdict.
         """
         self.delayed = set()
@@ -170,7 +177,8 @@ class Simulator:
                     break
         if self.monitor.awaits_delivery():
             return False
-        if any(undelivered.values()):  # no live process knows these messages, and the run may not have ended
+        # What is still undelivered now is owed to nobody: its sender crashed, and no live process knows of it.
+        if any(undelivered.values()):
             return True
         self._check_delivery(loop=None)  # counts the copies also if the protocol never becomes quiescent
         return True
@@ -237,6 +245,7 @@ class Simulator:
         senders = [q for q, queue in inbox.items() if len(queue) > refused.get(q, 0) and (q, p) not in delayed]
         if len(senders) > 1:
             self.random.shuffle(senders)
+        # 1. A reversing process tries the newer packets first.
         if p in self.reversing and not self._channel_rule.startswith("fifo"):
             for q in senders:
                 # Offering the whole backlog after every delivery would take quadratic time. So that is done only for a
@@ -246,11 +255,13 @@ class Simulator:
                 positions = range(size - 1, 0, -1) if scan_all else (size - 1, self.random.randrange(size), 1)
                 if any(self._try_receive(q, p, index) for index in positions):
                     return True
+        # 2. Offer the oldest packet of each channel.
         for q in senders:
             if self._try_receive(q, p, 0):
                 return True
         if self._channel_rule == "fifo-delivery":  # no run offers a packet that is not at the head
             return False
+        # 3. Offer the packets behind it, except those that p has already refused in its current state.
         for q in senders:
             if any(self._try_receive(q, p, index) for index in range(refused.get(q, 1), len(inbox[q]))):
                 return True
@@ -270,6 +281,7 @@ class Simulator:
         if copy:
             self.monitor.on_arrival(copy)
         event = ReceiveEvent(p, (copy.message.sender, copy.message.number) if copy else None, alternative)
+        # A `direct` model has no relays or signals, so the message identifies the packet. Others need its place too.
         self.schedule.append(event if self.model.direct else event._replace(sender=sender, place=index))
         self._apply(p, steps[alternative])
         return True
@@ -287,7 +299,11 @@ class Simulator:
         return True
 
     def _choose(self, steps: Sequence[Step]) -> int:
-        """Choose an alternative. Under semantic order the last is preferred, which makes long dependency chains."""
+        """Return the index of a random step.
+
+        The steps of a `semantic` model differ in the earlier event on which they depend. Preferring the last makes
+        long chains of dependencies.
+        """
         if len(steps) == 1 or (self.model.semantic and self.random.random() < 0.5):
             return len(steps) - 1
         return self.random.randrange(len(steps))

@@ -93,15 +93,16 @@ from .layout import quote, selectors
 
 
 def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
-    """Return the text of the module `name` for a model with its readings and parameters. Raises Unsupported."""
+    """Return the text of the module `name` for a model with its options, under `bounds`. Raises Unsupported."""
     try:
         module = _DirectModule(loaded.model) if loaded.model.direct else TransportModule(loaded.model, bounds)
     except Unsupported as error:
         raise add_other_obstacles(error, loaded.model) from None
     body = "\n\n".join(module.definitions())
-    # The body decides which standard modules are extended, and which helper operators are defined.
+    # The body decides which standard modules are extended, and which helper operators are defined. CausalTransport
+    # has Sequences and Range already.
     standard = "Integers"
-    if loaded.model.direct and any(word in body for word in ("Listed(", "Tail(", "\\o")):  # CausalTransport has both
+    if loaded.model.direct and any(word in body for word in ("Listed(", "Tail(", "\\o")):
         standard, body = "Integers, Sequences", "Range(s_) == {s_[n_] : n_ \\in DOMAIN s_}\n\n" + body
     helpers = HELPERS
     if loaded.model.semantic:
@@ -114,6 +115,8 @@ def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
         f"---- MODULE {name} ----".center(79, "-") + f"\n\\* {GENERATED_MARKER} {model_text}.\n"
         f"\\* {module.base} has the network, the causal pasts and the properties.\nEXTENDS {module.base}, {standard}"
     )
+    # The formulas are valid only for some values of the base module's constants. `Self` says what becomes of a message
+    # to its own sender, and `Load` to whom a message may be addressed.
     assumption = 'ASSUME /\\ Procs = 1..Cardinality(Procs)\n       /\\ Self \\in {"forbidden", "network"}'
     if bounds.dests == "unicast" and not loaded.model.direct:
         assumption += '\n       /\\ Load = "unicast"'
@@ -130,12 +133,16 @@ def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
 
 
 def _is_coarser(sharing: Sharing, *shapes: Shape) -> bool:
-    """Return whether Python may tell apart states that are equal in TLA+: by the order of a dict, or by an alias."""
+    """Return whether two states that differ in Python may be equal in TLA+, so that TLC counts fewer.
+
+    TLA+ keeps neither the order of a dict, nor whether two places hold one and the same mutable object (`sharing`).
+    """
     kinds = [shape.kind for shape in walk_shapes(*shapes) if isinstance(shape, Fields | Entries)]
     return bool(sharing.shared) or any(kind is dict or is_dict_record(kind) for kind in kinds)
 
 
 def _require_known_order(location: tuple[str, int], *shapes: Shape) -> None:
+    """Raise Unsupported for a stored sequence whose order the formulas do not give, such as `list(some_set)`."""
     if any(getattr(x, "kind", None) is AnyOrder for x in walk_shapes(*shapes)):
         what = "a list or tuple of varying length is stored, and its order is not known"
         raise Unsupported(what, "store a set, or sorted(...)").at(location)
@@ -144,7 +151,7 @@ def _require_known_order(location: tuple[str, int], *shapes: Shape) -> None:
 class _DirectModule:
     """Generates the definitions of the module for a direct model."""
 
-    base, base_variables = "CausalSystem", "systemVars"
+    base, base_variables = "CausalSystem", "systemVars"  # the module to extend, and its tuple of variables
 
     def __init__(self, model: Model) -> None:
         self.model, self.algorithm = model, direct.translate_direct(model)
@@ -156,6 +163,7 @@ class _DirectModule:
     def _define(self, name: str, parameters: str, value: Value) -> str:
         """Format `name(parameters) == value`, for the receiver if the parameter is a packet, else for process i."""
         me, to, msg = ("packet.to", "packet.to", "packet.msg") if "packet" in parameters else ("i", "to", "msg")
+        # Tell the writer the TLA+ text for each stored value (`roots`), and for each free variable of the formulas.
         roots = {path: (f"{variable}[{me}]", shape) for variable, (_, path, shape) in self.variables.items()}
         roots[CONTROL] = "packet.control", self.algorithm.control
         free_names = {ME: me, TO: to, SENDER: f"{msg}.sender", NUMBER: f"{msg}.number", DEPENDS_ON: "dependsOn"}
@@ -163,7 +171,10 @@ class _DirectModule:
         return writer.format_definition(f"{name}({parameters})", value)
 
     def _define_action(self, action: Action, parameters: str, me: str, text: str) -> Iterator[str]:
-        """Yield the new value of each variable that the step changes, and then the action, which begins with `text`."""
+        """Yield an operator such as V_after_send for each variable that the step changes, and then the TLA+ action.
+
+        The action is `text` with one more line for each variable. `me` is the TLA+ text for the process that acts.
+        """
         for variable, (indexes, path, shape) in self.variables.items():
             if is_unchanged(shape, path, action.cells):
                 text += f"\n    /\\ UNCHANGED {variable}"
@@ -174,6 +185,7 @@ class _DirectModule:
         yield text
 
     def definitions(self) -> Iterator[str]:
+        """Yield the definitions: the initial state, the actions, and the operators for Minimality."""
         algorithm, init = self.algorithm, "Init ==\n    /\\ SystemInit"
         if self.model.semantic:
             init += EVENTS_INIT
@@ -190,8 +202,9 @@ class _DirectModule:
             yield from [state_facts, self._define("PacketFacts", "packet", of_packet), MINIMALITY]
 
     def _semantic_actions(self) -> Iterator[str]:
+        """Yield the guard and the action of each method, for a model with semantic order."""
         yield EVENT_OPERATORS
-        for action in self.algorithm.actions[1:]:
+        for action in self.algorithm.actions[1:]:  # all but `start`
             comment, guard, parameters, me, text = SEMANTIC_ACTIONS[action.name]
             yield f"{SEPARATOR}\n(* {action.name}: {comment} *)"
             yield self._define(guard, parameters, action.guard)
@@ -201,6 +214,7 @@ class _DirectModule:
         yield f"{SEPARATOR}\n{adapt_to_semantic_order(SYSTEM, bool(self.algorithm.internal))}"
 
     def _causal_actions(self) -> Iterator[str]:
+        """Yield the guards and the actions of `send` and `receive`, for any other model."""
         algorithm = self.algorithm
         yield f"{SEPARATOR}\n(* send: process i sends msg, and the copy to `to' carries Control. *)"
         yield self._define("CanSend", "i, msg", algorithm.send.guard)
@@ -212,12 +226,13 @@ class _DirectModule:
         yield f"{SEPARATOR}\n{SYSTEM}"
 
     def _evaluate_facts(self, method: str, argument: Value) -> sym.SymCollection:
+        """Execute the model's `state_facts` or `packet_facts` symbolically, and return its set of facts."""
         evaluator = Interpreter(self.algorithm.translation)
         return to_set(evaluator, evaluator.call(evaluator.attribute(self.model, method), [argument], {}))
 
 
 class TransportModule:
-    """The `variables` and the definitions of the module for a model, under the load and the channels of `bounds`."""
+    """Generates the definitions for a model that is not direct, for the channels and the kind of sends of `bounds`."""
 
     base, base_variables = "CausalTransport", "transportVars"
 
@@ -249,6 +264,7 @@ class TransportModule:
             number = "" if handler.kind is None else handler.kind + 1
             head = f"{handler.name.title()}Steps{number}({PARAMETERS[handler.name]})"
             writer = self._create_writer(handler)
+            # Each move becomes a set comprehension: {step record : for all `bound` that satisfy the guard}.
             steps = (Branch(move.bound, move.guard, self._step_record(handler, move, writer)) for move in handler.moves)
             yield writer.format_definition(head, SymCollection(set, tuple(steps)), handler.choices)
             if handler.kind is not None:

@@ -61,7 +61,11 @@ class CandidateGenerator:
         on_progress: Callable[[str], None],
         custom_templates: Iterable[Template] | None = None,
     ) -> None:
-        """`load` is unicast, multicast or broadcast. `custom_templates` replace those of templates.py."""
+        """`load` is unicast, multicast or broadcast. `custom_templates` replace those of templates.py.
+
+        Candidates come from three sources: templates that the slot is compared with, which are tried only on demand;
+        and ready statements about a set, or about an integer, which are checked here.
+        """
         self.slot = slot
         self.interpretations = interpretations
         self.on_progress = on_progress
@@ -78,7 +82,7 @@ class CandidateGenerator:
         to_try = _standard_templates(slot, load) if custom_templates is None else list(custom_templates)
         known = templates.known_message_templates(slot) if slot.symbol.sort == BOOL else ()
         self._only_known_messages = [conjunct for one in known for conjunct, _ in self._check_statement(one)[:1]]
-        """For a set, the candidates "it names only messages in the causal past", each for its widest case."""
+        """For a set, candidates such as "it names only messages in the causal past"; one case of each is enough."""
         self._untried_templates = iter(to_try)
         self._exact: Conjunct | None = None  # the candidate that determines the whole slot, if one is known
         if slot.symbol.sort == INT and custom_templates is None:
@@ -93,6 +97,7 @@ class CandidateGenerator:
             for template in self._untried_templates:
                 bounds = list(self._compare_with_template(template))
                 self.bounds += bounds
+                # A bound is exact if it allows only one value at every point.
                 exact = (b.conjunct for b in bounds if (b.low == b.high).all() and self._holds_in_samples(b.conjunct))
                 self._exact = next(exact, None)
                 if self._exact:
@@ -129,16 +134,16 @@ class CandidateGenerator:
 
     def _compare_with_template(self, template: Template) -> Iterator[Bound]:
         """Yield each relation of slot and template (=, <=, >=, off by one) that holds at the sample points."""
-        term, words, when = template  # with a condition `when`, the term is only a lower bound, where that holds
+        term, words, when = template
         stored = self.slot.value
         name = self.slot.text
         value, infinity = self._evaluate_at_points(term), np.inf
         # Each relation is (formula, wording, lowest and highest value that it allows the slot at each point).
         relations: list[tuple[Term, str, Any, Any]] = []
-        if when:
+        if when:  # the template offers only a lower bound, and only where the condition `when` holds
             least = np.where(self._evaluate_at_points(when) > 0, value, -infinity)
             relations += [(smt.implies(when, smt.le(term, stored)), f"{name} is at least {words}", least, infinity)]
-        elif term.op == "const" and stored.sort == BOOL:
+        elif term.op == "const" and stored.sort == BOOL:  # the slot is always true, or always false
             relations += [(stored if term.data else smt.not_(stored), f"it is {words} so that {name}", value, value)]
         elif stored.sort == BOOL:
             relations += [(smt.eq(stored, term), f"{name} exactly if {words}", value, value)]
@@ -179,7 +184,9 @@ class CandidateGenerator:
         if len(remaining) < len(self.bounds) and self.slot.symbol.sort == BOOL:
             remaining = [bound for bound in remaining if not (bound.low == bound.high).any()]
         chosen = [c for c in self._only_known_messages if c.template not in dropped and self._holds_in_samples(c)]
-        while remaining:  # take the bound that narrows the intervals [low, high] most
+        # Repeatedly take the bound with the greatest gain: the length that it cuts off the ranges, over all points.
+        # For ranges [0, 9] and [0, 9], "at most 4" at the first point and "at most 7" at the second gains 5 + 2.
+        while remaining:
             gains = [np.maximum(b.low - low, 0).sum() + np.maximum(high - b.high, 0).sum() for b in remaining]
             best = remaining[int(np.argmax(gains))]
             remaining = [b for b, gain in zip(remaining, gains, strict=True) if gain > 0 and b is not best]

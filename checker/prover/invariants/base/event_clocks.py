@@ -54,7 +54,7 @@ def _renumber_message(message: Message, before: Past) -> Message:
 
 @lru_cache(maxsize=4096)
 def _renumber_past(past: Past) -> Past:
-    """Number the sends of a past as events, and add the sends to nobody, whose own pasts stay empty."""
+    """Return the past with its sends renumbered, and with an imaginary message, of empty past, for each delivery."""
     renumbered = [Sent(_renumber_message(send.message, send.past), _renumber_past(send.past)) for send in past.sent]
     event_counts = Counter([*(send.message.sender for send in renumbered), *(p for _, p in past.delivered)])
     # Each event (process, number) that is no real send is a delivery, and gets a message without destinations.
@@ -84,9 +84,9 @@ def interpret_with_events(
         holder, owner = CONTROL, packet.sender
         packet = packet._replace(message=_renumber_message(packet.message, past))
         result = build_interpretation(algorithm, processes, copy=(packet, _renumber_past(past)))
-    # known(k) counts the messages of k in the past, and followed(k) those that precede another message in it. The
-    # second table is wrong so far, as the imaginary messages have empty pasts. Every event now counts as a send, so the
-    # owner's last message follows all others.
+    # Repair one table. known(k) counts the messages of k in the past, and followed(k) those that precede another
+    # message in it. The latter came out too low, as the imaginary messages have empty pasts. In truth every event is
+    # now a send, so the owner's last message follows all the others: only that one is not followed.
     known, *_, followed = axioms.past_symbols(holder)
     counts = result.tables[known].items()
     result.tables[followed] = {(p,): count - 1 if p == owner else count for (p,), count in counts}
@@ -120,7 +120,10 @@ class EventClockStrategy(Strategy[SymbolicAlgorithm]):
 
 
 def counts_events(algorithm: SymbolicAlgorithm) -> bool:
-    """Return whether the model does not read message numbers, and a counter of its state grows in every step."""
+    """Return whether this strategy fits: some counter grows both in every send and in every receipt.
+
+    The model must not read the numbers of messages either, or else renumbering them would change what it does.
+    """
     if not ignores_message_numbers(algorithm):
         return False
     with defer_signals():  # Ctrl-C must not strike in the middle of a call of Z3

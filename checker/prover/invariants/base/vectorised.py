@@ -61,16 +61,19 @@ class InterpretationBatch:
         self, bound: Sequence[Term], test: Term, assignments: Assignments | None = None
     ) -> Assignments:
         """Extend each of the `assignments`, or each interpretation, by all values of `bound` that satisfy `test`."""
-        assignments, untested = assignments or Assignments(np.arange(len(self.tables)), {}), list(smt.conjuncts(test))
+        assignments = assignments or Assignments(np.arange(len(self.tables)), {})
+        untested = list(smt.conjuncts(test))  # the parts of the conjunction
         for x in (None, *bound):  # the round with None applies the tests that need no new variable
-            if x is not None:
+            if x is not None:  # repeat each row for every value of x
                 count, domain = len(assignments.interpretation), self.domains[x.sort]
                 assignments = assignments.select(np.repeat(np.arange(count), len(domain)))
                 assignments.variables[x] = np.tile(domain, count)
+            # Apply each part whose variables all have values by now.
             for part in [part for part in untested if part.free.keys() <= assignments.variables.keys()]:
                 untested.remove(part)
                 assignments = assignments.select(self.evaluate([part], assignments)[0])
-            for part in (part for part in untested if part.op == "apply" and x in part.free):  # an early, partial test
+            # A part such as LOG(k, t) helps even before t has a value: drop the rows whose LOG has nothing for k.
+            for part in (part for part in untested if part.op == "apply" and x in part.free):
                 known = {i: a for i, a in enumerate(part.args) if a.free.keys() <= assignments.variables.keys()}
                 args = self.evaluate(list(known.values()), assignments)
                 has_entry = self._look_up(part.data, assignments.interpretation, args, tuple(known))
@@ -83,7 +86,10 @@ class InterpretationBatch:
         return not len(self.find_assignments((), smt.not_(formula)).interpretation)
 
     def evaluate(self, terms: Sequence[Term], assignments: Assignments) -> list[Any]:
-        """Return an array for each term, with its value under each assignment. Maxima and sums are not supported."""
+        """Return an array for each term, with its value under each assignment.
+
+        The only quantifier that it supports is `exists`, and not a maximum or a sum over a bound variable.
+        """
         values = dict(assignments.variables)
 
         def visit(term: Term) -> Any:
@@ -91,7 +97,7 @@ class InterpretationBatch:
                 args = [visit(a) for a in term.args]
                 if term.op == "const":
                     values[term] = np.full(len(assignments.interpretation), term.data)
-                elif term.data in (smt.RANK, smt.PROCESS_OF):
+                elif term.data in (smt.RANK, smt.PROCESS_OF):  # a number that is no process stands for process 1
                     values[term] = np.where(np.isin(args[0], self.domains[PROCESS]), args[0], 1)
                 elif term is smt.PROCESS_COUNT:
                     values[term] = np.full(len(assignments.interpretation), len(self.domains[PROCESS]))
@@ -107,8 +113,10 @@ class InterpretationBatch:
     def _look_up(
         self, symbol: Symbol, interpretation: Any, args: list[Any], axes: tuple[int, ...] | None = None
     ) -> Any:
-        """Look up a function's value in each row, by binary search on the hashes of the arguments. With `axes`, the
-        `args` fill only those positions, and the result says whether a predicate is true for some choice of the others.
+        """Look up a function's value in each row, by binary search on the hashes of the arguments.
+
+        `interpretation` and each of `args` is a column. With `axes`, the `args` fill only those positions, and the
+        result says whether a predicate is true for some choice of the other arguments.
         """
         if (symbol, axes) not in self._lookup_tables:
             # One row (interpretation, *arguments, value) for each nonzero value. A row of zeros keeps the table from

@@ -78,16 +78,16 @@ PACKETS, KNOWN, MESSAGES, ADDRESSED = counter_symbols("now")
 
 
 class GhostObserver(IteratingObserver):
-    """A run with its ghost counters. `at_departure` maps each packet's number to the counters when it left."""
+    """A run of the Python model that also keeps the values of the ghost counters."""
 
     transmitted: tuple[Transit, ...] = ()
     """The packets of the latest step."""
 
     def __init__(self, loaded: LoadedModel, conditions: GhostConditions, bounds: Bounds) -> None:
         super().__init__(loaded, conditions.protocol, bounds)
-        self.conditions = conditions
+        self.conditions = conditions  # what Z3 must prove; it also has the model's `token`, if there is one
         self.counters = Tables()  # for each ghost function, a dict from arguments to the current values
-        self.at_departure = dict[int, Tables]()
+        self.at_departure = dict[int, Tables]()  # by the serial number of each packet, the counters when it left
 
     def _get(self, symbol: Symbol, *at: int) -> int:
         return self.counters.get(symbol, {}).get(at, 0)
@@ -104,7 +104,7 @@ class GhostObserver(IteratingObserver):
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
         p, is_send = event.process, isinstance(event, SendEvent)
         state_before = self.run.states[p]
-        taken = Observer.take(self, event)
+        taken = Observer.take(self, event)  # as one step, even if it contains a loop
         self.transmitted = taken.transmitted
         # The copies of a message leave together, and each signal by itself.
         copies = [transit for transit in taken.transmitted if transit.sent]
@@ -113,8 +113,10 @@ class GhostObserver(IteratingObserver):
             order = self._call_model(p, state_before, taken)[event.alternative].packets
             signals.sort(key=lambda group: order.index(group[0].packet))
         known = {(p, k): t for (k,), t in count_by_sender(self.run.pasts[p]).items()}
-        for group in [*signals, copies] if is_send and self.conditions.signals_first else [copies, *signals]:
+        signals_leave_first = is_send and self.conditions.signals_first
+        for group in [*signals, copies] if signals_leave_first else [copies, *signals]:
             self._save_counters(group)
+            # The past of p grows when it is the turn of the copies, even if there are none, as in a delivery.
             self._set(KNOWN, known if group is copies else {})
             self._count_packets(p, group)
             if is_send and group is copies and taken.message:
@@ -159,11 +161,18 @@ class GhostObserver(IteratingObserver):
         channel = transit.packet.sender, transit.packet.to
         return self.at_departure[transit.number][packets_before].get(channel, 0) + 1
 
+    def _tabulate_taken(self, p: int) -> dict[tuple[int, ...], int]:
+        """Return the table of TAKEN: p has taken each packet that was transmitted to it and is no longer in transit."""
+        inbox = (transit for transit in self.run.in_transit.values() if transit.packet.to == p)
+        in_transit = {(transit.packet.sender, self._channel_position(transit)) for transit in inbox}
+        positions = ((q, u + 1) for q in self.run.processes for u in range(self._get(PACKETS, q, p)))
+        return {at: True for at in positions if at not in in_transit}
+
     def interpret(self, p: int | None = None, transit: Transit | None = None) -> Interpretation:
         """Build the interpretation of a process, of a packet in transit, or of both."""
         run, tables, variables = self.run, Tables(), {}
         copy = None
-        if transit is not None:
+        if transit is not None:  # a packet comes with the counters of its departure (THEN)
             tables |= self.at_departure[transit.number]
             if isinstance(transit.packet, Packet) and transit.sent:
                 copy = transit.packet, transit.sent.past
@@ -173,14 +182,11 @@ class GhostObserver(IteratingObserver):
                 tabulate(self.protocol.signals[kind], transit.packet.control, SIGNAL, tables)
                 tables[KIND] = {(): kind}
         if p is not None:
-            # p has taken each packet that was transmitted to it and is no longer in transit.
-            inbox = (transit for transit in run.in_transit.values() if transit.packet.to == p)
-            in_transit = {(transit.packet.sender, self._channel_position(transit)) for transit in inbox}
-            positions = ((q, u + 1) for q in run.processes for u in range(self._get(PACKETS, q, p)))
             tables[IDLE] = {(): True}
-            tables[TAKEN] = {at: True for at in positions if at not in in_transit}
+            tables[TAKEN] = self._tabulate_taken(p)
         state = (p, run.states[p], run.pasts[p]) if p else None
         interpretation = build_interpretation(self.protocol, len(run.processes), state, copy)
+        # Add what is known of all messages of the run, and let quantifiers range up to just beyond the largest count.
         interpretation.tables |= {s: self.history.get(s, {}) for s in (DEST, CLOCK, COUNT_TO)} | self.counters | tables
         top = max([self._get(MESSAGES), *self.counters.get(PACKETS, {}).values()])
         interpretation.add_numbers(range(top + 2))
@@ -190,7 +196,7 @@ class GhostObserver(IteratingObserver):
     def interpret_all(
         self, processes: Iterable[int], transits: Iterable[Transit]
     ) -> Iterator[tuple[str, Interpretation]]:
-        """Yield the interpretations of these processes and packets, and of the system, each with what it is of."""
+        """Yield the interpretations of these processes and packets, and of the system, each with its kind."""
         yield from ((STATE, self.interpret(p)) for p in processes)
         yield from ((CONTROL if transit.sent else SIGNAL, self.interpret(None, transit)) for transit in transits)
         if token := self.conditions.token:
@@ -207,12 +213,11 @@ class GhostObserver(IteratingObserver):
         """Return whether the formulas allow each of Python's steps, with recursive calls before or after it.
 
         `arg` is the packet or message of the call at p, and `target` has the steps that Python returned. If the method
-        calls itself, the formulas have a separate handler for one such call, which may run any number of times.
+        uses a recursive function, say one that emits a signal at each level, the formulas have a separate handler for
+        one level. Python's step must then be: some such levels, the method without them, and some more levels.
         """
-        iterations = [
-            handler for handler in self.protocol.handlers if handler.name in (RECURSION_BEFORE, RECURSION_AFTER)
-        ]
-        if not iterations or not target:
+        levels = [one for one in self.protocol.handlers if one.name in (RECURSION_BEFORE, RECURSION_AFTER)]
+        if not levels or not target:
             return super().agrees(handler, p, arg, target, samples)
 
         def successors(next_handler: Handler, result: StepEffect) -> Iterator[StepEffect]:
@@ -227,24 +232,23 @@ class GhostObserver(IteratingObserver):
 
         def closure(name: str, results: list[StepEffect]) -> list[StepEffect]:
             """Extend the partial steps by any number of recursive calls of the handlers with this name."""
-            for result in results:
+            for result in results:  # the list grows while it is traversed, until nothing new is found
                 if name == RECURSION_AFTER and target <= set(results):
                     break
-                results += {
-                    x for handler in iterations if handler.name == name for x in successors(handler, result)
-                } - set(results)
+                extended = {x for level in levels if level.name == name for x in successors(level, result)}
+                results += extended - set(results)
             return results
 
-        before = closure(
-            RECURSION_BEFORE, [StepEffect(to_immutable(self.run.states[p], self.protocol.state), frozenset(), ())]
-        )
-        return target <= set(closure(RECURSION_AFTER, [x for result in before for x in successors(handler, result)]))
+        nothing_done = StepEffect(to_immutable(self.run.states[p], self.protocol.state), frozenset(), ())
+        before_method = closure(RECURSION_BEFORE, [nothing_done])
+        after_method = [x for result in before_method for x in successors(handler, result)]
+        return target <= set(closure(RECURSION_AFTER, after_method))
 
 
 def sample_with_counters(
     loaded: LoadedModel, conditions: GhostConditions, bounds: Bounds, on_progress: Callable[[str], None]
 ) -> Samples:
-    """Sample a fixed set of seeded random runs, with the load and the channels of `bounds`.
+    """Sample a fixed set of seeded random runs, with the channels and the kind of sends of `bounds`.
 
     Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
     """
@@ -254,7 +258,8 @@ def sample_with_counters(
         if seed >= len(RUNS) and signal_steps >= MIN_SIGNAL_STEPS:
             break
         observer = GhostObserver(loaded, conditions, run_bounds)
-        found = list(observer.interpret_all([1], ()))
+        found = list(observer.interpret_all([1], ()))  # the initial state of process 1
+        # Each step comes with the observer as it was before, and with the process that took it.
         for before, taken, p in checked_steps(observer, seed, samples, on_progress):
             # Steps that transmit a signal may be rare, so they are compared with the formulas in the later runs too.
             if any(not transit.sent for transit in taken.transmitted):
@@ -263,7 +268,7 @@ def sample_with_counters(
                     compare_calls(before, taken, p, samples)
             found += observer.interpret_all([p], taken.transmitted)
             if observer.counters.get(MESSAGES) == {(): run_bounds.sends} and not observer.run.undelivered():
-                break
+                break  # all is sent and delivered, though signals might circulate for ever
         for holder, interpretation in found:
             samples.interpretations[holder].append(interpretation)
     for interpretations in samples.interpretations.values():

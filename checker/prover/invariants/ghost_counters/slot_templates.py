@@ -7,24 +7,30 @@ such as (a, a_name), the first is a variable and the second its printed name.
 
 Terms:
 
-- k.t is message number t of process k.
-- ME is the process that takes the step.
-- A *packet* is a *copy* (a message on its way to one destination) or a *signal* (a control message). The packet that a
-  step receives comes from SENDER.
-- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
-- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
-- NOW, THEN and LATER are the global counts of packets and messages: before the step, when the received packet left, and
-  after a step of another process.
-- AMONG_ALL and AMONG_ADDRESSED give a message its position among all messages sent, and among those to one process.
-- Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
-  those that do.
-- Of NOW and THEN, `packets(q, d)` counts the packets from q to d, `messages()` all messages, `addressed(d)` those to d,
-  `sent(k)` those of k, and `known(q, k)` those of k in the causal past of q.
-- TAKEN(q, u) says that ME has received the u-th packet from q. PACKET_PAST(q, d, u, k) counts the messages of k in the
-  past of the u-th packet from q to d. DEST(k, t, d) says that k.t goes to d, and RANK(k) is the number of process k.
-- Of a slot, `value` is its function applied to its axes, `text` its printed name, and `axes(sort)` maps the indices of
-  one sort to their printed names. `processes` adds those that the holder can name, such as "the sender".
+- k.t is message number t of process k. ME is the process whose state is described.
+- A *packet* is a *copy* (a message on its way to one destination) or a *signal* (a control message). It goes from
+  SENDER to TO.
+- A *slot* is one stored variable as an SMT function of its indices, such as V[k]. Its `value` is that term, and `text`
+  its printed name. `axes(sort)` maps its indices of one sort to their printed names, and `processes` has all the
+  processes that a statement about it can name: its indices, and ME, or SENDER and TO.
+- A slot's *holder* is where it is stored: in a process (STATE), on a copy (CONTROL), or on a SIGNAL.
 - A *token* is a permission to send, which only one process has at a time.
+
+A `Snapshot` has the ghost counters at one time: NOW, or THEN, when the described packet left. They are:
+
+    packets(q, d)               the packets from q to d
+    messages(), addressed(d)    all messages sent, and those to d
+    sent(k), known(q, k)        the messages of k, and those of them in the causal past of q
+
+The other functions:
+
+    DEST(k, t, d)               k.t goes to d
+    LATEST, COUNT_TO(k, t, d)   among the first t messages of k: the last that goes to d, and how many do
+    AMONG_ALL.position(k, t)    the place of k.t among all messages sent; `sender(u)`.`number(u)` has the place u
+    AMONG_ADDRESSED             the same among the messages to one process, which is the last argument
+    TAKEN(q, u)                 ME has received the u-th packet from q
+    PACKET_PAST(q, d, u, k)     how many messages of k are in the past of the u-th packet from q to d
+    RANK(k)                     the process k as an integer
 """
 
 from __future__ import annotations
@@ -70,7 +76,10 @@ PACKET = "packet"
 
 
 def entry_templates(slot: Slot) -> Iterator[list[Template]]:
-    """Yield templates for a set of delivered or own messages, in groups of which one template is enough."""
+    """Yield templates for a collection that is keyed by a message number t, or for a field of its entries.
+
+    They come in groups of alternatives, and the caller keeps the first of each group that holds in the samples.
+    """
     ((number, t_name),) = slot.axes(INT).items()
     stored = slot.value
     name = slot.text
@@ -83,7 +92,7 @@ def entry_templates(slot: Slot) -> Iterator[list[Template]]:
             Template(not_(stored), f"it is never so that {name}"),
             Template(implies(stored, own), f"{name} only if that is {message_text}, which is sent"),
         ]
-    elif stored.sort == INT:
+    elif stored.sort == INT:  # it may say where ME.t stands among all messages, or name the one just before it
         before = smt.plus(position, -1)
         values = {
             position: f"the place of {message_text} among all",
@@ -105,6 +114,7 @@ def entry_templates(slot: Slot) -> Iterator[list[Template]]:
 
 
 def _delivered_set_templates(slot: Slot, number: Term, t_name: str) -> Iterator[Template]:
+    """Yield "the set has exactly the messages that ME has delivered", trying each process in its key as the sender."""
     for a, a_name in slot.axes(PROCESS).items():
         is_delivered = and_(DEST(a, number, ME), is_delivered_here(a, number))
         yield Template(eq(slot.value, is_delivered), f"{slot.text} exactly if {a_name}.{t_name} is delivered here")
@@ -126,7 +136,8 @@ class SlotTemplates:
         # A state is described by the current counters, and a packet by those when it left its sender (`owner`).
         self.counters, self.owner = (NOW, ME) if holder == STATE else (THEN, SENDER)
         self.past_adjective = "known" if holder == STATE else "earlier"
-        # The counters that the slot may equal, by the words for their time. A copy may also count its own message.
+        # The snapshots whose counters the slot may equal, each under its wording: "so far" for a state, "before it" for
+        # a packet, and for a copy also "up to it", which counts its own message too.
         self.snapshots = {"so far" if holder == STATE else "before it": self.counters}
         if holder == CONTROL:
             self.snapshots["up to it"] = THEN.after_send(SENDER)
@@ -148,21 +159,31 @@ class SlotTemplates:
         for when, counters in self.snapshots.items():
             yield from self._monotone_counters(counters, when)
         when, counters = next(iter(self.snapshots.items()))
-        processes = self.slot.processes.items()
         if self.holder == SIGNAL:
             yield Template(smt.plus(counters.packets(SENDER, TO), 1), f"its place among the {PACKET}s of its channel")
+        yield from self._latest_message_terms(counters, when)
+        yield from self._sender_terms(counters)
+
+    def _latest_message_terms(self, counters: Snapshot, when: str) -> Iterator[Template]:
+        """Yield the sender and the number of the system's latest message, and of the latest one to each process."""
+        processes = self.slot.processes.items()
         # Each is (numbering, the arguments that select its latest message, words for the destination).
         numberings = [(AMONG_ALL, [counters.messages()], "")]
         numberings += [(AMONG_ADDRESSED, [counters.addressed(a), a], f" to {a_name}") for a, a_name in processes]
         if self.has_token:
             for numbering, args, to in numberings:
+                count = args[0]
                 for name, term in (("sender", RANK(numbering.sender(*args))), ("number", numbering.number(*args))):
                     text = f"the {name} of the latest message sent{to} {when}, or 0"
-                    yield Template(ite(le(ONE, args[0]), term, ZERO), text)
-        for a, a_name in processes:
+                    yield Template(ite(le(ONE, count), term, ZERO), text)
+
+    def _sender_terms(self, counters: Snapshot) -> Iterator[Template]:
+        """Yield how many messages of a process a are known, how many of a's messages go to b, and the last of those."""
+        for a, a_name in self.slot.processes.items():
             yield Template(counters.known(self.owner, a), f"the count of {self.past_adjective} messages of {a_name}")
         for (a, a_name), (b, b_name) in self.process_pairs:
-            # Each limit is a's last message that counts, with the words before and after "message".
+            # Consider the messages of a up to the last known one; with a token, also up to the last sent one. Each
+            # limit is (that message's number, the words before "message", the words after it).
             limits = [(counters.known(self.owner, a), f"{self.past_adjective} ", f"of {a_name} to {b_name}")]
             if self.has_token:
                 limits += [
@@ -198,18 +219,25 @@ class SlotTemplates:
             Template(le(stored, counter), f"{name} is at most {text}")
             for counter, text, _ in self._monotone_counters(counters, when)
         )
+        yield from self._waiting_templates(counters, stored, name, axes)
+        if self.holder == STATE:
+            yield from self._delivery_templates(stored, name, axes)
+
+    def _waiting_templates(self, counters: Snapshot, x: Term, name: str, axes: dict[Term, str]) -> Iterator[Template]:
+        """Yield guesses that the slot's value x means "b must first take x packets from a", for each index a.
+
+        Such waits are enough if they cover each known message k.t that b has yet to deliver: for some a, it is in the
+        past of the x-th packet from a to b.
+        """
         for (a, a_name), (b, b_name) in self.process_pairs:
             if a in axes and b is not self.owner and axes.keys() <= {a, b}:
-                # The slot may say "b must first take this many packets from a". Then each known message k.t that b has
-                # not delivered should be in the past of one of the packets named.
-                in_past = le(t, PACKET_PAST(a, b, stored, k))
+                in_past = le(t, PACKET_PAST(a, b, x, k))
+                # The second case is an instance of the first, and gives Z3 a value to try.
                 is_covered = or_(exists([a], in_past), smt.substitute(in_past, {a: self.owner}))
                 pending = and_(DEST(k, t, b), le(t, counters.known(self.owner, k)), smt.lt(counters.known(b, k), t))
                 text = f"each {self.past_adjective} message to {b_name} is delivered, or for some {a_name} it is in "
                 text += f"the past of {PACKET} number {name} from {a_name} to {b_name}"
                 yield Template(forall([k, t], implies(pending, is_covered)), text)
-        if self.holder == STATE:
-            yield from self._delivery_templates(stored, name, axes)
 
     def _own_message_templates(self, x: Term) -> Iterator[Template]:
         """Yield "each message of ME is among the first x of the system", alone and with "or is in this buffer"."""
@@ -223,7 +251,7 @@ class SlotTemplates:
 
     def _delivery_templates(self, x: Term, name: str, axes: dict[Term, str]) -> Iterator[Template]:
         """Yield guesses that the slot's value x measures progress, as in "ME has taken the first x packets from a"."""
-        if len(axes) == 1:
+        if len(axes) == 1:  # a vector may count, for each process a, the packets that ME has taken from it
             for a, a_name in axes.items():
                 text = f"the first {name} {PACKET}s from {a_name}"
                 yield Template(forall([u], eq(TAKEN(a, u), within(u, x))), f"it has taken exactly {text}")
@@ -232,12 +260,14 @@ class SlotTemplates:
                 yield Template(forall([k, t, u], implies(in_past, is_delivered_here(k, t))), text)
         if not self.has_token:
             return
+        # With a token, x may be a place among all messages of the system.
         covered = forall(
             [k, t], implies(and_(DEST(k, t, ME), le(AMONG_ALL.position(k, t), x)), is_delivered_here(k, t))
         )
         yield Template(covered, f"it has delivered the messages to it among the first {name} of all")
         yield from self._own_message_templates(smt.substitute(x, dict.fromkeys(axes, ME)))
-        # The slot may be a threshold for the messages of any sender, or of the one that is its index.
+        # Or x is a threshold: a message is delivered exactly if its number, or its place, is at most x, or below x.
+        # That may hold for the messages of any sender k, or for those of the process that is the slot's index.
         senders = [(k, ""), *((a, f" from {a_name}") for a, a_name in axes.items())]
         for a, of in senders:
             for position, words in (

@@ -57,11 +57,12 @@ NOTES = {PACKET: f'a "{PACKET}" is a copy or a signal; its past is that of its s
 
 
 class _GhostSearch(InvariantSearch):
-    """The usual search, with the candidates of a generator that covers all slots at once."""
+    """The usual search for an invariant, with candidates from one `generator` for all slots, not one for each."""
 
     generator: GhostCandidateGenerator
 
     def candidates(self) -> list[Conjunct]:
+        """Return the best guesses that the search has not yet `dropped` as unprovable, and then the hints."""
         return [*self.generator.select_strongest({c.formula for c in self.dropped}), *super().candidates()]
 
 
@@ -73,7 +74,10 @@ class GhostCounterStrategy(Strategy[SymbolicProtocol]):
         self.conditions, self.notes = conditions, NOTES
 
     def is_local(self, conjunct: Conjunct) -> bool:
-        """Return False: the model checker has no ghost counters, so `check_global_states` tests every conjunct."""
+        """Return whether the model checker can test the conjunct on one state or copy.
+
+        It never can, as it has no ghost counters. So `check_global_states` tests every conjunct.
+        """
         return False
 
     def sample_runs(self) -> Samples:
@@ -111,12 +115,12 @@ def create_ghost_strategy(
     loaded = problem.calls.loaded
     model = problem.calls.model
     bounds = problem.bounds
-    # The model must have a method for signals. A `direct` one has none, and no buffers or relays either.
+    # The model must have a method for signals, which a `direct` one never has, and the theory must cover the problem.
     if model.direct or not covers_model(problem) or not overrides(model, SIGNAL):
         return None
     if not _seems_prompt(loaded, bounds):
         return None
-    with defer_signals():
+    with defer_signals():  # those of the operating system: Ctrl-C must not strike in the middle of a call of Z3
         try:
             protocol = translate_prompt(model, bounds.dests)
         except Unsupported as error:
@@ -127,8 +131,8 @@ def create_ghost_strategy(
         # The values that signals carry. One whose function `takes` arguments is a vector or a set.
         payload = [slot.symbol for shape in protocol.signals for slot in find_slots(shape, SIGNAL, SIGNAL)]
         waits = any(handler.name == SIGNAL and not is_valid(handler.enabled) for handler in protocol.handlers)
-    # The network theory is left to handle the rest. This one adds something for loops and recursion, for signals with
-    # vectors or sets, and for signals with numbers if signals can wait or there is a token.
+    # Ghost counters help with loops and recursion, with signals that carry vectors or sets, and with signals that carry
+    # numbers if signals can wait or there is a token. Any other model is left to the general strategy.
     has_loops = any(handler.name in ITERATION_STEPS for handler in protocol.handlers)
     adds_something = has_loops or any(symbol.takes or waits or conditions.token for symbol in payload)
     return GhostCounterStrategy(problem, conditions, on_progress) if adds_something else None
@@ -137,12 +141,12 @@ def create_ghost_strategy(
 def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:
     """Test on a few random runs whether all copies leave in their send and are delivered on receipt."""
     for seed, larger in enumerate(sized_bounds(bounds, COMPARED_RUNS[:4])):
-        observer = Observer(loaded, SymbolicProtocol(), larger)
+        observer = Observer(loaded, SymbolicProtocol(), larger)  # only its run is used, so it needs no formulas
         for event in random_events(observer, seed):
             step = observer.run.take(event)
             receivers = [transit.packet.to for transit in step.transmitted if transit.sent]  # of copies, not of signals
             expected_receivers = sorted(event.dests) if isinstance(event, SendEvent) else []
-            receives_copy = step.taken and step.message
+            receives_copy = step.taken and step.message  # it has taken a packet, and that packet has a message
             expected_deliveries = (step.message,) if receives_copy else ()
             if receivers != expected_receivers or step.delivered != expected_deliveries:
                 return False

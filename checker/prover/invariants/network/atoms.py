@@ -59,7 +59,7 @@ class Atom(NamedTuple):
     term: Term
     text: str
     cost: float = 1.0
-    is_implicit: bool = False  # for a context: the report says it once for all clauses, so they can leave it out
+    is_implicit: bool = False  # for a context: whether a printed clause with other premises leaves it out
 
     def rename(self, names: dict[Term, Term]) -> Atom:
         """Return the same statement about other variables."""
@@ -92,22 +92,25 @@ class Relation(NamedTuple):
         return Atom(exists(hidden, self.symbol(*args)), text, 1.2 if hidden else 1.0)
 
     def key_patterns(self) -> Iterator[tuple[list[Term], list[Term]]]:
-        """Yield the keys that can be built from k, t and d, each with its wildcard variables."""
+        """Yield the ways to fill the arguments with k, t, d and wildcards, each with the wildcards that it uses.
+
+        For a set B of numbers, they read "B of k has t", "B of k has _", "B of d has t" and "B of d has _".
+        """
         takes = self.symbol.takes
         wildcards = [smt.variable(f"any{i}", sort) for i, sort in enumerate(takes)]
-        # The choices for each argument. The sender and the number of a stored Message can only be k and t.
+        # The choices for each argument, by its sort. x is the wildcard for that argument.
         options = [{PROCESS: [k, d], INT: [t, x], BOOL: [smt.TRUE, smt.FALSE, x]}[x.sort] for x in wildcards]
-        if self.message is not None:
+        if self.message is not None:  # a stored Message must be k.t, and then no other number can be t
             options = [[x for x in some if x is not t] for some in options]
             options[self.message : self.message + 2] = [k], [t]
         keys = [list(key) for key in product(*options) if key.count(t) < 2]
-        # Also "k (or d) has any entry", or for signals "any signal is in transit to k (or d)".
+        # Also the keys with wildcards for all but the owner, or a signal's receiver: "B of k has some entry".
         keys += [[*wildcards[: self.location_arity - 1], p, *wildcards[self.location_arity :]] for p in (k, d)]
         return ((key, [x for x in key if x in wildcards]) for key in keys)
 
 
 def format_term(term: Term) -> str:
-    """Format a variable or a constant for the description of an atom."""
+    """Format a variable as "{k}", or a constant as "3", for the description of an atom."""
     return "process 1" if term is smt.FIRST_PROCESS else f"{{{term.data}}}" if term.op == "var" else str(term.data)
 
 
@@ -117,20 +120,26 @@ def format_arguments(args: Sequence[Term], hidden: Sequence[Term]) -> list[str]:
 
 
 def find_relations(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> Iterator[Relation]:
-    """Yield a relation for each flag, set and queue of the state, and two for each kind of signal."""
+    """Yield a relation for each flag, set and queue of the state, and two for each kind of signal.
+
+    Those two are "such a signal is in transit" and "at least two are": a proof counts equal signals no further.
+    """
     collections = dict(find_collections(protocol.state))
     for slot in find_slots(protocol.state, STATE, STATE):
+        # A slot that is not always `present` is a field inside an entry, and gets no relation.
         if slot.symbol.sort == BOOL and slot.present is smt.TRUE and slot.symbol not in skipped:
             shape = collections.get(slot.symbol.name)
             yield _flag_relation(slot) if shape is None else _collection_relation(protocol, slot, shape)
     for kind, content in enumerate(protocol.signals):
-        axis = find_message_axis(Entries(set, content))
+        axis = find_message_axis(Entries(set, content))  # where the signal's numbers name a Message, if they do
         one, several = axioms.signal_symbols(protocol, kind)
         for symbol, subject in ((one, "a signal %s is"), (several, "two signals %s are")):
             yield Relation(symbol, 2, partial(_describe_signal, subject, content), None if axis is None else axis + 2)
 
 
 def _flag_relation(slot: Slot) -> Relation:
+    """Return the relation of a Boolean variable, which reads as "waiting[k] holds at d"."""
+
     def describe(names: Sequence[str]) -> str:
         owner, *indices = names
         return f"{slot.describe(indices)} holds at {owner}"
@@ -139,6 +148,8 @@ def _flag_relation(slot: Slot) -> Relation:
 
 
 def _collection_relation(protocol: SymbolicProtocol, slot: Slot, shape: Entries) -> Relation:
+    """Return the relation of a set, dict or queue, which reads as "B of d has (k, t)"."""
+
     def describe_entry(indices: Sequence[str]) -> str:
         assert shape.item is not None
         key = shape.item.parts[0] if shape.kind is dict and isinstance(shape.item, Fields) else shape.item
@@ -148,7 +159,8 @@ def _collection_relation(protocol: SymbolicProtocol, slot: Slot, shape: Entries)
         owner, *indices = names
         return f"{slot.collection} of {owner} has {describe_entry(indices)}"
 
-    axis = find_buffer_axis(protocol, shape)
+    axis = find_buffer_axis(protocol, shape)  # where an entry names a Message; in the relation, the owner comes first
+    # A queue is stored as a tuple, and has a second predicate for its order.
     ahead = global_symbol(order_symbol(shape, slot.symbol.name)) if shape.kind is tuple else None
     return Relation(global_symbol(slot.symbol), 1, describe, None if axis is None else axis + 1, ahead, describe_entry)
 
@@ -165,7 +177,7 @@ def _format_entry(shape: Shape, names: Sequence[str]) -> str:
 
 
 def comparison_atoms(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> Iterator[Atom]:
-    """Yield comparisons of the counters and vectors of k and d, and of the scalars on the copy."""
+    """Yield comparisons of the counters and vectors of k and d, and tests of the flags on the copy of k.t to d."""
     for slot in find_slots(protocol.state, STATE, STATE):
         is_scalar_or_vector = slot.symbol.takes in ((), (PROCESS,)) and slot.present is smt.TRUE
         if is_scalar_or_vector and slot.symbol not in skipped:
@@ -212,7 +224,7 @@ SENT = Atom(sent(k, t, d), "{k}.{t} was sent to {d}", 0.5)
 
 WAS_SENT = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
 ALWAYS = Atom(smt.TRUE, "{k} is not {d}", 0, is_implicit=True)
-"""The trivial context."""
+"""The context that is always true. templates.py replaces its formula by the one that its text describes."""
 
 
 def equality_atom(a: Term, b: Term) -> Atom:
@@ -226,7 +238,10 @@ def deduplicate(*atoms: Atom) -> list[Atom]:
 
 
 def key_equality_family(protocol: SymbolicProtocol, relation: Relation) -> Family:
-    """Return the template for equalities among the parts of a key and the values on its message's copy."""
+    """Return the template for which parts of an entry are equal, as in "if B of k has (d, t, u), then t is u".
+
+    If the entry has a Message, a part may also equal a value that the copy of that message has carried.
+    """
     takes = relation.symbol.takes
     key = [smt.variable(name, sort) for name, sort in zip(choose_letters(takes), takes, strict=True)]
     atoms = [equality_atom(a, b) for a, b in combinations(key, 2) if a.sort == b.sort]

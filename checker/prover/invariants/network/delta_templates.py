@@ -1,24 +1,24 @@
 """Guesses invariants for a model that transmits only differences from its previous message on a channel.
 
 For example, a sender may transmit only the items of its vector V that have changed since its last copy to d, and the
-receiver rebuilds V from them. The differences say little by themselves. So the proof is about a wrapper of the model
-(`DecodingModel`), whose copies also carry the rebuilt vector, and whose senders remember it for each
-receiver in `rebuilt_by`. `extend_problem` builds that wrapper. `find_candidates` guesses that `rebuilt_by[d]` agrees
-with V, except in the items that the next copy to d would carry.
+receiver rebuilds V from them. The differences say little by themselves. So `extend_problem` wraps the model in a
+`DecodingModel`, which stores more for the sake of the proof. Its values have these *paths*:
+
+    state.state          the model's own state (OWN); a receiver rebuilds V in its field number `model.index`
+    state.rebuilt_by[d]  the vector that d will have rebuilt from this process's last copy to it (REBUILT)
+    control.sent         on a copy, the differences that the model transmits (SENT)
+    control.rebuilt      on a copy, the vector that its receiver will rebuild
+
+`find_candidates` then guesses: "rebuilt_by[d] agrees with V, except in the items that the next copy to d would carry".
 
 Terms:
 
-- ME is the process that takes the step.
-- A *copy* is message NUMBER of process SENDER on its way to one destination, TO.
-- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
-- A *path* is the dotted name of a part of a stored value, such as `state.clock`.
-- The *encoding* is the model translated into formulas; for a model with buffers, relays or control messages, a
-  *protocol*.
-- The wrapper's state has two parts: the model's own state (OWN), and `rebuilt_by`. `model.index` is the position, in
-  the first, of the field in which a receiver rebuilds the values.
+- ME is the process that takes the step. A *copy* is message NUMBER of a process on its way to one destination, TO.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k]. It is named by its path.
+- The *encoding* is the model translated into formulas. The wrapper needs its general form, a *protocol*.
 - A *shape* is the inferred type of a stored value. `arbitrary_value(shape, path)` is the symbolic value at a path.
-- A move of a handler is one outcome of a method. Each of its `transmissions` has a *cell* for each slot of the packet:
-  its SMT function with its value. DEST(k, t, d) says that message t of process k goes to d.
+- A *move* is one outcome of a method. Each of its `transmissions` has a *cell* for each slot of the packet: its SMT
+  function with its value. DEST(k, t, d) says that message t of process k goes to d.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ def extend_problem(
     if not channel.startswith("fifo") or (isinstance(encoding, SymbolicProtocol) and encoding.traffic.second_copies):
         return None
     with suppress(Unsupported):
-        with defer_signals():
+        with defer_signals():  # Ctrl-C must not strike in the middle of a call of Z3
             original = (
                 encoding if isinstance(encoding, SymbolicProtocol) else translate_protocol(loaded.model, bounds.dests)
             )
@@ -83,7 +83,7 @@ def extend_problem(
 def find_candidates(
     model: DecodingModel, protocol: SymbolicProtocol, interpretations: Sequence[Interpretation]
 ) -> tuple[list[Conjunct], list[str]]:
-    """Return the candidates that hold in the sampled states, and the paths of fields that need no others.
+    """Return the candidates that hold in the sampled states, and the paths for which no more need be guessed.
 
     A sender finds the differences in one of two ways. It may keep what it last sent to each destination: then that
     field equals the rebuilt values, and this one equation is enough. Otherwise `_generate_candidates` guesses.
@@ -92,7 +92,7 @@ def find_candidates(
     decoded_field, _ = own.with_paths(OWN)[model.index]
     skipped = [REBUILT, decoded_field]
     for path, shape in own.with_paths(OWN):
-        if shape == rebuilt:
+        if shape == rebuilt:  # it has the type of `rebuilt_by`, so it may be what was last sent to each destination
             name = path.removeprefix(f"{OWN}.")
             printed_name = f"state[{name}]" if name.isdigit() else name
             formula = sym.equal(arbitrary_value(shape, path), arbitrary_value(shape, REBUILT))
@@ -109,7 +109,7 @@ def _receive_needs_differences(protocol: SymbolicProtocol) -> bool:
 
 
 def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
-    """Yield "the receiver has this value unless the next copy would carry it", and bounds between own numbers."""
+    """Yield guesses about the integers that the model itself stores."""
     numbers = [
         slot
         for slot in find_slots(protocol.state, STATE, STATE)
@@ -117,6 +117,7 @@ def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
     ]
     # These integers are the model's own, and all others are parts of `rebuilt_by`.
     own = [x for x in numbers if x.symbol.name.startswith(OWN)]
+    # First: "rebuilt_by[e][k] is V[k], unless the next copy to e would carry that item", for each V of the right type.
     for slot, rebuilt in product(own, (x for x in numbers if x not in own)):
         if rebuilt.symbol.takes[1:] != slot.symbol.takes:  # it has the slot's indices, after that of the receiver
             continue
@@ -127,7 +128,8 @@ def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
             rebuilt_text = rebuilt.describe(["e", *slot.letters])
             text = f"{rebuilt_text} is {slot.text}, unless the next copy to e would carry that item"
             yield Conjunct(STATE, formula, text)
-    for slot, upper_bound in permutations(own, 2):  # the times of the last sends and changes lie in the past
+    # Second: "last_sent[d] is at most V[this process]". A sender may find the differences by comparing such times.
+    for slot, upper_bound in permutations(own, 2):
         if upper_bound.symbol.takes in ((), (PROCESS,)):
             at = [ME] * len(upper_bound.symbol.takes)
             text = f"{slot.text} is at most {upper_bound.describe(['this process'] * len(at))}"
@@ -135,7 +137,11 @@ def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
 
 
 def _would_transmit(protocol: SymbolicProtocol, axes: tuple[Term, ...]) -> Iterator[Term]:
-    """Yield formulas "a message sent now to TO alone would carry an entry that begins with these processes"."""
+    """Yield formulas that may mean "a message sent now, to TO alone, would carry the item with the indices `axes`".
+
+    If `send` transmits {(k, V[k]) for k in processes if changed[k] > last_sent[to]}, the formula for the axes (k,) is
+    "changed[k] > last_sent[TO]". It is the test for membership in that set, without the rest of the entry.
+    """
     *_, destination = DEST.axes
     only_to_receiver = {DEST: smt.eq(destination, TO)}
     next_number = smt.plus(STATE_PAST.known(ME), 1)

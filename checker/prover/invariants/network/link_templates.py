@@ -69,9 +69,9 @@ def generate_link_families(conditions: NetworkConditions, occurs: Callable[[Term
     knows = KNOWS._replace(text="{d} has sent or delivered {k}.{t}") if conditions.load == "broadcast" else KNOWS
     at_process = [knows, HAS_ARRIVED]  # the ways in which process d may have the message k.t
     for relation in find_relations(protocol, skipped):
-        family = key_equality_family(protocol, relation)
+        family = key_equality_family(protocol, relation)  # which parts of an entry are equal
         yield family._replace(atoms=[atom for atom in family.atoms if not _reads_control(atom)])
-        for key, wildcards in _message_keys(relation):
+        for key, wildcards in _message_keys(relation):  # add "B of d has k.t", if that is ever so in the samples
             if occurs((atom := relation.contains(key, wildcards)).term):
                 at_process.append(atom)
                 if wildcards:
@@ -79,6 +79,7 @@ def generate_link_families(conditions: NetworkConditions, occurs: Callable[[Term
     # The common comparisons of a counter with t, such as "V[k] of d is at least t".
     counters = [atom for atom in comparison_atoms(protocol, skipped) if t in atom.term.free]
     counters = [atom for atom in counters if atom.cost < RARE_COST and not _reads_control(atom)]
+    # The clauses about one message and one process, then about transmissions, and then about their order on a link.
     yield Family((k, d, t), ALWAYS, deduplicate(SENT, WAS_SENT, HAS_LEFT, equality_atom(k, d), *at_process, *counters))
     yield from _transmission_families(at_process, protocol.traffic.batches)
     if conditions.is_fifo:
@@ -107,12 +108,15 @@ def _link_order_family(at_process: list[Atom]) -> Family:
 
 
 def _reads_control(atom: Atom) -> bool:
-    """Return whether the atom is about the control information of a copy, in which its packets may differ."""
+    """Return whether the atom reads the metadata of "the" copy of k.t to d. With several packets, there is none."""
     return any(symbol.name.startswith(f"all {CONTROL}") for symbol in atom.term.symbols)
 
 
 def _message_keys(relation: Relation) -> Iterator[tuple[list[Term], list[Term]]]:
-    """Yield the keys, with their wildcards, by which a part of the state of d may name the message k.t."""
+    """Yield the keys, with their wildcards, by which a collection of d may name the message k.t.
+
+    Any process that is followed by a number may do so: for entries (priority, sender, number), the key is [d, _, k, t].
+    """
     _, *sorts = relation.symbol.takes
     if relation.location_arity == 1:  # it belongs to one process; a control message has a sender and a receiver
         for at in range(len(sorts)):
@@ -155,17 +159,18 @@ def _batch_conjuncts(slot: Slot, at: int, ahead: Symbol | None) -> Iterator[Conj
     If the collection has an order, `ahead(*first key, *second key)` says that the first entry stands before the second.
     """
     has, name = slot.symbol, slot.collection
-    if ahead:
+    if ahead:  # an entry whose message is in the past of another entry's message stands before that entry
         first = ahead.axes[: len(has.takes)]
         second = ahead.axes[len(has.takes) :]
         sender, number = first[at : at + 2]
         related = and_(has(*first), has(*second), within(number, CLOCK(*second[at : at + 2], sender)))
         formula = forall(ahead.axes, implies(related, ahead(*ahead.axes)))
         yield Conjunct(slot.holder, formula, f"the messages in {name} are in causal order")
-    if slot.holder == CONTROL:
+    if slot.holder == CONTROL:  # a batch on a packet has all that the receiver may lack
         key = list(has.axes)
         key[at : at + 2] = k, t
         is_carried = exists([x for x in key if x not in (k, t)], has(*key))
+        # seen(k, TO) counts the messages of k that the sender knows the receiver to know.
         may_lack = and_(COPY_PAST.has(k, t), smt.lt(COPY_PAST.seen(k, TO), t))
         text = f"{name} has each earlier message that the receiver is not known to know"
         yield Conjunct(CONTROL, forall([k, t], implies(may_lack, is_carried)), text)

@@ -22,7 +22,6 @@ Terms:
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, cast
@@ -44,28 +43,21 @@ MAX_ITERATIONS = 200
 
 
 class IteratingObserver(Observer):
-    """An observer for loops. Python delivers three buffered messages in one step, but the formulas take one step for
-    each. This class finds those smaller steps, and records their `intermediate_states`: the invariant must hold there.
-    """
+    """An observer that splits each step with a loop into *parts*, and records the states between them."""
 
     def _split_into_iterations(
         self, handler: Handler, p: int, arg: Any, target: StepEffect, samples: Samples, seen: set[Any]
     ) -> Iterator[list[StepEffect]]:
         """Yield the ways in which a call of the handler and the iterations after it produce the `target` step."""
-        # Depth-first search: take one step of the formulas, subtract its packets and deliveries from the target, and
-        # let further iterations produce the `rest`. `seen` has the pairs (state, rest) that were tried.
-        final, packets, messages = target
+        # Depth-first search: take one step of the formulas, and let further iterations produce the `rest` of the
+        # target. `seen` has the pairs (state, rest) that were tried, and `samples` counts the values computed.
         sample = self.interpret_call(p, arg, target)
         for move in handler.moves:
             for part in evaluate_steps(self.protocol, replace(handler, moves=[move]), sample, samples):
-                state, step_packets, step_deliveries = part
-                remaining_packets = Counter(dict(packets))
-                remaining_packets.subtract(dict(step_packets))
-                rest = StepEffect(final, frozenset((+remaining_packets).items()), messages[len(step_deliveries) :])
-                has_other_packets = any(count < 0 for count in remaining_packets.values())
-                if has_other_packets or messages[: len(step_deliveries)] != step_deliveries:
+                state, rest = part.state, _subtract(target, part)
+                if rest is None:
                     continue
-                if not move.next_loop and rest == (state, frozenset(), ()):
+                if not move.next_loop and rest == (state, frozenset(), ()):  # the call ends, and nothing is left to do
                     yield [part]
                 elif move.next_loop and (state, rest) not in seen and len(seen) < MAX_ITERATIONS:
                     seen.add((state, rest))
@@ -87,35 +79,53 @@ class IteratingObserver(Observer):
         if not self.protocol.loops:
             return super().take(event)
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
-        # The step is taken in two forks: whole in `atomic`, to learn its result, and in parts in `stepwise`.
+        # The step is taken in two copies of the run: whole in `atomic`, to learn its result, and then in parts.
         self.intermediate_states = ()
         p = event.process
         atomic = self.fork()
         stepwise = self.fork()
-        handler = self.find_handler(event, (taken := atomic.run.take(event)).taken)
+        outcome = atomic.run.take(event)
+        handler = self.find_handler(event, outcome.taken)
         if not any(move.next_loop for move in handler.moves):
             return super().take(event)
-        # Find the parts, and check that together they transmit the copies to each receiver in Python's order.
-        packets = [to_immutable(transit.packet) for transit in taken.transmitted]
-        arg = taken.taken or taken.message  # the received packet, or else the sent message
-        target = to_step_effect(to_immutable(atomic.run.states[p], self.protocol.state), packets, taken.delivered)
-        parts = next(self._split_into_iterations(handler, p, arg, target, Samples(), set()), [])
-        steps = [
-            Step(state, tuple(sorted(Counter(dict(counts)).elements(), key=packets.index)), delivered)
-            for state, counts, delivered in parts
-        ]
-        reproduced = [packet for step in steps for packet in step.packets]
-        if not steps or _copies_by_receiver(reproduced) != _copies_by_receiver(packets):
-            raise diagnose_mismatch(self, handler, p, arg, {target})
+        steps = self._find_parts(handler, p, outcome, atomic.run.states[p])
         # Replay each part as a step of a stub model: the first as the event itself, the others as internal steps.
         for i, step in enumerate(steps):
-            self.intermediate_states += (stepwise.tabulate_state(),) if 0 < i < len(steps) - 1 else ()
-            stepwise.run.calls = cast(ModelCalls, _StubCalls(self.run.calls, (step,) * (event.alternative + 1)))
+            if 0 < i < len(steps) - 1:
+                self.intermediate_states += (stepwise.tabulate_state(),)
+            alternatives = (step,) * (event.alternative + 1)  # the event selects its step by this index
+            stepwise.run.calls = cast(ModelCalls, _StubCalls(self.run.calls, alternatives))
             stepwise.continues_call = i > 0
             Observer.take(stepwise, InternalEvent(p, 0) if i else event)
         # Keep the history of the parts, but continue the real run with the whole step.
         self.history = stepwise.history
         return self.run.take(event)
+
+    def _find_parts(self, handler: Handler, p: int, outcome: StepTaken, final_state: Any) -> list[Step]:
+        """Return steps of the formulas that add up to Python's step at p. Raises Unsupported if there are none."""
+        packets = [to_immutable(transit.packet) for transit in outcome.transmitted]
+        arg = outcome.taken or outcome.message  # the received packet, or else the sent message
+        target = to_step_effect(to_immutable(final_state, self.protocol.state), packets, outcome.delivered)
+        parts = next(self._split_into_iterations(handler, p, arg, target, Samples(), set()), [])
+        # The packets of a part have no order, so they get Python's. Across the parts, the copies to each receiver must
+        # then be in Python's order too.
+        steps = [
+            Step(part.state, tuple(sorted(part.packet_counts.elements(), key=packets.index)), part.delivered)
+            for part in parts
+        ]
+        reproduced = [packet for step in steps for packet in step.packets]
+        if not steps or _copies_by_receiver(reproduced) != _copies_by_receiver(packets):
+            raise diagnose_mismatch(self, handler, p, arg, {target})
+        return steps
+
+
+def _subtract(whole: StepEffect, part: StepEffect) -> StepEffect | None:
+    """Return what is left to do of `whole` after its first `part`; None if `whole` cannot begin with that part."""
+    done = len(part.delivered)
+    if whole.delivered[:done] != part.delivered or not part.packet_counts <= whole.packet_counts:
+        return None
+    packets_left = whole.packet_counts - part.packet_counts
+    return StepEffect(whole.state, frozenset(packets_left.items()), whole.delivered[done:])
 
 
 def _copies_by_receiver(packets: list[Any]) -> list[Packet]:

@@ -105,7 +105,8 @@ class Observer:
     def take(self, event: Event) -> StepTaken:
         """Take a step. Raises Unsupported if the network theory does not describe it."""
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
-        p, additions = event.process, defaultdict[smt.Symbol, Any](dict)
+        p = event.process
+        additions = defaultdict[smt.Symbol, Any](dict)  # for each function, the entries that this step adds to history
         known_before = count_by_sender(self.run.pasts[p])  # the vector clock of p
         taken = self.run.take(event)
         handler = self.find_handler(event, taken.taken)
@@ -121,6 +122,8 @@ class Observer:
             self._record_links(p, copies, additions)
         else:
             for packet in copies:
+                # p may transmit its own message to its destinations. In a model with relays, it may transmit its own
+                # or the received message to anybody.
                 is_own = packet.message.sender == p
                 is_relayed = self.protocol.relays and (is_own or packet.message == taken.message)
                 is_allowed = is_relayed or (is_own and packet.to in packet.message.dests)
@@ -158,6 +161,7 @@ class Observer:
         additions[axioms.TRANSMITTER][key] = p
         if self.run.bounds.channel.startswith("fifo"):
             additions[axioms.OLDER] |= {(k, t, *key): True for k, t, d in earlier if d == packet.to}
+        # Enter the metadata into the tables of the functions "all control...", whose first arguments are (k, t, d).
         arguments = tuple(zip(key, axioms.COPY_SORTS, strict=True))
         tabulate(self.protocol.control, packet.control, f"all {CONTROL}", additions, arguments)
 
@@ -175,9 +179,11 @@ class Observer:
 
     def find_handler(self, event: Event | None, transit: Transit | None) -> Handler:
         """Return the handler that receives this packet, or else that of a send or an internal step."""
-        if transit is None or transit.sent:
-            name = "receive" if transit else "send" if isinstance(event, SendEvent) else "internal"
-            return self.protocol.handler(name)
+        if transit is None:
+            return self.protocol.handler("send" if isinstance(event, SendEvent) else "internal")
+        if transit.sent:
+            return self.protocol.handler("receive")
+        # Each *kind* of signal, such as ("ack", number), has a handler of its own. Find the one whose type fits.
         control, processes = transit.packet.control, self.run.bounds.processes
         kinds = [kind for kind, shape in enumerate(self.protocol.signals) if has_shape(shape, control, processes)]
         signal_method = self.protocol.handlers[-2]  # only `internal` follows the handlers of signals
@@ -191,7 +197,8 @@ class Observer:
         tables[axioms.KNOWN] = {(p, k): t for p, past in run.pasts.items() for (k,), t in count_by_sender(past).items()}
         for p, state in run.states.items():
             tabulate(self.protocol.state, state, f"all {STATE}", tables, ((p, PROCESS),))
-        # Signals are recorded by sender, receiver and the numbers that they carry: "one" and "several are in transit".
+        # Each kind of signal has two predicates: "at least `one` is in transit", and "`several` are". Their arguments
+        # are the sender, the receiver, and the numbers that the signal carries.
         for transit in run.in_transit.values():
             if (kind := self.find_handler(None, transit).kind) is not None:
                 numbers = entry_key(Entries(set, self.protocol.signals[kind]), transit.packet.control)
@@ -204,9 +211,9 @@ class Observer:
         return tables
 
     def interpret_call(self, p: int, arg: Transit | Message | None, results: Any = ()) -> Interpretation:
-        """Build the interpretation of one call at process p; `arg` is the offered packet or the message to send.
+        """Return the tables on which the formulas of one call at process p are evaluated.
 
-        Quantifiers also range over the numbers in `results`.
+        `arg` is the offered packet or the message to send. Quantifiers also range over the numbers in `results`.
         """
         run = self.run
         sent = arg if isinstance(arg, Message) else None

@@ -1,24 +1,26 @@
-"""Observes random runs to guess for which messages a model makes a copy wait, if that is less than causal order asks.
+"""Finds out from random runs which order a model keeps, if that order is weaker than causal order.
 
-The guess is a `Plan`, such as "a copy waits for the messages that its sender had delivered". `WeakWalk` takes a run,
-and records as an `Offer` for each copy in transit whether the model would accept it. `WeakSamples.find_plans` keeps the
-plans that predict all these answers.
+A proof needs a `Plan`, which says for which earlier messages a copy waits. (A *copy* is a message on its way to one
+destination.) `WeakWalk` takes a run, and records as an `Offer` whether the model would accept each copy in transit.
+`WeakSamples.find_plans` keeps the plans that predict all these answers. A plan has three parts:
 
-The same runs later give the samples on which guessed invariants are tried. Their tables depend on the plan's barriers,
-so the runs are kept whole, and `WeakSamples.interpret` computes the tables for each plan.
+1. `FifoBy`: what keeps the messages of one sender in order: the CHANNEL, a test in `receive` (GUARD), or nothing.
+2. `WaitRule`: for which messages of other senders a copy waits. These may be none (NOTHING), those up to the latest
+   that its sender had delivered (SEEN_BY_SENDER), or those in the causal past of a barrier (AWAITED).
+3. `Barriers`: which events are barriers. A *barrier*, such as a flush, makes later messages wait for its whole past.
+
+The same runs give the samples on which guessed invariants are tried: `Interpretation`s, which are states and copies as
+tables of values. The tables depend on the barriers, so each run is kept whole, as an `EventGraph`, and
+`WeakSamples.interpret` computes the tables anew for each plan.
 
 Terms:
 
-- A *copy* is a message on its way to one destination.
-- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
-- A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
-- A `Sent` is a message with the causal past of its send.
-- A plan has three parts: what keeps the messages of one sender in order (`FifoBy`), for which messages of other senders
-  a copy waits (`WaitRule`), and which events are `Barriers`.
+- k.t, with the id (k, t), is message number t of process k. A `Sent` is a message with the causal past of its send.
+- A `Past` is a causal past: `to(p)` has the ids of its messages to p, and `delivered_at(p)` those that p has delivered.
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those. A
+  method then returns one alternative step for each event that it may depend on (`depends_on`).
 - `algorithm` is the model as formulas, with an `Action` for each method. The base class `RandomWalk` compares them with
   Python at each call (`_compare`), and has the random generator and the weights of the choices.
-- A `Past` is a causal past: `to(p)` has the ids (sender, number) of its messages to p, and `delivered_at(p)` those that
-  p has delivered. An `EventGraph` records the events of a run, so that a guess at the barriers can be tried later.
 """
 
 from __future__ import annotations
@@ -31,7 +33,7 @@ from typing import Any, NamedTuple
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import MessageId, Past, Sent
 from precede.checker.core.loading import LoadedModel
-from precede.checker.core.result import InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.models import Message, Packet, Step
 from ...trusted.smt.evaluation import Interpretation
@@ -49,11 +51,11 @@ from .interpretations import InterpretationBuilder, tabulate_seen
 
 
 class Offer(NamedTuple):
-    """A copy in transit: whether the model is `ready` to take it, and the earlier messages that its receiver lacks."""
+    """The model's answer when a copy in transit is offered to its receiver."""
 
     sent: Sent
-    ready: bool
-    missing: frozenset[MessageId]
+    ready: bool  # whether the receiver would accept it now
+    missing: frozenset[MessageId]  # the messages to the receiver that precede it causally, and are not delivered
 
     @property
     def in_fifo_order(self) -> bool:
@@ -76,10 +78,12 @@ class WeakSamples(Samples):
         }
 
     def find_plans(self, algorithm: SymbolicAlgorithm, channel: str) -> list[Plan]:
-        """Return the plans that predict exactly when the model lets a copy wait in these runs; at least one plan.
+        """Return the plans that predict exactly when the model lets a copy wait in these runs.
 
-        Plans that make the same predictions count as one, and the first is kept.
+        Of plans that make the same predictions, the first is kept. If none fits, return one without a `WaitRule`.
         """
+        # If the model never accepts a copy ahead of an older one of its sender, its guard keeps that order. If it would
+        # but no run has done so, the channel does.
         keeps_fifo = channel == "fifo-delivery" or not any(walk.broke_fifo for walk in self.walks)
         in_order = FifoBy.CHANNEL if keeps_fifo else None
         if all(offer.in_fifo_order for walk in self.walks for offer in walk.offers if offer.ready):
@@ -93,27 +97,29 @@ class WeakSamples(Samples):
         return list(plans.values()) or [Plan(in_order)]
 
     def _predict_waits(self, waits: WaitRule, barriers: Barriers) -> tuple[Any, ...] | None:
-        """Return how many messages of each process each copy waits for by this rule; None if the model differs."""
+        """Return for each offer which messages the rule makes it wait for; None if the model ever answers otherwise."""
         predictions = []
         for walk in self.walks:
             builder = InterpretationBuilder(walk.graph, barriers)
             for offer in (offer for offer in walk.offers if offer.in_fifo_order):
-                sent, count = offer.sent, dict[tuple[int, ...], int]()
+                sent = offer.sent
+                awaited = dict[tuple[int, ...], int]()  # {(k,): t}: it waits for the messages of k up to k.t
                 if waits is WaitRule.AWAITED:
-                    count = builder.tables_before(walk.graph.node_of_send(sent)).awaited.known
+                    awaited = builder.tables_before(walk.graph.node_of_send(sent)).awaited.known
                 elif waits is WaitRule.SEEN_BY_SENDER:
-                    count = {(k,): t for (k, d), t in tabulate_seen(sent.past).items() if d == sent.message.sender}
+                    seen = tabulate_seen(sent.past)  # {(k, d): t}: the latest message of k that d has delivered
+                    awaited = {(k,): t for (k, d), t in seen.items() if d == sent.message.sender}
                 # By the rule, the copy is ready if each missing message k.t is later than those that it waits for.
-                if offer.ready != all(count.get((k,), 0) < t for k, t in offer.missing):
+                if offer.ready != all(awaited.get((k,), 0) < t for k, t in offer.missing):
                     return None
-                predictions.append(frozenset(count.items()))
+                predictions.append(frozenset(awaited.items()))
         return tuple(predictions)
 
 
 def sample_weak(
     loaded: LoadedModel, algorithm: SymbolicAlgorithm, bounds: Bounds, on_progress: Callable[[str], None]
 ) -> WeakSamples:
-    """Take the seeded random runs. One continues after a violation of causal order, unless the order is semantic."""
+    """Take the seeded random runs. A delivery out of causal order ends none, but one out of semantic order does."""
     samples = WeakSamples()
     take_walks(loaded, bounds, on_progress, lambda run, seed: WeakWalk(run, algorithm, samples, seed))
     return samples
@@ -127,8 +133,8 @@ class WeakWalk(RandomWalk):
         samples.walks.append(self)
         self.graph = EventGraph(run.calls, algorithm, self.process_count)
         self.broke_fifo = False
-        self.unicast_bias *= 2
-        self.receive_bias *= 2
+        self.unicast_bias *= 2  # the preference for small sets of destinations
+        self.receive_bias *= 2  # the preference for receipts over sends
         self.states: list[tuple[int, Any, Past]] = [self._state_and_past(1)]  # (process, its variables, its past)
         self.copies: list[tuple[Packet, Sent]] = []
         self.offers: list[Offer] = []
@@ -139,28 +145,34 @@ class WeakWalk(RandomWalk):
         if event is None:
             return False
         p, state, past = self._state_and_past(event.process)
-        if isinstance(event, SendEvent):
+        if isinstance(event, SendEvent):  # choose among the alternative steps that the model has for this send
             message = Message(p, count_by_sender(past).get((p,), 0) + 1, event.dests)
             event = event._replace(alternative=self.rng.randrange(len(run.calls.send(state, message))))
-        # Before the step, offer p each copy that is in transit to it, and record the answers.
-        for transit in run.in_transit.values():
-            packet, sent = transit.packet, transit.sent
-            if packet.to == p and isinstance(packet, Packet) and sent is not None:
-                if (steps := base.offer_packet(run, transit)) is None:
-                    continue
-                self.offers.append(Offer(sent, bool(steps), sent.past.to(p) - past.delivered_at(p)))
-                if is_received := isinstance(event, ReceiveEvent) and event.message == sent.id:
-                    self.broke_fifo |= not self.offers[-1].in_fifo_order
-                if is_received or not steps:
-                    self._compare(self.algorithm.receive, p, steps, copy=(packet, sent.past))
+        self._record_offers(p, past, event)
         self.schedule.append(event)
         result = run.take(event)
-        if result.wrong and self.algorithm.semantic:
+        if result.wrong and self.algorithm.semantic:  # the step has delivered a message before one that it depends on
             self.samples.violations.setdefault("CausalOrder", (run.bounds, tuple(self.schedule)))
             return False
         self.states.append(self._state_and_past(p))
         self.copies += [(packet, sent) for packet, sent, _ in result.transmitted if isinstance(packet, Packet) and sent]
         return True
+
+    def _record_offers(self, p: int, past: Past, event: Event) -> None:
+        """Offer p each copy that is in transit to it, just before it takes the `event`, and record the answers."""
+        for transit in self.run.in_transit.values():
+            packet, sent = transit.packet, transit.sent
+            if packet.to != p or not isinstance(packet, Packet) or sent is None:
+                continue
+            if (steps := base.offer_packet(self.run, transit)) is None:  # the call fails, but no run would make it
+                continue
+            offer = Offer(sent, ready=bool(steps), missing=sent.past.to(p) - past.delivered_at(p))
+            self.offers.append(offer)
+            is_received = isinstance(event, ReceiveEvent) and event.message == sent.id
+            if is_received and not offer.in_fifo_order:
+                self.broke_fifo = True
+            if is_received or not offer.ready:
+                self._compare(self.algorithm.receive, p, steps, copy=(packet, sent.past))
 
     def _choose_event(self) -> Any:
         """Choose a random event. Some channels are very slow, so that their messages are overtaken."""
@@ -171,14 +183,18 @@ class WeakWalk(RandomWalk):
             if steps:
                 return InternalEvent(p, rng.randrange(len(steps)))
         receives: Any = run.enabled_receives()
-        # One receipt is offered once for each possible dependency; these alternatives share its weight.
+        # A receipt weighs 1 on a fast channel and 0.001 on a slow one. It is listed once for each possible dependency,
+        # and these alternatives share its weight. Sending weighs 1 / receive_bias.
         alternatives = Counter(e[:2] for e in receives)  # by (process, message id)
         speeds = [(self.speed[e.message[0], e.process] / 10) ** 3 / alternatives[e[:2]] for e in receives]
         send = self._choose_send() if rng.random() < 1 / (1 + sum(speeds) * self.receive_bias) else None
         return send or (rng.choices(receives, speeds)[0] if receives else None)
 
     def _compare(self, action: Action, p: int, steps: tuple[Step, ...], **inputs: Any) -> None:
-        """Under semantic order, compare the dependencies that the model offers, and two of its alternatives."""
+        """Check that the formulas give the `steps` that Python has returned at p; see `RandomWalk._compare`.
+
+        Under semantic order there are many steps. All their dependencies are compared, but the effects of only two.
+        """
         if not self.algorithm.semantic or action.name == "start" or not self.compares:
             return super()._compare(action, p, steps, **inputs)
         interpretation = build_interpretation(self.algorithm, self.process_count, self._state_and_past(p), **inputs)

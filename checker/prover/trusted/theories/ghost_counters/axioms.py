@@ -1,10 +1,11 @@
 """The axioms of ghost counters: global counts that exist only in the proof.
 
-They explain stored numbers that no causal past explains: a count of the packets on a channel, signals included, or a
-message's position among all messages sent. A `Snapshot` has all counters at one time: NOW before the step, THEN when
-the offered packet left its sender. If a sender attaches "the number of packets that I have transmitted to d", for
-example, the invariant says that this number is `THEN.packets(SENDER, d)`. A `Numbering` gives each message its position
-in the order of all sends, which a token can count.
+Most numbers that a model stores count messages in a causal past. Some do not: they count the packets on a channel, or
+all the messages of the system, as the number on a token may. To say what those mean, an invariant needs more counters.
+
+A `Snapshot` has all of them at one time: NOW before the step, THEN when the offered packet left its sender. If a sender
+attaches "the number of packets that I have transmitted to d", for example, the invariant says that this number is
+`THEN.packets(SENDER, d)`. A `Numbering` gives each message its position in the order of all sends.
 
 `ghost_axioms` returns what Z3 may assume at a step. Like base/axioms.py, it describes a run up to its first violation
 of causal order. tests/prover/test_ghost_counters.py evaluates every axiom in random runs.
@@ -77,6 +78,7 @@ class Snapshot(NamedTuple):
 
     def after_delivery(self) -> Snapshot:
         """Return the counters after ME has delivered message NUMBER of SENDER."""
+        # As for a vector clock: ME now knows the maximum of what it knew, and what SENDER knew just after the send.
         old, at_send = self.known, THEN.after_send(SENDER).known
         return self._replace(known=lambda q, k: ite(eq(q, ME), maximum(old(q, k), at_send(SENDER, k)), old(q, k)))
 
@@ -104,7 +106,7 @@ class Snapshot(NamedTuple):
 
     def axioms(self) -> Iterator[Term]:
         """Yield the axioms that hold of every snapshot."""
-        yield from START.compare(le, self)
+        yield from START.compare(le, self)  # no counter is negative
         yield forall([q, k], le(self.known(q, k), self.sent(k)))
         yield from AMONG_ALL.range_axioms(self.messages(), within(t, self.sent(k)))
         yield from AMONG_ADDRESSED.range_axioms(self.addressed(d), and_(DEST(k, t, d), le(t, self.sent(k))), d)
@@ -125,15 +127,19 @@ class Numbering(NamedTuple):
     number: Symbol
 
     def range_axioms(self, count: Term, is_sent: Term, *to: Term) -> Iterator[Term]:
-        """Yield formulas which say that the messages k.t with `is_sent` have the positions 1 to `count`."""
+        """Yield formulas which say that the messages k.t with `is_sent` have the positions 1 to `count`.
+
+        `to` is (d,) if only the messages to d are numbered, and else empty.
+        """
         yield forall([k, t, *to], eq(is_sent, within(self.position(k, t, *to), count)))
+        # Each position up to `count` is that of some message. Z3 needs this most for the last, so that is stated apart.
         latest = self.position(self.sender(count, *to), self.number(count, *to), *to)
-        yield forall(to, implies(le(ONE, count), eq(latest, count)))  # the instance of the next that Z3 needs most
+        yield forall(to, implies(le(ONE, count), eq(latest, count)))
         position = self.position(self.sender(u, *to), self.number(u, *to), *to)
         yield forall([u, *to], implies(within(u, count), eq(position, u)))
 
     def axioms(self, *to: Term) -> Iterator[Term]:
-        """Yield the axioms that give each message a distinct position."""
+        """Yield the axioms that give each message a distinct position: it has one, and can be found again from it."""
         index = self.position(k, t, *to)
         yield forall([k, t, d], implies(DEST(k, t, d), le(ONE, index)))
         is_inverse = smt.all_equal((self.sender(index, *to), self.number(index, *to)), (k, t))
@@ -181,7 +187,10 @@ OTHER_PROCESS_STEP = "a step of another process"
 
 
 def first_own_above(bound: Term, position: Term) -> Term:
-    """Return the formula "`position` is the least global position above `bound` of a message of ME, if any"."""
+    """Return the formula "`position` is that of the first message of ME after the first `bound` of the system".
+
+    It says nothing if ME has no such message. So it can be assumed of a fresh variable, to give that message a name.
+    """
 
     def is_own(u: Term) -> Term:
         return and_(within(u, NOW.messages()), smt.lt(bound, u), eq(AMONG_ALL.sender(u), ME))

@@ -1,12 +1,22 @@
 """Collects what Z3 must prove about single steps, so that a model with buffers, relays or signals is correct.
 
-For example, CausalOrder needs "no step delivers a message while an earlier one to the same process is missing". A
-*step* (`Transition` in axioms.py) is a move, split by whether it delivers. A condition about a *call* assumes only that
-the method is invoked; one about a *step* also assumes that this step is taken.
+For example, CausalOrder needs "no step delivers a message while an earlier one to the same process is missing". That
+becomes a `Condition`: at this step, the invariant and the formulas `assumed` imply the `goal`.
 
-`NetworkConditions` has, in this order: the hypotheses of calls and steps, the goals of the safety properties, the
-induction steps of a conjunct, and `build_query`, which assembles the formulas for Z3. Its sibling modules have the
-conditions about Delivery, crashes, loops, and packets that carry several messages.
+`NetworkConditions` has, in this order: the hypotheses that conditions share, the conditions of the safety properties,
+the induction steps of the invariant, and `build_query`, which turns a condition into formulas for Z3. Sibling modules
+have the conditions about Delivery, crashes, loops, and packets that carry several messages.
+
+The model is given as formulas (`protocol`), at three levels:
+
+- A `Handler` is one method (start, send, receive, signal, internal) or one loop. A condition about a *call* assumes
+  only that it is invoked.
+- A *move* is one of its outcomes: a guard, new values (`cells`), transmissions and deliveries.
+- A *step* (`Transition`) is a move in the `case` that it delivers a message, or in the case that it delivers none. A
+  condition about a step also assumes that case.
+
+These formulas are *local*: V(k) is a variable of the process that takes the step. `globalise` rewrites them over the
+functions of the *global* state, which name the owner too: V(ME, k). `smt.expand` replaces functions by definitions.
 
 Terms:
 
@@ -15,13 +25,13 @@ Terms:
 - A *copy* is a message on its way to one destination. THIS_COPY = (SENDER, NUMBER, ME) is the one that ME receives or
   delivers.
 - A *signal* is a control message, such as an acknowledgement.
-- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
-  (`cells`), transmissions and deliveries.
+- A *slot* is one stored variable as an SMT function.
 - *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
 - A *conjunct* is one statement of the invariant. Its *holder* is what it speaks of: each process (STATE), the metadata
   on each copy (CONTROL), or the global state (SYSTEM).
 - TRANSMITTED(k, t, d) and ARRIVED(k, t, d) say that k.t has left for d, and that d has received it. KNOWN(q, k) counts
-  the messages of k in the causal past of q.
+  the messages of k in the causal past of q. OLDER(k, t, q, u, d) says that k.t left for d before q.u did, and AHEAD
+  says the same of one *link*, from the transmitter in its last argument to d. FROM transmitted the packet at hand.
 - THIS_COPY is HELD if it has arrived but is not delivered, and DELIVERABLE if causal order allows its delivery.
 - A model *relays* if it forwards the messages of others. It has *second copies* if one message may reach a process in
   several packets, and *batches* if a packet brings earlier messages along.
@@ -89,7 +99,7 @@ NOT_ALONE = exists([d], not_(smt.eq(d, ME)))
 
 
 class NetworkConditions(Theory):
-    """Generates the conditions of one protocol, for the load and the channels of `bounds`."""
+    """Generates the conditions of one protocol, for the channels and the kind of sends (unicast, ...) of `bounds`."""
 
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds) -> None:
         """Collect the conditions of each property in `goals`."""
@@ -121,25 +131,28 @@ class NetworkConditions(Theory):
             "Integrity": [],  # it follows from the side conditions, which CausalOrder has
             "NoNeedlessDelay": [*self._no_delay_conditions(), *self._loop_conditions],
         }
-        if self.traffic.second_copies:
-            self.goals["Delivery"] = self.liveness_conditions("Delivery", bounds.without_faults())
-        else:
-            summary = ModelSummary(
-                protocol=protocol,
-                steps=list(self.steps),
-                is_fifo=self.is_fifo,
-                transmits_at_once=self.is_prompt,
-                delivers_by_loops=self.delivers_by_loops,
-                loops_blocked=self.loops_blocked,
-                globalise=self.globalise,
-            )
-            self.goals["Delivery"] = [*map(self._build, generate_delivery_conditions(summary)), *self._loop_conditions]
+        self.goals["Delivery"] = self._delivery_conditions(bounds)
         sends = [step for step in self.steps if step.handler.name == "send"]
         # If Z3 can derive false at every send, or at every delivery, the hypotheses contradict each other.
         self.vacuity_checks = [
             [self._step_condition(step, (), smt.FALSE, "no send happens") for step in sends],
             [self._step_condition(step, (), smt.FALSE, "no delivery happens") for step in self.steps if step.delivers],
         ]
+
+    def _delivery_conditions(self, bounds: Bounds) -> list[Condition]:
+        """Return the conditions which show that, without crashes, each message is delivered in the end."""
+        if self.traffic.second_copies:
+            return self.liveness_conditions("Delivery", bounds.without_faults())
+        summary = ModelSummary(
+            protocol=self.protocol,
+            steps=list(self.steps),
+            is_fifo=self.is_fifo,
+            transmits_at_once=self.is_prompt,
+            delivers_by_loops=self.delivers_by_loops,
+            loops_blocked=self.loops_blocked,
+            globalise=self.globalise,
+        )
+        return [*map(self._build, generate_delivery_conditions(summary)), *self._loop_conditions]
 
     def _basic_invariant_conditions(self) -> Iterator[Condition]:
         """Yield the induction steps of the basic invariants, which every query may assume."""
@@ -155,11 +168,12 @@ class NetworkConditions(Theory):
             yield from blocked_conditions(loop, self.steps)
 
     def covers(self, problem: Problem) -> bool:
-        """Return whether no set of processes is used as a key; this theory has no counters for groups."""
+        """Return whether this theory applies. It cannot describe a model that uses sets of processes as keys."""
         protocol = self.protocol
         return super().covers(problem) and not has_groups(protocol.state, protocol.control, *protocol.signals)
 
     def _may_read(self, holder: str, symbol: smt.Symbol) -> bool:
+        """Return whether a conjunct with this holder may mention the function."""
         return network.is_global(self.protocol, symbol) if holder == SYSTEM else super()._may_read(holder, symbol)
 
     def liveness_conditions(self, name: str, bounds: Bounds) -> list[Condition]:
@@ -176,7 +190,8 @@ class NetworkConditions(Theory):
     ) -> Condition:
         """Build a condition about any call of a method. `has_copy`: THIS_COPY has left, and ME has not delivered it."""
         given = (*network.call_hypotheses(self.protocol, handler), *assumed)
-        if any(obligation.text == ONLY_ONE for obligation in handler.obligations):  # as for `(d,) = message.dests`
+        # Code such as `(d,) = message.dests` can be proved safe only if Z3 knows that there is a destination.
+        if any(obligation.text == ONLY_ONE for obligation in handler.obligations):
             given += tuple(x for move in handler.moves for x in has_destination(move))
         may_relay = self.protocol.relays and handler.name == "receive"
         return Condition(handler.name, handler.location, given, goal, text, has_copy, may_relay)
@@ -207,17 +222,18 @@ class NetworkConditions(Theory):
             yield forall([k, t], self._link_order(handler, k, t))
         elif self.is_fifo and handler.name == "receive" and not handler.choices:
             yield self._fifo_order(handler)
-        if self.is_prompt and handler.name == "send" and self.channel == "rendezvous":
+        if self.is_prompt and handler.name == "send" and self.channel == "rendezvous":  # nothing is in transit
             yield forall([k, t, d], implies(TRANSMITTED(k, t, d), ARRIVED(k, t, d)))
 
     def _fifo_order(self, receive: Handler) -> Term:
         """Return the formula "each older copy on the channel of THIS_COPY has arrived", without second copies."""
         # With relays, the channel is that of the transmitter FROM, and carries messages of any origin k.
         origin = k if self.protocol.relays else SENDER
+        # If every copy leaves in its send, "older" simply means "has a lower number".
         older = and_(TRANSMITTED(SENDER, t, ME), smt.lt(t, NUMBER)) if self.is_prompt else OLDER(origin, t, *THIS_COPY)
         if self.protocol.relays:
             older = and_(older, smt.eq(TRANSMITTER(k, t, ME), FROM))
-        if self.channel == "fifo":  # a copy that has to wait may be overtaken
+        if self.channel == "fifo":  # a refused copy may be overtaken, so count only those that `receive` would accept
             older = and_(older, smt.substitute(self.globalise(receive.enabled), {SENDER: origin, NUMBER: t}))
         return forall([k, t], implies(older, ARRIVED(origin, t, ME)))
 
@@ -233,24 +249,30 @@ class NetworkConditions(Theory):
     def _side_conditions(self) -> Iterator[Condition]:
         """Yield the obligations of the translation, and conditions that no copy is transmitted or delivered twice."""
         for handler in self.protocol.handlers:
-            for formula, text, location in dict.fromkeys(handler.obligations):
-                own = replace(self._call_condition(handler, [], formula, text), place=location)
-                # An obligation about several buffered entries needs the conjuncts about all copies, not just one.
-                needs_all = text == OTHER_ENTRIES_STAY or (handler.name != "receive" and self._reads_metadata(formula))
-                yield AllCopiesCondition(**vars(own)) if needs_all else own
+            yield from self._translation_conditions(handler)
             for move in handler.moves:
-                are_new = _copies_are_new(self.protocol, handler, move)
-                text = HAS_MESSAGE if self.traffic.second_copies else TRANSMITTED_ONCE
-                yield self._call_condition(handler, [move.guard], are_new, text)
-                if self.traffic.batches and handler.name == "receive":
-                    yield from (
-                        self._call_condition(*condition)
-                        for condition in batch_conditions.integrity_conditions(handler, move)
-                    )
-                    continue
-                for delivery in move.deliveries:
-                    goal, text = self._may_deliver(handler, (*delivery.item.items, ME))
-                    yield self._call_condition(handler, [move.guard, delivery.test], goal, text)
+                yield from self._move_conditions(handler, move)
+
+    def _translation_conditions(self, handler: Handler) -> Iterator[Condition]:
+        """Yield a condition for each thing that the translation of the method has assumed."""
+        for formula, text, location in dict.fromkeys(handler.obligations):
+            condition = replace(self._call_condition(handler, [], formula, text), place=location)
+            # An obligation about several buffered entries needs the conjuncts about all copies, not just one.
+            needs_all = text == OTHER_ENTRIES_STAY or (handler.name != "receive" and self._reads_metadata(formula))
+            yield AllCopiesCondition(**vars(condition)) if needs_all else condition
+
+    def _move_conditions(self, handler: Handler, move: Move) -> Iterator[Condition]:
+        """Yield the conditions that the move transmits, and that it delivers, only what the theory allows."""
+        are_new = _copies_are_new(self.protocol, handler, move)
+        text = HAS_MESSAGE if self.traffic.second_copies else TRANSMITTED_ONCE
+        yield self._call_condition(handler, [move.guard], are_new, text)
+        if self.traffic.batches and handler.name == "receive":
+            for draft in batch_conditions.integrity_conditions(handler, move):
+                yield self._call_condition(*draft)
+            return
+        for delivery in move.deliveries:  # it delivers `item`, a pair (sender, number), if `test` holds
+            goal, text = self._may_deliver(handler, (*delivery.item.items, ME))
+            yield self._call_condition(handler, [move.guard, delivery.test], goal, text)
 
     def _reads_metadata(self, formula: Term) -> bool:
         """Return whether a formula about the state reads the control information of buffered copies."""
@@ -271,27 +293,32 @@ class NetworkConditions(Theory):
     def _causal_order_conditions(self) -> Iterator[Condition]:
         """Yield for each delivering step the condition that it is impossible while a causal predecessor is missing."""
         for step in self.steps:
-            if step.delivers:
-                if self.traffic.batches and step.handler.name == "receive":
-                    yield from (
-                        self._step_condition(*condition) for condition in batch_conditions.order_conditions(step)
-                    )
-                    continue
-                q, u = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
-                symbols = step.case.symbols | {
-                    slot.symbol for slot in find_slots(self.protocol.control, CONTROL, CONTROL)
-                }
-                # Assume that a predecessor q.u is missing, point Z3 to the entries about it, and derive false.
-                too_early = [base.last_missing(q, u)]
-                small_symbols = frozenset(s for s in symbols if len(s.takes) < 4)  # hints grow exponentially in arity
-                too_early += instantiation_hints(small_symbols, q, u)
-                too_early += [self._link_order(step.handler, q, u)] if self.traffic.second_copies else []
-                yield self._step_condition(step, too_early, smt.FALSE, WAITS_LONG_ENOUGH, in_order=False)
+            if not step.delivers:
+                continue
+            if self.traffic.batches and step.handler.name == "receive":
+                for draft in batch_conditions.order_conditions(step):
+                    yield self._step_condition(*draft)
+            else:
+                yield self._refute_early_delivery(step)
+
+    def _refute_early_delivery(self, step: Transition) -> Condition:
+        """Return the condition that false follows if the step is taken while a predecessor q.u is missing."""
+        q, u = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
+        symbols = step.case.symbols | {slot.symbol for slot in find_slots(self.protocol.control, CONTROL, CONTROL)}
+        too_early = [base.last_missing(q, u)]
+        # Z3 instantiates quantifiers only with terms that occur. So mention what the guard and the metadata have
+        # about q.u, in formulas that say nothing. Their number grows exponentially with a function's arity.
+        small_symbols = frozenset(s for s in symbols if len(s.takes) < 4)
+        too_early += instantiation_hints(small_symbols, q, u)
+        if self.traffic.second_copies:
+            too_early.append(self._link_order(step.handler, q, u))
+        return self._step_condition(step, too_early, smt.FALSE, WAITS_LONG_ENOUGH, in_order=False)
 
     def _no_delay_conditions(self) -> Iterator[Condition]:
         """Yield the conditions for NoNeedlessDelay: a deliverable copy is accepted, and can leave the buffer."""
         receive = self.protocol.handler("receive")
         internal = self.protocol.handler("internal")
+        # "Some move of `internal` can deliver THIS_COPY."
         takes = or_(*(exists(move.bound, and_(move.guard, network.delivers_this(move))) for move in internal.moves))
         yield self._call_condition(receive, [network.DELIVERABLE], receive.enabled, WAITS_NO_LONGER, has_copy=True)
         if not self.delivers_by_loops:
@@ -314,8 +341,9 @@ class NetworkConditions(Theory):
     ) -> Iterator[Condition]:
         """Yield the condition that a formula about the whole system holds after the step, unless nothing changes."""
         given = [_copies_are_new(self.protocol, step.handler, step.move)]
-        if not self.traffic.second_copies:
+        if not self.traffic.second_copies:  # add who transmits the step's copies, and with what metadata
             given += [constraint for symbol, constraint in step.copy_constraints if symbol in formula.symbols]
+        # `s(*s.axes)` is the function applied to its own parameters: as a definition, it leaves the function as it is.
         changed = (s for s in formula.symbols if s in post_state and post_state[s] is not s(*s.axes))
         if step.handler.name == "start" or any(changed):
             condition = self._step_condition(step, given, smt.expand(formula, post_state), text)
@@ -343,6 +371,7 @@ class NetworkConditions(Theory):
             else:  # it leaves long after its send; of the past of that send, only the clock is still known
                 arbitrary_past = base.SymbolicPast._make(base.past_symbols("an earlier send"))
                 past = arbitrary_past._replace(known=partial(CLOCK.__call__, copy.origin, copy.number))
+            # Put this copy's past, metadata and identity into the formula. `branch.test` says that it is transmitted.
             definitions = base.define_past(CONTROL, past) | {cell.symbol: cell.value for cell in copy.cells}
             of_copy = smt.substitute(formula, {SENDER: copy.origin, NUMBER: copy.number, TO: copy.to})
             yield self._step_condition(step, [copy.branch.test], smt.expand(of_copy, definitions), text)
@@ -350,29 +379,30 @@ class NetworkConditions(Theory):
     def _globalise(self, term: Term) -> Term:
         """Rewrite a term over the functions of the global state, with redundant fields replaced by their originals."""
         term = smt.expand(smt.expand(term, self.redundant_fields), self.varying_fields)
-        return self.specialise(network.to_global(term))
+        return self.specialise(network.to_global(term))  # simplified, if all sends are broadcasts
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step, the goal and the conjuncts, all over the global functions.
 
-        To keep the query small, it gets the axioms about causal pasts only if it mentions one process or copy
-        (`is_local`). The basic invariants are left out if it mentions nothing else.
+        Needless hypotheses slow Z3 down, so they are chosen by what the query mentions. It may be about the causal
+        past of one process or copy (`is_local`), about the global state (`is_global`), or about both.
         """
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
-        # A conjunct about a copy calls its destination TO. Here that is the process which takes the step.
+        # 1. The invariant. A conjunct about a copy calls its destination TO; here that is ME.
         invariant = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
         if isinstance(condition, AllCopiesCondition):
             pairs = zip(conjuncts, invariant, strict=True)
             invariant = [generalise_to_all_copies(self.globalise(x)) if c.holder == CONTROL else x for c, x in pairs]
         symbols = frozenset().union(*(x.symbols for x in (*invariant, condition.goal, *condition.assumed)))
-        # Causal order has two formulas: base.DELIVERABLE with counters, for local conjuncts, and network.DELIVERABLE
-        # with a quantifier over messages, for global ones.
+        # 2. For a local query, state "causal order allows the delivery" with counters (base.DELIVERABLE), as local
+        # conjuncts do. The condition states it with a quantifier over messages (network.DELIVERABLE).
         given = list(condition.assumed)
         is_local = any(conjunct.holder != SYSTEM for conjunct in conjuncts) or not symbols.isdisjoint(base.COUNTERS)
         if is_local:
             symbols |= {base.LATEST}  # `symbols` selects the axioms, and base.DELIVERABLE needs those of this counter
             if network.DELIVERABLE in given:
                 given.append(base.DELIVERABLE)
+        # 3. Add the facts about the global state. A purely local query drops the quantified form instead.
         is_global = self.traffic.second_copies or any(conjunct.holder == SYSTEM for conjunct in conjuncts)
         is_global |= not condition.goal.symbols.isdisjoint({KNOWN, TRANSMITTED, ARRIVED})
         if is_global or not is_local:
@@ -382,6 +412,7 @@ class NetworkConditions(Theory):
                 given.append(base.SEND_HAS_OWN_PAST)
         else:
             given = [x for x in given if x is not network.DELIVERABLE]
+        # 4. Add the axioms of the functions that are mentioned.
         if self.traffic.batches and condition.step != "start":
             symbols |= {CLOCK}  # a past that has the packet's message also has all that the packet carries
             given += [axiom for axiom in network.SEEN_AXIOMS if axiom.symbols <= symbols]
@@ -423,7 +454,9 @@ def _copies_are_new(protocol: SymbolicProtocol, handler: Handler, move: Move) ->
 
     With second copies, only the first half is asked.
     """
+    # Each `way` is one place in the code: it transmits k.t to d if its `test` holds for some values of its `bound`.
     ways = network.find_transmissions(move, None, (k, t, d))
+    # ME has its own messages; a relay also the one that it receives; and with second copies, any that it knows of.
     has_message = and_(smt.eq(k, ME), base.within(t, NUMBER if handler.name == "send" else KNOWN(ME, ME)))
     if not protocol.relays:
         has_message = and_(has_message, DEST(k, t, d))
@@ -435,11 +468,11 @@ def _copies_are_new(protocol: SymbolicProtocol, handler: Handler, move: Move) ->
     each = (
         forall([k, t, d, *way.bound], implies(way.test, and_(has_message, not_(TRANSMITTED(k, t, d))))) for way in ways
     )
-    return and_(*each, forall([k, t, d], not_(sym.has_several(ways))))
+    return and_(*each, forall([k, t, d], not_(sym.has_several(ways))))  # nor twice within this move
 
 
 class AllCopiesCondition(Condition):
-    """A condition about several entries of a buffer, and so needs the conjuncts about every copy to ME."""
+    """A condition that is about several entries of a buffer, and so needs the conjuncts about every copy to ME."""
 
     @property
     def holders(self) -> tuple[str, ...]:

@@ -7,8 +7,9 @@ finished". A proof of Delivery needs that, so separate inductions show:
 - `blocked_conditions`: when a method returns, no other loop, such as one that awaits a permit, could continue.
 - `termination_conditions` and `timer_conditions`: loops end, and internal steps cease after the last message moves.
 
-A loop is a `Handler` too: its moves with a `next_loop` are iterations, and the others leave the loop. If it reads
-`queue[0]`, its `choices` define variables for that first entry. conditions.py completes each `CallCondition` and
+A loop is a `Handler` too: its moves with a `next_loop` are iterations, and the others leave the loop. Where a method's
+move has a `next_loop`, the call goes on with that loop. If a handler reads `queue[0]`, its `choices` have variables for
+that *head* of the queue, with a formula that defines them. conditions.py completes each `CallCondition` and
 `StepCondition` with the hypotheses of its call or step.
 
 Terms:
@@ -80,9 +81,12 @@ def delivers_by_loops(protocol: SymbolicProtocol) -> bool:
 def drained_conditions(protocol: SymbolicProtocol, steps: Iterable[Transition]) -> Iterator[CallCondition]:
     """Yield the conditions which show that between calls no process buffers a deliverable message.
 
-    They concern each step that no delivering loop follows. If it delivers, the buffer must then be empty, since any
-    other message might have become deliverable. If it ends such a loop, it must leave no deliverable message. If it
-    is a receipt, it must not buffer one; a second copy adds nothing to the messages that have arrived.
+    A step that a delivering loop follows needs none, since that loop will clear up. The others are of three kinds:
+
+    - It delivers. Then nothing else may be buffered, since any other message might have become deliverable.
+    - It ends a delivering loop. That must be impossible (the goal is false) while a deliverable message is buffered.
+    - It is a receipt that does not deliver. That must be impossible for a deliverable message, unless the same message
+      has arrived before in another packet.
     """
     is_first_copy = [not_(ARRIVED(*THIS_COPY))] if protocol.traffic.second_copies else []
     for step in steps:
@@ -139,8 +143,9 @@ class StepCondition(NamedTuple):
 
 
 def _queue_head_variables(handler: Handler, formula: Term) -> tuple[list[Term], Term]:
-    """Return the variables that stand for the first entry of a queue in the formula, and their definition."""
+    """Return the variables that stand for the heads of queues in the formula, and the formula that defines them."""
     names, constraint = list[Term](), smt.TRUE
+    # Go backwards, since the definition of one head may mention an earlier one.
     for choice in reversed(handler.choices):
         if any(x in formula.free or x in constraint.free for x in choice.names):
             names, constraint = [*choice.names, *names], and_(choice.formula, constraint)
@@ -148,22 +153,24 @@ def _queue_head_variables(handler: Handler, formula: Term) -> tuple[list[Term], 
 
 
 def _as_hypothesis(handler: Handler, formula: Term) -> Term:
-    """Return the formula as a hypothesis, which also asserts that the queue heads exist."""
+    """Return "the formula holds now", with `exists` over the heads of queues, so that Z3 may take their values."""
     names, constraint = _queue_head_variables(handler, formula)
     return exists(names, and_(constraint, formula))
 
 
 def _as_goal_after(step: Transition, handler: Handler, formula: Term) -> Term:
-    """Return the formula as a goal about the state after the step."""
+    """Return "the formula holds after the step", with `forall` over the heads of queues, so Z3 need not find them."""
     names, heads = _queue_head_variables(handler, formula)
     return smt.expand(forall(names, implies(heads, formula)), {cell.symbol: cell.value for cell in step.move.cells})
 
 
 def _cannot_iterate(loop: Handler, unless: Iterable[Term] | None = None) -> Term:
-    """Return the formula "the loop's test fails for all arguments of a call, except perhaps the values `unless`".
+    """Return the formula "the loop's test fails, whatever the arguments of the call, except perhaps for `unless`".
 
-    The exception is for the call that is still running the loop, with those arguments.
+    For `while permits[sender] > 0`, that is "no s has permits[s] > 0". While a call is still running the loop, `unless`
+    has its arguments, and the formula is "permits[s] > 0 only if s is the sender in that call".
     """
+    # A fresh variable, such as s, for each argument that the test reads.
     names = {OUTER_VARIABLES[x]: smt.fresh(x.sort) for x in call_variables(loop)}
     iterates = or_(
         *(exists([x for x in move.bound if x not in names], move.guard) for move in loop.moves if move.next_loop)
@@ -180,11 +187,11 @@ def is_blocked(loop: Handler) -> Term:
 def blocked_conditions(loop: Handler, steps: Iterable[Transition]) -> Iterator[StepCondition]:
     """Yield the induction steps which show that the loop `is_blocked` between calls."""
     for step in steps:
-        # The induction is on "the loop cannot iterate, unless it is running". It runs before the step if the step is
-        # one of its iterations, and after the step if the call continues with it.
+        # The induction is on "the loop cannot iterate, unless it is running". It is running before the step if the step
+        # is one of its own, and after the step if the call continues with it.
         arguments = [OUTER_VARIABLES[x] if step.handler is loop else x for x in call_variables(loop)]
-        running = (step.handler, step.move.next_loop)
-        before, after = (_cannot_iterate(loop, arguments if one is loop else None) for one in running)
+        before = _cannot_iterate(loop, unless=arguments if step.handler is loop else None)
+        after = _cannot_iterate(loop, unless=arguments if step.move.next_loop is loop else None)
         assumed = [] if step.handler.name == "start" else [_as_hypothesis(loop, before)]
         yield StepCondition(step, assumed, _as_goal_after(step, loop, after), LOOP_BLOCKED.format(loop.line))
 
@@ -195,7 +202,11 @@ def has_timer(protocol: SymbolicProtocol) -> bool:
 
 
 def timer_conditions(protocol: SymbolicProtocol, steps: Iterable[Transition]) -> Iterator[StepCondition]:
-    """Yield conditions which show that each process takes at most one internal step after the last message moves."""
+    """Yield conditions which show that each process takes at most one internal step after the last message moves.
+
+    A message *moves* when it is transmitted or delivered. An internal step that moves none must disable `internal`, and
+    no other step that moves none, such as the receipt of a signal, may enable it again.
+    """
     internal = protocol.handler("internal")
     for step in steps:
         if not step.delivers and step.handler.name not in ("start", "send", "receive"):
@@ -205,12 +216,16 @@ def timer_conditions(protocol: SymbolicProtocol, steps: Iterable[Transition]) ->
 
 
 def can_receive_signal(protocol: SymbolicProtocol, handler: Handler) -> Term:
-    """Return the formula "this handler of ME accepts a signal in transit"; false if its vectors or sets matter."""
+    """Return the formula "some signal is in transit to ME, and this handler would accept it".
+
+    The theory tracks only the numbers on signals. If the handler's guard reads a vector or a set on one, return false.
+    """
     assert handler.kind is not None
     key = network.received_signal_key(protocol, handler.kind)
     # The key is (sender, receiver, *numbers). The numbers are constants, and become variables to be quantified.
     numbers = {x.data: smt.fresh(x.sort) for x in key[2:]}
     in_transit = network.signal_symbols(protocol, handler.kind).one(*key)
+    # It is accepted if it is not refused for any heads of the queues.
     is_accepted = and_(in_transit, not_(_as_hypothesis(handler, not_(handler.enabled))))
     found = exists([FROM, *numbers.values()], smt.expand(is_accepted, numbers))
     return smt.FALSE if any(s.name.startswith(SIGNAL) for s in found.symbols) or found.free.keys() - {ME} else found

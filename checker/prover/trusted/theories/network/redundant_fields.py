@@ -1,19 +1,20 @@
 """Finds variables that the proof can eliminate, because they always equal something that it already describes.
 
-If a process buffers a packet with its timestamp, the buffered timestamp equals the one that was sent. Replacing the
-first by the second lets one conjunct cover packets both in transit and in buffers. The same goes for a buffered
-message's destinations, and for a counter that stays 0.
+If a process buffers a packet with its timestamp, the buffered timestamp equals the one that was sent. The proof can
+replace the first by the second, and one statement of the invariant then covers packets both in transit and in buffers.
+The same goes for a buffered message's destinations, and for a counter that stays 0. Such a replacement is the field's
+*definition*, and `smt.expand` applies it.
 
-`find_redundant_fields` works like Houdini: it starts with a list of possible definitions for each field, and drops one
-that some step does not preserve, until Z3 proves all the remaining ones together.
+`find_redundant_fields` lists the possible definitions of each field, and assumes the first of each list. While Z3
+cannot prove that every step preserves them all, it drops one that fails, and takes the next for that field.
 
-With second copies, "the timestamp that was sent" makes sense only if all packets of a message have the same. The same
-induction proves that. The other fields of a packet's metadata are *varying*: they belong to one packet.
+If a message may reach a process in several packets (*second copies*), "the timestamp that was sent" makes sense only if
+all those packets have the same. The same induction proves that, of a field of the metadata that is *shared*. Any other
+field is *varying*: it belongs to one packet.
 
 Terms:
 
-- ME is the process that takes the step.
-- A model has *second copies* if one message may reach a process in several packets.
+- ME is the process that takes the step, and NUMBER is the number of the message that it sends.
 - The *protocol* is the model as formulas. Each of its `handlers` is a method, and each of their `moves` a possible
   step: a guard, new values (`cells`), and `transmissions`, whose `kind` is None unless they are control messages.
 - A *field* or *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k]. It belongs to a
@@ -42,7 +43,8 @@ from ..slots import find_slots
 from .axioms import global_symbol, to_global
 
 VARYING = "one packet"
-"""The role of a varying field of the packet that ME receives. `to_global` leaves it alone."""
+"""The prefix in the name of a varying field. It keeps `to_global` from taking the field for one of the whole message.
+"""
 
 
 def find_collections(shape: Shape, path: str = STATE) -> Iterator[tuple[str, Entries]]:
@@ -55,9 +57,12 @@ def find_collections(shape: Shape, path: str = STATE) -> Iterator[tuple[str, Ent
 
 
 def find_message_axis(shape: Entries) -> int | None:
-    """Return the key position of the sender of an entry's first Message (its number follows), or None."""
+    """Return where the key of an entry has its first Message, or None.
+
+    An entry (priority, message) has the key (priority, sender, number), so the result is 1: the place of the sender.
+    """
     for axis, place in enumerate(shape.keys()):  # `place` has the indexes that lead from the entry to this scalar
-        part = shape.item
+        part = shape.item  # descend to the record that directly contains the scalar
         for i in place[:-1]:
             assert isinstance(part, Fields)
             part = part.parts[i]
@@ -74,7 +79,10 @@ def find_id_axis(shape: Entries) -> int | None:
 
 
 def find_buffer_axis(protocol: SymbolicProtocol, shape: Entries) -> int | None:
-    """Like `find_message_axis`, but also for a dict from (sender, number) to an entry with a Message."""
+    """Like `find_message_axis`, but also for a dict from (sender, number) to an entry with a Message.
+
+    Such a dict counts only if the iterations of loops are steps of their own (`is_stepwise`), without second copies.
+    """
     axis = find_message_axis(shape)
     is_buffer = shape.kind is dict and shape.item is not None and has_message(shape.item)
     if axis is None and is_buffer and protocol.is_stepwise and not protocol.traffic.second_copies:
@@ -85,10 +93,11 @@ def find_buffer_axis(protocol: SymbolicProtocol, shape: Entries) -> int | None:
 def find_redundant_fields(protocol: SymbolicProtocol) -> dict[Symbol, Term]:
     """Return a definition for each redundant field. Z3 has shown that every step preserves it in all entries.
 
-    With second copies, a field of the control information that all packets of a message share is defined as itself.
+    With second copies, the result also has each shared field of the metadata, which is marked by being its own
+    definition.
     """
     candidates = dict(_candidate_definitions(protocol))
-    for symbol in _control_symbols(protocol):
+    for symbol in _control_symbols(protocol):  # the last guess for a field of the metadata is that it is shared
         candidates[symbol] = [*candidates.get(symbol, ()), symbol(*symbol.axes)]
     while True:
         definitions = {symbol: terms[0] for symbol, terms in candidates.items() if terms}
@@ -99,13 +108,13 @@ def find_redundant_fields(protocol: SymbolicProtocol) -> dict[Symbol, Term]:
 
 
 def find_varying_fields(protocol: SymbolicProtocol, redundant: Definitions) -> dict[Symbol, Term]:
-    """Return a function of its own for each field in which two packets of one message may differ."""
+    """Return definitions that rename each varying field, so that it means the value on the packet at hand."""
     varying = (symbol for symbol in _control_symbols(protocol) if symbol not in redundant)
     return {symbol: symbol._replace(name=f"{VARYING}.{symbol.name}")(*symbol.axes) for symbol in varying}
 
 
 def _control_symbols(protocol: SymbolicProtocol) -> list[Symbol]:
-    """Return the functions of the control information if there are second copies; else none."""
+    """Return the functions of the packets' metadata if there are second copies; else none."""
     moves = (move for handler in protocol.handlers if protocol.traffic.second_copies for move in handler.moves)
     copies = (packet for move in moves for packet in move.transmissions if packet.kind is None)
     return list(dict.fromkeys(cell.symbol for copy in copies for cell in copy.cells))
@@ -153,10 +162,11 @@ def _find_unpreserved(protocol: SymbolicProtocol, definitions: dict[Symbol, Term
     varying = find_varying_fields(protocol, definitions)
     for handler in protocol.handlers:
         for move in handler.moves:
-            given = [move.guard, *(choice.formula for choice in handler.choices)]
+            given = [move.guard, *(choice.formula for choice in handler.choices)]  # these define each `queue[0]`
             if protocol.traffic.second_copies and handler.name == "send":
                 given += _define_shared_fields(move)
             for cell, is_as_defined in _compare_with_definitions(move, definitions):
+                # Wherever the field exists after the step, it is as defined, if all fields were so before the step.
                 is_preserved = smt.implies(smt.and_(*given, cell.present), is_as_defined)
                 if not is_valid(to_global(smt.expand(smt.expand(is_preserved, definitions), varying))):
                     yield cell.symbol
@@ -178,10 +188,10 @@ def _compare_with_definitions(move: Move, definitions: dict[Symbol, Term]) -> It
 
 
 def _define_shared_fields(send: Move) -> Iterator[Term]:
-    """Yield formulas that define the control information of the new message as that of its first packets.
+    """Yield the base case for the shared fields: the metadata of a new message is that on its first packets.
 
-    The definition is the same for every receiver, and only the instance for ME is needed here. A field that depends on
-    the packet, as on its destination, gets none.
+    For a timestamp T, this is "global_symbol(T)(ME, NUMBER, ME) is the value that `send` attaches". ME stands for any
+    receiver here. A field whose value depends on the packet, as on its destination, gets no formula.
     """
     new = (
         packet
