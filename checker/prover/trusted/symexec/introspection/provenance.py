@@ -82,7 +82,7 @@ def is_attrs_method(owner: Any, name: str) -> bool:
     function, fields = _own_function(owner, name), vars(owner).get("__attrs_attrs__")
     if fields is None or not is_written_by_attrs(function) or _has_shadowed_builtin(function):
         return False
-    written_as = function.__code__.co_name
+    written_as: str = function.__code__.co_name
     match name:
         case "__repr__" | "__eq__":
             return _have_same_code(function, _own_function(_attrs_twin(owner), name))
