@@ -7,7 +7,8 @@ Terms:
 
 - A *fact* ((k, t), d) says that message t of process k must still reach process d.
 - A *holder* of facts is the state of a process, or a *copy*: a message on its way to one destination.
-- A `Cut` is the causal past of a holder as a run of its own, and a *continuation* adds sends and deliveries to it.
+- A `Cut` is the causal past of a holder as a run of its own. A *continuation* adds sends and deliveries to it.
+  A set of facts *suffices* if it keeps causal order in all continuations. Z3 *decides* a past: it finds a smallest set.
 - The *theorem* is that of Kshemkalyani and Singhal: the smallest set is unique, and consists of the facts that their
   rule *requires* a holder to keep.
 - A *reading* is one interpretation of an ambiguous step of a paper.
@@ -86,20 +87,22 @@ class WrongFact:
 
 @dataclass(repr=False)
 class MinimalityResult(JobResult):
-    """The result of `precede minimal`. It counts distinct states or copies with their pasts, in Counters by kind."""
+    """The result of `precede minimal`. `held`, `decided`, `needed` and `indistinguishable` count by KINDS."""
 
     calls: ModelCalls  # the loaded model
     bounds: Bounds  # the numbers of processes and sends of the explored runs
     more: int
     """The maximum number of sends in a continuation of a past."""
     held: Counter[str] = field(default_factory=Counter)
-    """The number of distinct states and copies found; `decided` counts those that Z3 examined."""
+    """The number of distinct states and copies found, each taken together with its past."""
     disordered: int = 0
     """The number of states and copies that were skipped because their past already violates causal order."""
     decided: Counter[str] = field(default_factory=Counter)
+    """The number of states and copies whose past Z3 has decided."""
     pasts: int = 0
     """The number of distinct pasts, up to permutations of the processes."""
     pasts_decided: int = 0
+    """The number of these that Z3 has decided."""
     needed: Counter[str] = field(default_factory=Counter)
     """The number of facts in the smallest sets. Without any one of them, some continuation violates causal order."""
     indistinguishable: Counter[str] = field(default_factory=Counter)
@@ -122,7 +125,7 @@ class MinimalityResult(JobResult):
     seconds: float = 0.0
     evaluated: int = 0
     """The number of examined states and copies with a message in their past. The others can lack no fact."""
-    trace = None
+    trace = None  # other results have a counterexample to replay; this one has `wrong`
 
     @property
     def verdict(self) -> Verdict:
@@ -134,7 +137,7 @@ class MinimalityResult(JobResult):
 
     @property
     def holds(self) -> bool:
-        """Whether the verdict is `holds`. The result is true only then."""
+        """Whether the verdict is `holds`. This is also the value of `bool(result)`."""
         return self.verdict == Verdict.HOLDS
 
     def __bool__(self) -> bool:
@@ -142,7 +145,7 @@ class MinimalityResult(JobResult):
 
     @property
     def why_incomplete(self) -> str | None:
-        """What stopped the work, or else why it has no evidence; None if it has examined all, and something."""
+        """Why the result is incomplete: the work was stopped, or no examined past had a message. None if neither."""
         evidence = require_evidence(
             Verdict.HOLDS, self.evaluated, reason="no examined state or copy has a message in its past",
             remedy="look at why `send` returns no step",

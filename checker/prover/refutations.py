@@ -9,6 +9,7 @@ Terms:
 
 - A `Problem` is a model with bounds and properties. A claim that is no built-in property is a `UserProperty`.
 - A *schedule* is a list of events, and a `Trace` is a schedule with its recorded states.
+- A `Step` is one event of Z3's run: a send, a delivery or an internal event. Z3 identifies its `message` by a name.
 - A *copy* is a message on its way to one destination.
 - Under *semantic order*, a message waits only for those on which it depends, and not for its whole causal past.
 - A *reading* is one interpretation of an ambiguous step of a paper. Under the reading GK-9b of Gambhire and
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
     from precede.proofs.framework.theorem import Theorem
 
 Z3_TRACE_SOURCE = "precede prove"
-"""The `source` of a trace that is built from Z3's model."""
+"""The `source` of a trace that is built from Z3's solution."""
 
 
 def find_stored_trace(id: str) -> Path | None:
@@ -48,12 +49,14 @@ def find_stored_trace(id: str) -> Path | None:
 
 
 def build_refutation_trace(claim: Theorem, problem: Problem) -> Trace:
-    """Return the run that refutes a claim; `problem` is the one that the refutation's `check` describes. Raises
-    AssertionError if the run does not violate the claim on the Python model."""
+    """Return the run that refutes a claim. `problem` has the model, bounds and property that the refutation names.
+
+    Raises AssertionError if the run does not violate the claim on the Python model.
+    """
     from precede.proofs.framework.refuting_runs import extract_run
 
     assert claim.refutation is not None
-    steps = extract_run(claim.refutation)
+    steps = extract_run(claim.refutation)  # None if Z3's solution is no run, but a single state, for example
     trace = _search_counterexample(problem) if steps is None else _execute_z3_run(problem, steps)
     if not replays_violation(trace):
         raise AssertionError(f"{claim.id}: the run does not violate {trace.violation} of the model")
@@ -71,25 +74,29 @@ def _search_counterexample(problem: Problem) -> Trace:
 
 
 def _execute_z3_run(problem: Problem, steps: tuple[Step, ...]) -> Trace:
-    """Execute the run from Z3's model on the Python model, and record it."""
+    """Execute the run from Z3's solution on the Python model, and record it."""
     from precede.checker.core.semantics.explanations import explain_violation
 
     run = Run(problem.calls, problem.bounds)
     schedule = to_schedule(problem, steps)
     for event in schedule:
         run.apply(event)
-    property = problem.properties[0]
-    if isinstance(property, UserProperty):
-        name = property.name
+    claim = problem.properties[0]  # a built-in property is given by its name
+    if isinstance(claim, UserProperty):
+        name = claim.name
         witness = Counterexample(schedule, f"{name} does not hold at the end of the run that Z3 finds")
     else:
-        name, witness = property, explain_violation(run, property, schedule)
+        name, witness = claim, explain_violation(run, claim, schedule)
     return record_trace(problem.calls, problem.bounds, schedule, property=name, witness=witness, source=Z3_TRACE_SOURCE)
 
 
 def to_schedule(problem: Problem, steps: tuple[Step, ...]) -> Schedule:
-    """Convert Z3's steps to events. Under semantic order, each names the earlier event on which it depends."""
-    ids: dict[str, tuple[int, int]] = {}
+    """Convert Z3's steps to events.
+
+    The last field of an event chooses among the steps that the model's method returns. Under semantic order there is
+    one for each earlier event, so the choice is `depends_on`. Otherwise that is 0, the first step.
+    """
+    ids: dict[str, tuple[int, int]] = {}  # for Z3's name of each message, its (sender, number)
     schedule: list[Event] = []
     receipt_chooses = problem.calls.loaded.readings.get("GK-9") == "b"
     for step in steps:
@@ -105,8 +112,7 @@ def to_schedule(problem: Problem, steps: tuple[Step, ...]) -> Schedule:
 
 
 def replays_violation(trace: Trace) -> bool:
-    """Return whether replaying the trace reproduces it and ends in its violation, of a built-in property or of a
-    claim."""
+    """Return whether a replay reproduces the trace, and ends in the violation that the trace names."""
     replayed = replay(trace)
     if not replayed.same or trace.violation is None:
         return False
@@ -115,8 +121,7 @@ def replays_violation(trace: Trace) -> bool:
 
 
 def claim_holds(trace: Trace) -> bool:
-    """Return whether the claim that a trace names holds at its end: of all states, of all copies in transit, or of its
-    last step."""
+    """Execute a trace again, and return whether the claim that it names as violated holds at its end."""
     from precede.checker.core.model_calls import ModelCalls
     from precede.checker.core.scenario import parse_scenario
 
@@ -125,7 +130,7 @@ def claim_holds(trace: Trace) -> bool:
     (claim,) = select_properties([trace.violation.property], calls.model, trace.model)
     assert isinstance(claim, UserProperty)
     scenario = None
-    if trace.scenario is not None:
+    if trace.scenario is not None:  # a script that restricts what the processes do
         name, text = trace.scenario
         scenario = parse_scenario(text, name)
     run = Run(calls, trace.bounds, scenario)
@@ -136,10 +141,13 @@ def claim_holds(trace: Trace) -> bool:
 
 
 def holds_at_end(claim: UserProperty, run: Run, before: dict[int, LocalState], last: StepTaken | None) -> bool:
-    """Return whether a claim holds in the state that a run has reached. `before` has the processes before the last
-    step, and `last` is that step, or None in the initial state."""
+    """Return whether a claim holds at the end of a run: of all states, of all copies in transit, or of the last step.
+
+    `last` is that step, or None if the run has none. `before` has each process as it was before that step.
+    """
 
     def evaluate(**values: object) -> bool:
+        """Call the claim's function with those of the values for which it has a parameter."""
         return claim.judge(**{name: value for name, value in values.items() if name in claim.needs})
 
     model = run.calls.model
@@ -147,10 +155,11 @@ def holds_at_end(claim: UserProperty, run: Run, before: dict[int, LocalState], l
         locals_ = run.locals.items()
         return all(evaluate(model=model, process=p, state=local.state, past=local.past) for p, local in locals_)
     if claim.kind == "packet":
-        sent = [(t.packet, t.sent) for t in run.in_transit.values() if t.sent is not None]
-        return all(evaluate(model=model, packet=x, past=s.past) for x, s in sent if isinstance(x, Packet))
+        # `sent` has the causal past of a copy's send; it is None for a control message.
+        copies = [(one.packet, one.sent) for one in run.in_transit.values() if one.sent is not None]
+        return all(evaluate(model=model, packet=x, past=sent.past) for x, sent in copies if isinstance(x, Packet))
     if last is None:
         return True
-    ((p, after),) = last.states
-    event = last.taken.packet if last.taken else last.message
+    ((p, after),) = last.states  # the one process that took the step, with its new state
+    event = last.taken.packet if last.taken else last.message  # what it has received, or else what it has sent
     return evaluate(model=model, process=p, before=before[p].state, event=event, after=after, past=run.locals[p].past)

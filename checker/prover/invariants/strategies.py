@@ -66,13 +66,15 @@ def choose_strategies(
     Raises UsageError for a channel that no theory covers.
     """
     model, properties = problem.calls.model, problem.properties
-    # First the problem as it is asked; then with CausalOrder as a lemma; and last without any order of deliveries.
+    # 1. The problem as it is asked, unless its proof needs CausalOrder and that is not among its properties.
     if "CausalOrder" in properties or not needs_causal_order(problem):
         yield from _choose_by_model(problem, hints, on_progress)
     if "CausalOrder" in properties or (model.direct and model.semantic):
-        return
+        return  # the lemma would add nothing, or the model does not aim at causal order
+    # 2. The same problem with CausalOrder as a lemma.
     if may_keep_causal_order():
         yield from _choose_by_model(replace(problem, properties=("CausalOrder", *properties)), hints, on_progress)
+    # 3. The user's own properties, without any assumption about the order of deliveries.
     if not model.direct and not all(isinstance(item, str) for item in properties):
         try:
             encoding = _translate_model(problem)
@@ -99,9 +101,10 @@ def _choose_by_model(
         raise UsageError("a proof covers --channel rendezvous only for a model that says direct = False")
     if not weak_order and has_only_built_in_goals((*problem.properties, *hints)):
         # These two strategies redefine states and pasts, so they cannot express the user's properties.
+        # `found` is the problem, encoding and samples of a variant of the model whose copies carry the full values.
         if found := delta_templates.extend_problem(problem, encoding, on_progress):
             yield DeltaStrategy(*found, on_progress)
-            if isinstance(encoding, SymbolicProtocol):
+            if isinstance(encoding, SymbolicProtocol):  # for a protocol, it takes the place of NetworkStrategy
                 return
         if isinstance(encoding, SymbolicAlgorithm) and problem.bounds.dests != "broadcast" and counts_events(encoding):
             yield EventClockStrategy(problem, encoding, on_progress)
@@ -115,7 +118,7 @@ def _translate_model(problem: Problem) -> SymbolicAlgorithm | SymbolicProtocol:
     """Translate the model into formulas, in the simplest way that fits it. Raises Unsupported."""
     model = problem.calls.loaded.model
     if model.direct:
-        with defer_signals():
+        with defer_signals():  # these are the operating system's: Ctrl-C must not get lost while formulas are built
             return translate_direct(model)
     # Random runs tell whether a message reaches a process in several packets, or inside that of another (`batches`).
     traffic = observe_traffic(problem.calls.loaded, problem.bounds)

@@ -8,7 +8,7 @@ open, they often find the counterexample.
 exceeds them. `simulator` executes each run, `monitor` checks the properties, and `coverage` notes the lines that never
 ran. `result` has the outcome, and `counterexample` turns a violation into a trace.
 
-A run is limited by a count of executed lines (`work`), and so is the same on an idle and on a busy machine. Processor
+A run is limited by its *work*, a count of executed lines, and so is the same on an idle and a busy machine. Processor
 time is only a safety net, for what lines cannot measure: a call that never returns, or long computations in C.
 """
 
@@ -46,7 +46,9 @@ def run_long(
     on_progress: Callable[[str], None] = lambda text: None,
     unproved: Collection[str] = (),
 ) -> LongRuns:
-    """Check provable properties in long runs, under the load, the channel and the kind of crashes of `calls`.
+    """Check properties in long runs of a model. A built-in property is given by its name.
+
+    `calls` is the loaded model with its bounds, which give the kinds of sends, channels and crashes.
 
     The first violation ends the work, unless its property is named in `unproved`: then the runs go on with the other
     properties. `effort` multiplies the budget of each run. `on_progress` may raise to stop the work.
@@ -55,6 +57,7 @@ def run_long(
     functions = [item.function for item in properties if not isinstance(item, str)]
     code = ModelCode([calls.model, *functions])
     coverage = LineCoverage(ModelCode([calls.model]).functions)
+    # A property that reads causal pasts is costly, and so is checked at only a sample of the steps.
     result = LongRuns(sampled=[property_name(item) for item in properties if reads_past(item)])
     planned = [*(plan_crash_workloads() if calls.bounds.crashes else ()), *plan_workloads(code.constants)]
     workloads = [workload._replace(budget=workload.budget * effort) for workload in planned]
@@ -74,6 +77,7 @@ def run_long(
             remaining = [item for item in remaining if property_name(item) != violated]
         else:
             break
+    # Report what was not tested: the constants that no run had enough messages to exceed, and the lines that never ran.
     result.constants_beyond = sorted(c for c in code.constants if all(c >= run.messages for run in result.runs))
     result.never_ran = coverage.missed_lines()
     return result
@@ -98,12 +102,14 @@ def _execute(
     violated = None
 
     def size() -> RunSize:
+        """Describe the run so far. Its backlog is the most packets that were in transit on one channel."""
         messages = len(run.monitor.messages)
         steps = len(run.schedule)
         crashes = len(run.monitor.down)
         return RunSize(workload.name, workload.processes, messages, steps, run.backlog, stopped, violated, crashes)
 
     def poll() -> None:
+        """Report progress, and enforce the limits of the whole run. The simulator calls it between steps."""
         on_progress(f"long run, {workload.name}: {size()}")
         if meter.total > 3 * workload.budget:  # sends stop at the budget; the rest is for delivering them
             raise _OverBudget(OUT_OF_WORK)
@@ -111,6 +117,7 @@ def _execute(
             raise _OverBudget(OUT_OF_TIME)
 
     def poll_call(seconds: float) -> None:
+        """Break off one call of the user's code that has taken too many `seconds`."""
         if seconds > 3 * expected_seconds + CALL_GRACE_SECONDS:
             raise _OverBudget(STUCK_CALL)
 
@@ -126,7 +133,7 @@ def _execute(
                     break
             if not run.drain():
                 stopped = "messages stayed undelivered"
-            run.check_pasts()
+            run.check_pasts()  # the sampled properties, once more in the final state
     except _OverBudget as reason:
         stopped = str(reason)
     except Violation as violation:

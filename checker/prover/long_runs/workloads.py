@@ -44,11 +44,12 @@ def plan_workloads(constants: Collection[int]) -> list[Workload]:
     """Return the workloads for a model with these integer constants. The simplest is first, for a short trace."""
 
     def beyond_constants(limit: int) -> int:
+        """Return a number of messages that exceeds every constant up to `limit` by the margin."""
         return max((constant for constant in constants if constant <= limit), default=0) + MARGIN
 
     backlog = beyond_constants(MAX_BACKLOG)
     exchanges = beyond_constants(MAX_STREAM)
-    traceable = max(beyond_constants(MAX_SENDS - MARGIN), MESSAGES)  # few enough for a counterexample to be saved
+    traceable = max(beyond_constants(MAX_SENDS - MARGIN), MESSAGES)  # a saved trace has at most MAX_SENDS sends
     long_dialogue = partial(dialogue, messages=max(exchanges, MESSAGES), marks=constants)
     workloads = [
         Workload("stream", 2, partial(stream, messages=traceable), BUDGET / 3 + traceable * BUDGET_PER_MESSAGE),
@@ -56,7 +57,7 @@ def plan_workloads(constants: Collection[int]) -> list[Workload]:
         Workload("backlog", PROCESSES, partial(burst, messages=MESSAGES)),
         Workload("dialogue", 3, long_dialogue, BUDGET + exchanges * BUDGET_PER_MESSAGE),
     ]
-    if backlog > MESSAGES:
+    if backlog > MESSAGES:  # a constant may be the size of a buffer; few processes keep the longer burst affordable
         workloads.append(Workload("backlog", 3, partial(burst, messages=backlog), budget=2 * WORK_PER_SECOND))
     # A constant may be a number of processes. Large systems are slow, so try the two smallest, and exceed the largest.
     if sizes := sorted(c for c in constants if PROCESSES - 2 < c <= MAX_PROCESSES):
@@ -101,9 +102,11 @@ def burst(run: Simulator, messages: int) -> Sends:
         yield 1, [last]
     yield 1, [2, last]
     run.advance()
+    # Process 2 now knows of the whole burst. Its message overtakes the burst, and must wait for all of it.
     yield 2, [last]
     run.advance()
     run.drain()
+    # Further messages test the state that the burst has left behind.
     for sender, receiver in ((1, last), (1, last), (last, 1), (last, 2)):
         yield sender, [receiver]
     yield from random_traffic(run, 12)
@@ -120,12 +123,12 @@ def dialogue(run: Simulator, messages: int, marks: Collection[int]) -> Sends:
         run.delayed = {(1, 3)} if number % 7 else set()  # batches of 7, so that their ends avoid round numbers
         yield 1, [3, 2]
         if number < MESSAGES or number in near_constants:
-            if run.load == "unicast":
+            if run.load == "unicast":  # then the message has gone only to 3
                 yield 1, [2]
             run.advance([2])
             yield 2, [3, 1]
             run.advance()
-        elif not run.delayed:
+        elif not run.delayed:  # the end of a batch
             run.advance()
 
 

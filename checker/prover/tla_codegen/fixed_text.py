@@ -4,7 +4,8 @@ It connects the operators that are generated from the model, such as CanSend, Co
 in tla/, which have the network and the properties. There are three variants:
 
 - SEND, RECEIVE and SYSTEM, for a model without buffers, relays or control messages. It extends CausalSystem.
-- The SEMANTIC_ and EVENT constants, for such a model in which each event names an earlier one on which it depends.
+- The SEMANTIC_ and EVENT constants, for such a model with *semantic order*: each event names an earlier one on which it
+  depends, and a message waits only for those.
 - TAKE_STEP and TRANSPORT_SYSTEM, for all other models. They extend CausalTransport.
 
 Bound names end in an underscore, so that they cannot clash with the model's variables.
@@ -12,6 +13,7 @@ Bound names end in an underscore, so that they cannot clash with the model's var
 The specifications in tla/ provide the variables `network` (the packets in transit), `past` (each process's causal past)
 and `held` (the messages that it has received and not delivered), with operators such as Transmit and Deliver. A packet
 is Ready if its receiver would accept it. A Signal is a control message, and Control the metadata on any other packet.
+A *copy* is a message on its way to one destination. An item `s_` of `past[i].sent` is a sent message, `s_.msg`.
 """
 
 from __future__ import annotations
@@ -32,13 +34,13 @@ Happens(i, event_) == events' = [events EXCEPT ![i] = Append(@, event_)]"""
 
 
 class ActionText(NamedTuple):
-    """An action's comment, the name of its guard, its parameters, the acting process, and its first lines."""
+    """The fixed parts of the TLA+ action for one method of a model with semantic order."""
 
-    comment: str
-    guard: str
-    parameters: str
-    me: str
-    text: str
+    comment: str  # printed above the action
+    guard: str  # the name of the generated operator that says when the method returns a step
+    parameters: str  # those of that operator
+    me: str  # the expression for the process that acts
+    text: str  # the beginning of the action; modules.py appends a conjunct for each variable of the model
 
 
 SEMANTIC_ACTIONS = {
@@ -83,7 +85,11 @@ NotStuck == NeverStuck(Ready)"""
 
 
 def adapt_to_semantic_order(causal: str, has_internal: bool) -> str:
-    """Adapt Next, fairness and the properties from causal order to semantic order."""
+    """Return the text `causal`, which is SYSTEM, with SEMANTIC_PROPERTIES in place of its properties.
+
+    If the model has internal events, they are added in three places: to Next, to the fairness in Spec, and to NotStuck,
+    which is the last definition.
+    """
     text = causal.partition("TypeOK ==")[0] + SEMANTIC_PROPERTIES
     if not has_internal:
         return text
@@ -92,7 +98,10 @@ def adapt_to_semantic_order(causal: str, has_internal: bool) -> str:
     return text + " \\/ \\E i \\in Procs : ENABLED Internal(i)"
 
 
-HELPERS = {  # each definition is included if its key occurs in the generated text
+# Operators that generated expressions may call. A module gets a definition if its key occurs in the module's text.
+# Numbered(x) is the process with the number x. Each(s, F) maps F over a sequence. GoesTo(k, t, d) says that message t
+# of process k is addressed to d.
+HELPERS = {
     "Numbers": "(* The numbers that an entry of a set can have. *)\nNumbers == 0..MaxSends",
     "Max(": "Max(x_, y_) == IF x_ >= y_ THEN x_ ELSE y_",
     "Min(": "Min(x_, y_) == IF x_ <= y_ THEN x_ ELSE y_",
@@ -129,6 +138,8 @@ Spec == Init /\ [][Next]_vars /\ Fairness
 TypeOK == SystemTypeOK
 NoNeedlessDelay == NeverHeldNeedlessly(Ready)
 NotStuck == NeverStuck(Ready)"""
+# The four parts of Minimality: no state and no packet lacks metadata that causal order needs, or stores any beyond it.
+# StateFacts and PacketFacts are generated from the model, and say what its metadata means.
 MINIMALITY = """MissingInState == NothingMissingInState(StateFacts)
 RedundantInState == NothingRedundantInState(StateFacts)
 MissingInPacket == NothingMissingInPacket(PacketFacts)
@@ -136,6 +147,8 @@ RedundantInPacket == NothingRedundantInPacket(PacketFacts)"""
 
 
 # For all other models. Each method gives a set of steps, which are records [state, packets, delivered].
+# In TakeStep, Wire_ turns a packet of the step into one of the network, and Out_(to) lists those for one receiver.
+# With adds these to the packets in transit, and Without(packet) is the network after that packet has been received.
 TAKE_STEP = r"""(* Process i takes a step; before_ is its past, athand_ has arrived there, net_ stays in transit. *)
 TakeStep(i, step_, before_, athand_, net_) ==
     LET Wire_(p_) ==

@@ -22,14 +22,17 @@ WIDTH = 72
 
 
 def quote(text: str | None) -> str:
-    """Format a string, or None, as a TLA+ string. A member of an IntEnum or a StrEnum is its value."""
+    """Format a string, or None, as a TLA+ string.
+
+    An `EnumWord` is a string that stands for the `member` of an enum. That of an IntEnum or a StrEnum gives its value.
+    """
     if isinstance(text, EnumWord) and isinstance(text.member, int | str):
         return str(int(text.member)) if isinstance(text.member, int) else quote(str(text.member.value))
     return json.dumps("none" if text is None else text)
 
 
 def lay_out(head: str, *parts: str, tail: str = "", by: str = "  ") -> str:
-    """Put the parts after the head: on one line if that is short, and else indented below it."""
+    """Put the parts after the head: on one line if that is short, and else below it, each indented `by`."""
     line = " ".join((head, *parts)) + tail
     fits = len(line) <= WIDTH and "\n" not in line
     return line if fits else "\n".join((head, *(indent(p, by) for p in parts))) + tail
@@ -48,6 +51,7 @@ def join_with(operator: str, parts: Sequence[str]) -> str:
 def format_record(kind: Any, parts: Sequence[str]) -> str:
     """Format a record, or a tuple if the type has no named fields."""
     if names := field_names(kind):
+        # A name in TLA+ consists of ASCII letters, digits and underscores, with at least one letter.
         if other := next((name for name in names if not re.fullmatch(r"\w*[^\W\d_]\w*", name, re.ASCII)), None):
             raise Unsupported(f"{other!r} is no name of a field in TLA+", "use letters, digits and underscores")
         return enclose("[", join_with(",", [lay_out(f"{n} |->", x) for n, x in zip(names, parts, strict=True)]), "]")
@@ -55,7 +59,10 @@ def format_record(kind: Any, parts: Sequence[str]) -> str:
 
 
 def selectors(shape: Fields) -> list[str]:
-    """Return the suffix that selects each part of a tuple or a record, such as `.name` or `[1]`."""
+    """Return the suffix that selects each part of a tuple or a record, such as `.name` or `[1]`.
+
+    `shape` is its inferred type: the Python class (`kind`) and the types of the `parts`.
+    """
     return [f".{name}" for name in field_names(shape.kind)] or [f"[{i + 1}]" for i in range(len(shape.parts))]
 
 

@@ -5,7 +5,8 @@ In the guess "V[k] is the count of known messages of k", the stored value V[k] i
 tries them on sampled states. To teach the prover a new meaning, add a template; a wrong one cannot give a wrong proof.
 
 The terms are built from the counters of `SymbolicPast` (trusted/theories/base/axioms.py), such as `past.known(k)`. In a
-pair such as (k, k_name), the first is a variable and the second its printed name.
+pair such as (k, k_name), the first is a variable and the second its printed name. In (word, past), `word` is the
+adjective that is printed for the messages of that past, such as "known".
 
 Terms:
 
@@ -18,10 +19,10 @@ Terms:
   their printed names, and `processes` adds the processes that the holder can name, such as "the sender".
 - Of the messages of k, `past.known(k)` counts those in the past, `seen(k, d)` those that d is known to know,
   `covered(k, d)` those that precede a message to d, and `followed(k)` those that precede any message. `latest(k, d)` is
-  the last one to d.
+  the last one to d. `has(k, t)` says that k.t is in the past, and `pending(k, t, d)` that its delivery at d is not.
 - DEST(k, t, d) says that k.t goes to d, and CLOCK(q, u, k) counts the messages of k that precede q.u. Of the first t
   messages of k, COUNT_TO(k, t, d) counts those to d; COUNT_IN(k, t, g) counts those in the group g, and LATEST_IN is
-  the last of these.
+  the last of these. `within(t, n)` is 1 <= t <= n.
 """
 
 from __future__ import annotations
@@ -86,22 +87,27 @@ def integer_templates(slot: Slot, load: str) -> Iterator[Template]:
     """Yield the terms that an integer may equal or be bounded by, simplest first."""
     yield Template(smt.ZERO, "0")
     pasts = PASTS[slot.holder].items()
+    # Counters per group.
     for (g, g_name), (word, past), (k, k_name) in product(slot.axes(smt.GROUP).items(), pasts, slot.processes.items()):
         yield Template(COUNT_IN(k, past.known(k), g), f"the count of {word} messages of {k_name} in the group {g_name}")
         text = f"the number of the latest {word} message of {k_name} in the group {g_name}"
         yield Template(LATEST_IN(k, past.known(k), g), text)
+    # Counters per sender, as in a vector clock.
     for (word, past), (k, k_name) in product(pasts, slot.processes.items()):
         yield Template(past.known(k), f"the count of {word} messages of {k_name}")
+    # Counters per channel. If every message is a broadcast, they equal those per sender.
     for (word, past), ((k, k_name), (d, d_name)) in product(pasts, permutations(slot.processes.items(), 2)):
         if load != "broadcast":
             yield Template(past.latest(k, d), f"the number of the latest {word} message of {k_name} to {d_name}")
             yield Template(COUNT_TO(k, past.known(k), d), f"the count of {word} messages of {k_name} to {d_name}")
+    # What the holder knows about the knowledge of others, as in a matrix clock.
     word, past = _own_past(slot)
     for (k, k_name), (d, d_name) in permutations(slot.processes.items(), 2):
         yield Template(past.seen(k, d), f"the count of messages of {k_name} that {d_name} is known to know")
         if load != "broadcast":
             text = f"the count of messages of {k_name} known to be delivered at {d_name}"
             yield Template(COUNT_TO(k, past.seen(k, d), d), text)
+        # Lower bounds, for an algorithm that may forget a message once nobody has to wait for it any more.
         latest = past.latest(k, d)
         required = and_(smt.lt(past.seen(k, d), latest), smt.lt(past.covered(k, d), latest))
         unseen = smt.lt(past.seen(k, d), latest)
@@ -193,7 +199,11 @@ def _count_index_templates(slot: Slot, load: str) -> Iterator[Template]:
 
 
 def _indexed_messages(slot: Slot) -> list[_NamedMessage]:
-    """Return the messages that the indices may identify. With two process indices, one is taken to be the sender."""
+    """Return the messages that the indices may identify: each integer index as a number, with each possible sender.
+
+    For "LOG has (k, t)" in a state, these are k.t and "message t of this process". With two or more process indices,
+    the sender is taken to be one of them.
+    """
     senders = slot.processes if len(slot.axes(PROCESS)) < 2 else slot.axes(PROCESS)
     return [
         _NamedMessage(k, t, f"{k_name}.{t_name}" if len(k_name) == 1 else f"message {t_name} of {k_name}")
@@ -229,14 +239,11 @@ def _some_message_templates(slot: Slot) -> Iterator[Template]:
         )
     for d, d_name in slot.processes.items():
         q, t = smt.fresh(PROCESS), smt.fresh(INT)
-        for k, message_name in (
-            (q, "some message"),
-            *((k, f"some message of {k_name}") for k, k_name in slot.processes.items()),
-        ):
-            yield from (
-                Template(exists([q, t], template.term), template.text)
-                for template in _destination_templates(slot, k, t, d, message_name, d_name)
-            )
+        # The message comes from any process q, or from one that the slot can name.
+        senders = [(q, "some message"), *((k, f"some message of {k_name}") for k, k_name in slot.processes.items())]
+        for k, message_name in senders:
+            for template in _destination_templates(slot, k, t, d, message_name, d_name):
+                yield Template(exists([q, t], template.term), template.text)
 
 
 def _destination_templates(slot: Slot, k: Term, t: Term, d: Term, message_name: str, d_name: str) -> Iterator[Template]:
@@ -244,7 +251,7 @@ def _destination_templates(slot: Slot, k: Term, t: Term, d: Term, message_name: 
     word, past = _own_past(slot)
     is_in_past_for_d = and_(past.has(k, t), DEST(k, t, d))
     yield Template(is_in_past_for_d, f"{message_name} is {word} and goes to {d_name}")
-    for other_word, other in list(PASTS[slot.holder].items())[1:]:
+    for other_word, other in list(PASTS[slot.holder].items())[1:]:  # a copy has a second past, with its message
         yield Template(and_(other.has(k, t), DEST(k, t, d)), f"{message_name} is {other_word} and goes to {d_name}")
     yield Template(and_(DEST(k, t, d), le(t, past.seen(k, d))), f"{message_name} is known to be delivered at {d_name}")
     yield Template(
@@ -252,6 +259,8 @@ def _destination_templates(slot: Slot, k: Term, t: Term, d: Term, message_name: 
     )
     yield Template(past.required(k, t, d), f"{message_name} is {REQUIRED} for {d_name}")
     if slot.holder == CONTROL:
+        # A destination d of the copy's message learns what is required for it from its own copy. So `required_on_copy`
+        # leaves out the other destinations, and the second variant leaves out all of them.
         required_by_third_party = and_(past.required(k, t, d), not_(DEST(SENDER, NUMBER, d)))
         yield Template(required_on_copy(k, t, d), f"{message_name} is {REQUIRED} on this copy for {d_name}")
         yield Template(

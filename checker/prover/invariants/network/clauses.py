@@ -28,7 +28,7 @@ from ..base.vectorised import InterpretationBatch
 from .atoms import Family
 
 Cube = tuple[int, ...]
-"""A conjunction of literals that is never true: 2i stands for atom i, and 2i + 1 for its negation."""
+"""A conjunction of literals: 2i stands for atom i, and 2i + 1 for its negation. So (0, 3) is "A and not B"."""
 MAX_CUBES = 12_000
 """Longer clauses are not tried once this many shorter combinations occur in the samples."""
 
@@ -59,19 +59,25 @@ class ClauseCandidates:
         self._conjuncts: dict[Cube, Conjunct] = {}  # the cache of `_to_conjunct`
 
     def _truth_masks(self, samples: Sequence[InterpretationBatch]) -> tuple[int, list[int]]:
-        """Return bit sets over the distinct truth assignments to the atoms in the samples: one of them all, and for
-        each literal those that make it true. A cube occurs in a sample exactly if the sets of its literals intersect.
+        """Return the truth table by columns, each as a bit set over its rows: that of all rows, and one per literal.
+
+        Equal rows count once. If the rows for the atoms (A, B) are 11, 01 and 00, then all rows are 111, and the
+        literals A, not A, B and not B get 100, 011, 110 and 001. "A and not B" is in no row, since 100 & 001 is 0.
         """
-        terms, rows = self._terms, set[bytes]()
+        terms, rows = self._terms, set[bytes]()  # a row has one byte for each term
         for sample in samples:
-            if len((assignments := sample.find_assignments(self.family.bound, self._context)).interpretation):
+            assignments = sample.find_assignments(self.family.bound, self._context)
+            if len(assignments.interpretation):  # an array with one item for each assignment that satisfies the context
                 rows.update(map(bytes, np.column_stack(sample.evaluate(terms, assignments))))
         table = np.frombuffer(b"".join(rows), bool).reshape(-1, len(terms))
         all_rows, *columns = (int.from_bytes(np.packbits(column).tobytes()) for column in table.T)
         return all_rows, [mask for column in columns for mask in (column, all_rows ^ column)]
 
     def _can_be_instantiated(self, cube: Cube) -> bool:
-        """Return whether each integer variable is a function argument; Z3 cannot instantiate any other."""
+        """Return whether each integer variable of the cube is an argument of a function, as t is in f(k, t).
+
+        Z3 instantiates a quantifier by matching applications of functions, so it finds no value for any other variable.
+        """
         numbers = {x for literal in cube for x in self.family.atoms[literal // 2].term.free if x.sort == smt.INT}
         return not numbers.difference(*(self._arguments_of_atom[literal // 2] for literal in cube))
 
@@ -83,6 +89,7 @@ class ClauseCandidates:
         all_rows, masks = self._truth_masks([counterexample])
         if all_rows:
             for cube in self.cubes:
+                # A clause is false if some row satisfies its cube: the masks of all its literals intersect.
                 if reduce(and_, map(masks.__getitem__, cube), all_rows) and self._to_conjunct(cube) not in excluded:
                     yield Clause(self._cost(cube), self._to_conjunct(cube))
 
@@ -90,8 +97,10 @@ class ClauseCandidates:
         """Negate a cube: "never A and B and not C" becomes the clause "if A and B, then C"."""
         if cube not in self._conjuncts:
             bound, context, atoms, _ = self.family
-            premises, conclusions = ([atoms[x // 2] for x in cube if x % 2 == side] for side in (0, 1))
+            premises = [atoms[literal // 2] for literal in cube if literal % 2 == 0]
+            conclusions = [atoms[literal // 2] for literal in cube if literal % 2 == 1]
             violation = smt.and_(context.term, *(a.term for a in premises), *(smt.not_(a.term) for a in conclusions))
+            # The report states an implicit context once for all clauses, so the wording can leave it out.
             stated = premises if context.is_implicit and premises else [context, *premises]
             if_text = " and ".join(atom.text for atom in stated)
             then_text = " or ".join(atom.text for atom in conclusions)
@@ -112,22 +121,27 @@ def _find_unseen_cubes(all_rows: int, masks: list[int], size: int) -> Iterator[C
     The search goes by length, and extends only the cubes that occur in some sample, since an extension of an unseen
     cube is not minimal. `all_rows` and `masks` are the bit sets of `ClauseCandidates._truth_masks`.
     """
-    seen_cubes: dict[Cube, int] = {(): all_rows} if all_rows else {}  # each with the set of the rows that satisfy it
-    yield from () if all_rows else [()]  # the empty cube says that the context itself never occurs
+    if not all_rows:
+        yield ()  # the empty cube says that the context itself never occurs
+        return
+    seen_cubes: dict[Cube, int] = {(): all_rows}  # those of the previous length, each with the rows that satisfy it
     for length in range(1, size + 1):
+        if len(seen_cubes) >= MAX_CUBES:
+            return
         longer_seen_cubes = {}
-        if len(seen_cubes) < MAX_CUBES:
-            for cube, mask in seen_cubes.items():
-                next_atom = cube[-1] // 2 + 1 if cube else 0  # atoms ascend, so that each combination is built once
-                for literal in range(2 * next_atom, len(masks)):
-                    joint = mask & masks[literal]
-                    # A literal that excludes no sample adds nothing, to this cube or to any shorter part of it.
-                    if joint != mask and (length < size or not joint):
-                        longer = (*cube, literal)
-                        # Each part with one literal less must occur, and in more samples than the whole.
-                        if all(seen_cubes.get(part, joint) != joint for part in combinations(longer, length - 1)):
-                            if joint:
-                                longer_seen_cubes[longer] = joint
-                            else:
-                                yield longer
+        for cube, rows in seen_cubes.items():
+            next_atom = cube[-1] // 2 + 1 if cube else 0  # atoms ascend, so that each combination is built once
+            for literal in range(2 * next_atom, len(masks)):
+                joint_rows = rows & masks[literal]
+                if joint_rows == rows:  # the literal excludes no row, and so adds nothing
+                    continue
+                if joint_rows and length == size:  # the longer cube occurs, and cannot be extended any further
+                    continue
+                longer = (*cube, literal)
+                # Every literal must matter: each part with one literal less is seen, and in more rows than the whole.
+                if all(seen_cubes.get(part, joint_rows) != joint_rows for part in combinations(longer, length - 1)):
+                    if joint_rows:
+                        longer_seen_cubes[longer] = joint_rows
+                    else:
+                        yield longer
         seen_cubes = longer_seen_cubes

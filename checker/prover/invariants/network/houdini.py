@@ -1,12 +1,14 @@
 """Picks, from thousands of guessed clauses, the few that Z3 needs to prove a model with buffers, relays or signals.
 
-This refines the search of base/houdini.py, which gives Z3 all candidates at once. There are too many clauses
-(clauses.py) for that. So a verification condition is first tried with only three or four processes and a few messages,
-a *small scope*, where a failure yields a counterexample state. The cheapest clauses that rule this state out are added,
-until the condition holds there. Only these go to Z3, for the proof with any number of processes.
+The Houdini algorithm (base/houdini.py) drops candidates until the rest is inductive, and gives Z3 all of them at once.
+There are too many clauses (clauses.py) for that. So a verification condition is first tried with only three or four
+processes and a few messages, a *small scope*, where a failure yields a counterexample state. The cheapest (simplest)
+clauses that rule this state out are added, until the condition holds there. Only these go to Z3, for the proof with any
+number of processes.
 
-Besides clauses about the whole system (SYSTEM), there are *local* candidates about one process or one packet, such as
-"V[k] is the count of known messages of k". They are slow to generate, and so are tried only if clauses do not suffice.
+Besides clauses about the whole system (SYSTEM), there are *local* candidates about one process or one packet, made from
+*templates* such as "V[k] is the count of known messages of k". They are slow to generate, and so are tried only if
+clauses do not suffice.
 
 Terms:
 
@@ -17,6 +19,8 @@ Terms:
   `holders` says which conjuncts it may assume.
 - A *family* is a set of clauses of the same form. The `*templates` modules list the families for three kinds of models.
 - ME is the process that takes a step, and SENDER the one whose message it receives.
+- `solver.solve(condition, conjuncts, seed, limit)` asks Z3. It returns `follows` (None if undecided) and the indexes of
+  the conjuncts that were `used`. RESOURCE_LIMITS ascend, and `effort` multiplies all limits.
 """
 
 from __future__ import annotations
@@ -34,7 +38,7 @@ from ...trusted.theories.theory import SYSTEM, Condition, Conjunct
 from ..base.candidates import CandidateGenerator
 from ..base.houdini import InvariantSearch
 from ..base.vectorised import InterpretationBatch
-from .clauses import ClauseCandidates
+from .clauses import Clause, ClauseCandidates
 from .link_templates import generate_link_families
 from .mentions import has_entry_fields
 from .queue_templates import generate_queue_families
@@ -42,7 +46,7 @@ from .small_scope import SmallScope
 from .templates import generate_families
 
 SCOPES = ((3, range(4)), (4, range(-1, 4)))
-"""The processes and integers of each scope. The second is used if conjuncts suffice only in the first."""
+"""Each scope as (number of processes, integers). The second is used if Z3 cannot confirm the choice of the first."""
 PAIR_SCOPE = (2, range(4))
 """The last resort with second copies: a clause about a relay to a third process says nothing if there are only two."""
 MAX_COUNTEREXAMPLES = 60
@@ -54,7 +58,7 @@ CLAUSES_PER_FAMILY, CLAUSES_PER_COUNTEREXAMPLE = 3, 5
 FAILURE_BUDGET, DROPPED_CLAUSE_COST, UNDECIDED_COST, DROPPED_TEMPLATE_COST = 30, 1, 3, 4
 """The search gives up once the costs of its failures add up to the budget."""
 TEMPLATE_COST, DOUBTFUL_TEMPLATE_COST = 3, 12
-"""The cost of a candidate about one state or copy, on the scale of clauses. A doubtful one is the first to go."""
+"""The cost of a local candidate, on the scale of clauses. A doubtful one (a mere bound) is the first to be left out."""
 TRIVIAL_CONJUNCT = Conjunct(SYSTEM, smt.TRUE, "")
 """Says nothing, but makes a query include the facts that hold of every network, which only clauses can use."""
 
@@ -81,6 +85,7 @@ class NetworkSearch(InvariantSearch):
         super().__init__(conditions, [], hints, on_progress, effort, deadline)
 
         def occurs(formula: smt.Term) -> bool:
+            """Return whether the formula is true for some k, d and t in some sampled state."""
             return any(len(sample.find_assignments((k, d, t), formula).interpretation) for sample in samples)
 
         self.clauses: list[ClauseCandidates] = []  # for each family, the clauses that hold in the samples
@@ -170,6 +175,7 @@ class NetworkSearch(InvariantSearch):
                     break
             if follows:
                 return conjuncts
+        # If Z3 has refuted what holds for three and four processes, its counterexample may have only two.
         return self._extend_for_two_processes(condition, conjuncts or (), local) if follows is False else None
 
     def _extend_for_two_processes(
@@ -183,13 +189,13 @@ class NetworkSearch(InvariantSearch):
             more = self._select_conjuncts(self._pair_scope, condition, local)
         except Undecided:
             return None
-        conjuncts = tuple(dict.fromkeys((*chosen, *(more or ()))))
-        attempts = enumerate(RESOURCE_LIMITS if more else ())
-        return (
-            conjuncts
-            if any(self.solver.solve(condition, conjuncts, *attempt).follows for attempt in attempts)
-            else None
-        )
+        if not more:
+            return None
+        conjuncts = tuple(dict.fromkeys((*chosen, *more)))
+        for seed, limit in enumerate(RESOURCE_LIMITS):
+            if self.solver.solve(condition, conjuncts, seed, limit).follows:
+                return conjuncts
+        return None
 
     def _cost_of(self, conjunct: Conjunct) -> float:
         return self._costs.get(conjunct, DOUBTFUL_TEMPLATE_COST if conjunct.doubtful else TEMPLATE_COST)
@@ -197,40 +203,53 @@ class NetworkSearch(InvariantSearch):
     def _select_conjuncts(
         self, scope: SmallScope, condition: Condition, local: Sequence[Conjunct]
     ) -> tuple[Conjunct, ...] | None:
-        """Return a few conjuncts that prove the condition in the small scope; None if all together do not."""
-        clauses_allowed = SYSTEM in condition.holders
+        """Return a few conjuncts that prove the condition in the small scope; None if none are found.
 
-        def find_core(conjuncts: Sequence[Conjunct]) -> list[Conjunct] | None:
-            """Return the conjuncts in an unsatisfiable core, or None if the scope has a counterexample."""
-            self.on_progress(f"choosing conjuncts for {condition.step}: {condition.text}")
-            # A query gets the basic invariants only with a conjunct about the whole system, as later clauses will be.
-            assumed = [*conjuncts, TRIVIAL_CONJUNCT] if clauses_allowed else conjuncts
-            given, goal, formulas = self.conditions.build_query(condition, assumed)
-            core = scope.find_unsat_core([*given, smt.not_(goal), *formulas])
-            pairs = zip(conjuncts, formulas, strict=False)
-            return None if core is None else [x for x, term in pairs if term in core]
-
+        It starts from the conjuncts in use and the `local` ones, and adds clauses while the scope has a counterexample.
+        """
         in_use = [x for x in self._conjuncts_in_use(condition) if x in local or x.holder == SYSTEM]
         conjuncts = list(dict.fromkeys([*in_use, *local]))
-        # While the scope has a counterexample, add the cheapest clauses that are false in it.
         for _ in range(MAX_COUNTEREXAMPLES * self.effort):
-            if (used := find_core(conjuncts)) is not None:
-                break
-            example, excluded = scope.extract_model(), {*self.dropped, *conjuncts}
-            families = self.clauses if clauses_allowed else ()
-            found = [
-                x for family in families for x in islice(family.find_excluding(example, excluded), CLAUSES_PER_FAMILY)
-            ]
-            if not found:
+            if (core := self._find_core(scope, condition, conjuncts)) is not None:
+                return self._drop_spare_conjuncts(scope, condition, conjuncts, core, added=conjuncts[len(in_use) :])
+            clauses = self._exclude_counterexample(scope, condition, conjuncts)
+            if not clauses:
                 return None
-            for cost, conjunct in sorted(dict.fromkeys(found), key=lambda one: one.cost)[:CLAUSES_PER_COUNTEREXAMPLE]:
+            for cost, conjunct in clauses:
                 self._costs[conjunct] = cost
                 conjuncts.append(conjunct)
-        if used is None:
+        return None
+
+    def _find_core(self, scope: SmallScope, condition: Condition, conjuncts: list[Conjunct]) -> list[Conjunct] | None:
+        """Return the conjuncts in an unsatisfiable core, or None if the scope has a counterexample."""
+        self.on_progress(f"choosing conjuncts for {condition.step}: {condition.text}")
+        # A query gets the basic invariants only with a conjunct about the whole system, as later clauses will be.
+        assumed = [*conjuncts, TRIVIAL_CONJUNCT] if SYSTEM in condition.holders else conjuncts
+        given, goal, formulas = self.conditions.build_query(condition, assumed)
+        core = scope.find_unsat_core([*given, smt.not_(goal), *formulas])
+        if core is None:
             return None
-        # Minimise: try to do without each added conjunct, the most expensive first.
-        for conjunct in sorted(conjuncts[len(in_use) :], key=lambda x: -self._cost_of(x)):
+        return [conjunct for conjunct, formula in zip(conjuncts, formulas, strict=False) if formula in core]
+
+    def _exclude_counterexample(self, scope: SmallScope, condition: Condition, tried: list[Conjunct]) -> list[Clause]:
+        """Return the cheapest clauses that are false in the scope's counterexample, and neither `tried` nor dropped."""
+        example, excluded = scope.extract_model(), {*self.dropped, *tried}
+        families = self.clauses if SYSTEM in condition.holders else ()
+        found = [x for family in families for x in islice(family.find_excluding(example, excluded), CLAUSES_PER_FAMILY)]
+        return sorted(dict.fromkeys(found), key=lambda clause: clause.cost)[:CLAUSES_PER_COUNTEREXAMPLE]
+
+    def _drop_spare_conjuncts(
+        self,
+        scope: SmallScope,
+        condition: Condition,
+        conjuncts: list[Conjunct],
+        core: list[Conjunct],
+        added: list[Conjunct],
+    ) -> tuple[Conjunct, ...]:
+        """Return a core of the conjuncts after trying to do without each `added` one, the most expensive first."""
+        for conjunct in sorted(added, key=lambda x: -self._cost_of(x)):
             others = [other for other in conjuncts if other is not conjunct]
-            if (fewer := find_core(others) if conjunct in used else used) is not None:
-                conjuncts, used = others, fewer
-        return tuple(used)
+            core_without = self._find_core(scope, condition, others) if conjunct in core else core
+            if core_without is not None:
+                conjuncts, core = others, core_without
+        return tuple(core)

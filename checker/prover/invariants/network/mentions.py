@@ -12,8 +12,10 @@ Terms:
 - A `Relation` is a set, queue or kind of control message of the model, as in "B of d has (k, _)". The _ is a wildcard
   (`hidden`) in the entry's *key*.
 - A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
-- An `Atom` is a formula (`term`) with its wording, in which variables stand in braces. HAS_LEFT says that k.t has left
-  for the process d, and WAS_SENT that k.t exists.
+- An `Atom` is a formula (`term`) with its wording (`text`) and a `cost`; guesses with cheap atoms are tried first.
+  HAS_LEFT says that k.t has left for the process d, and WAS_SENT that k.t exists.
+- A *shape* is the inferred type of a stored value: `Entries` for a collection, and `Fields` for a tuple or record.
+  STATE stands for the variables of a process, and CONTROL for the metadata on a copy.
 - `conditions.protocol` is the model as formulas, and `conditions.redundant_fields` has the variables that always equal
   another term. `global_symbol` extends the function of a variable to all processes, or to all copies; its name then
   begins with "all".
@@ -43,10 +45,9 @@ from .atoms import (
 
 
 class Mention(NamedTuple):
-    """A place that refers to the message k.t: its copy, a signal, or an entry as in "U of k has (k.t, _)".
+    """A place that refers to the message k.t: its copy, a signal, or an entry of a collection.
 
-    A message moves through such places: a queue at its sender, the network, a buffer at its receiver. The guesses
-    say where it can be, and what the fields stored with it there tell about other messages.
+    In "U of k has (k.t, _)", `symbol` is membership in U, `key` is (k, k, t, x), and `hidden` is (x,).
     """
 
     atom: Atom  # says that the place exists: `symbol(*key)`, for some values of `hidden`
@@ -63,17 +64,23 @@ class Mention(NamedTuple):
         return self.key[0]
 
     def rename(self, names: dict[Term, Term]) -> Mention:
-        """Return the same mention with other variables."""
+        """Return the same mention with the variables that `names` maps its own to, and with fresh wildcards."""
         names = names | {x: smt.fresh(x.sort) for x in self.hidden}
         key, hidden = ([names.get(x, x) for x in some] for some in (self.key, self.hidden))
         return self._replace(atom=self.atom.rename(names), key=key, hidden=hidden)
 
     def satisfying(self, test: Term, text: str, more: Sequence[Term] = ()) -> Atom:
-        """Return the atom "some such mention satisfies `test`, for some values of the variables `more`"."""
+        """Return the atom "some such mention satisfies `test`, for some values of the variables `more`".
+
+        `text` is the wording of the test. The atom costs a little more than a plain one, which costs 1.
+        """
         return Atom(exists([*self.hidden, *more], and_(self.symbol(*self.key), test)), f"{self.atom.text} {text}", 1.1)
 
     def fields_of_sort(self, sort: str, *at: Term) -> Iterator[tuple[Term, str]]:
-        """Yield the fields that have a value of this sort at the further arguments `at`, with their names."""
+        """Yield the fields that have a value of this sort at the indices `at`, each as (its value, its name).
+
+        `fields_of_sort(BOOL)` gives the flags of the entry, and `fields_of_sort(INT, d)` item d of each of its vectors.
+        """
         for slot in self.fields:
             function = global_symbol(slot.symbol)
             if (function.sort, function.takes[len(self.key) :]) == (sort, tuple(x.sort for x in at)):
@@ -81,6 +88,7 @@ class Mention(NamedTuple):
 
 
 def _field_name(slot: Slot) -> str:
+    """Return the last part of the slot's dotted name; the position 1 in a plain tuple is called "item 1"."""
     _, _, name = slot.symbol.name.rpartition(".")
     return f"item {name}" if name.isdigit() else name
 
@@ -90,11 +98,13 @@ def _key_names(shape: Entries | None) -> list[str]:
     if shape is None or not isinstance(shape.item, Fields):
         return []
     names = field_names(shape.item.kind)
-    return [names[place[0]] if names else f"item {place[0]}" for place in shape.keys()]  # noqa: SIM118 (no dict)
+    # `keys` locates each part by its path through nested tuples: in ((k, t), x), t is at (0, 1), and so in field 0.
+    return [names[path[0]] if names else f"item {path[0]}" for path in shape.keys()]  # noqa: SIM118 (no dict)
 
 
 def has_entry_fields(conditions: NetworkConditions) -> bool:
     """Return whether the model loops over queues whose entries store more than a key and parts of a packet."""
+    # `is_stepwise` says that the model has loops whose iterations are separate steps. Only a queue has `ahead`.
     relations = find_relations(conditions.protocol, conditions.redundant_fields)
     return conditions.protocol.is_stepwise and any(x.ahead and _entry_fields(conditions, x.symbol) for x in relations)
 
@@ -117,9 +127,10 @@ def find_mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool])
     yield Mention(HAS_LEFT, HAS_LEFT.term.data, (k, t, d), (), metadata)
     for relation in find_relations(conditions.protocol, conditions.redundant_fields):
         for key, hidden in relation.key_patterns():
-            if t not in key or k not in key:
+            if t not in key or k not in key:  # the pattern does not name the message k.t
                 continue
             atom = relation.contains(key, hidden)._replace(cost=1)
+            # Keep the pattern if it occurs, and only ever for a sent k.t. Otherwise t is some other number.
             if occurs(and_(not_(eq(k, d)), atom.term)) and not occurs(and_(atom.term, not_(WAS_SENT.term))):
                 fields = _entry_fields(conditions, relation.symbol)
                 names = _key_names(shapes.get(relation.symbol.name))

@@ -14,7 +14,7 @@ Terms:
 - The *protocol* is the model translated into formulas.
 - A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
 - In a `StepTaken`, `taken` is the packet that the step has received, `message` the one that it has sent or received,
-  and `wrong` names the properties that it violates.
+  `transmitted` has its new packets, and `wrong` names the properties that it violates.
 - A model has *second copies* if one message may reach a process in several packets, and *batches* if a packet brings
   earlier messages along.
 - A *rendezvous* is a send and its receipts as one step. STATE and CONTROL name the samples of one process and of one
@@ -60,11 +60,12 @@ class _OvertakingRun(Run):
     """A run in which FIFO channels order only copies, not signals. A proof assumes no more than that."""
 
     def _blocking_packet(self, transit: Transit) -> Transit | None:
+        """Return the older packet of the same channel that must be received before this one, if there is any."""
         if not transit.sent:  # a signal
             return None
         channel = self.on_channel(transit.packet.sender, transit.packet.to)
         older_copies = [other for other in channel if other.sent and other.number < transit.number]
-        if self.bounds.channel == "fifo":  # there a copy that has to wait blocks no other
+        if self.bounds.channel == "fifo":  # there an older copy blocks only if its receiver would accept it (`offers`)
             return next(filter(self.offers, older_copies), None)
         return older_copies[0] if older_copies else None
 
@@ -74,6 +75,7 @@ def random_events(observer: Observer, seed: int) -> Iterator[SendEvent | Receive
     run, rng, last_process = observer.run, Random(seed), 0
     # One kind of step in four is very slow, so that its packets are overtaken and buffers fill up.
     speed = defaultdict[Any, float](lambda: rng.choice((0.05, 1, 1, 3)))
+    # Each run has its own eagerness to send, and its own preference for few destinations.
     send_weight, unicast_bias = rng.choice((0.3, 1, 3)), rng.choice((0, 2))
     sends = [SendEvent(p, dests) for p in run.processes for dests in run.bounds.destination_sets(p)]
     for _ in range(MAX_STEPS):
@@ -81,6 +83,8 @@ def random_events(observer: Observer, seed: int) -> Iterator[SendEvent | Receive
         # A kind of step is given by its process, the sender of its packet, and whether that has no message.
         weights = [speed[e.process, getattr(e, "sender", 0), not getattr(e, "message", None)] for e in events]
         if sum(local.sent for local in run.locals.values()) < run.bounds.sends and not observer.is_in_rendezvous():
+            # Offer one send: the first of 12 draws that the model accepts. The process that acted last is favoured,
+            # which makes causal chains.
             send_weights = [len(e.dests) ** -unicast_bias * (4 if e.process == last_process else 1) for e in sends]
             for one in rng.choices(sends, send_weights, k=12):
                 if alternatives := run.ways_to_send(one.process, one.dests):
@@ -96,21 +100,21 @@ def random_events(observer: Observer, seed: int) -> Iterator[SendEvent | Receive
 def observe_traffic(loaded: LoadedModel, bounds: Bounds) -> Traffic:
     """Find out from a few random runs how the model's messages travel. A proof checks what it assumes of that."""
     second_copies = False
-    for seed, larger in enumerate(sized_bounds(bounds, ((3, 6), (4, 5), (3, 8)))):
-        observer = Observer(loaded, SymbolicProtocol(), larger)
-        transmitted = set[tuple[Message, int]]()
+    for seed, run_bounds in enumerate(sized_bounds(bounds, ((3, 6), (4, 5), (3, 8)))):  # (processes, sends)
+        observer = Observer(loaded, SymbolicProtocol(), run_bounds)  # an empty protocol: nothing is translated yet
+        transmitted = set[tuple[Message, int]]()  # pairs (message, receiver), like `arrived`
         arrived = set[tuple[Message | None, int]]()
         with suppress(ModelError):  # sampling meets it again, and reports it with its run
             for event in random_events(observer, seed):
-                if (taken := observer.run.take(event)).wrong:
+                if (step := observer.run.take(event)).wrong:
                     break
-                arrived.add((taken.message, event.process))
+                arrived.add((step.message, event.process))
                 # A receipt that delivers a message which has not arrived in a packet of its own delivers a batch.
-                if taken.taken and taken.message and not arrived.issuperset(taken.deliveries):
+                if step.taken and step.message and not arrived.issuperset(step.deliveries):
                     return Traffic(second_copies=True, batches=True)
-                for packet in (transit.packet for transit in taken.transmitted if isinstance(transit.packet, Packet)):
+                for packet in (transit.packet for transit in step.transmitted if isinstance(transit.packet, Packet)):
                     # Passing on another's message later than in its receipt counts as a second copy too.
-                    is_stored = packet.message.sender != packet.sender and packet.message != taken.message
+                    is_stored = packet.message.sender != packet.sender and packet.message != step.message
                     second_copies |= is_stored or (packet.message, packet.to) in transmitted
                     transmitted.add((packet.message, packet.to))
     return Traffic(second_copies)
@@ -121,7 +125,8 @@ def checked_steps(
 ) -> Iterator[tuple[Observer, StepTaken, int]]:
     """Take a random run, and yield for each step the state before it, the step and its process.
 
-    The calls of the COMPARED_RUNS are compared with the formulas. A violation ends the run; `samples` has it.
+    `seed` is also the run's index: the first runs, as many as COMPARED_RUNS has, compare each call with the formulas.
+    A violation ends the run, and is recorded in `samples`.
     """
     schedule: list[Event] = []
     try:
@@ -146,7 +151,7 @@ def _take_random_run(
         before = observer.fork()
         schedule.append(event)
         if (taken := observer.take(event)).wrong:
-            for name in () if observer.is_rendezvous else taken.wrong:
+            for name in () if observer.is_rendezvous else taken.wrong:  # in parts of a rendezvous it may be unreal
                 samples.violations.setdefault(name, (run.bounds, tuple(schedule)))
             return
         if compares:
@@ -174,12 +179,12 @@ def sample_protocol(
         observer = observe(loaded, protocol, run_bounds)
         run = observer.run
         processes = run_bounds.processes
-        local = samples.interpretations
+        local = samples.interpretations  # the samples of single states and copies, as tables of values
         states[processes].append(observer.tabulate_state())
         local[STATE].append(build_interpretation(protocol, processes, (1, run.states[1], run.pasts[1])))
         for _, taken, p in checked_steps(observer, seed, samples, on_progress):
             states[processes] += [*observer.intermediate_states, observer.tabulate_state()]
-            # Single states and copies are sampled in the earlier runs only; global states in all.
+            # Single states and copies are sampled in a fixed number of runs only; global states in all.
             if seed < len(RUNS) // 2:
                 local[STATE].append(build_interpretation(protocol, processes, (p, run.states[p], run.pasts[p])))
                 for packet, sent, _ in taken.transmitted:

@@ -54,7 +54,7 @@ class EventNode:
         self.sent = sent
         self.depends_on, self.send_node = depends_on, send_node
         self.timeline: tuple[EventNode, ...] = (*(before.timeline if before else ()), self)
-        """The nodes of this process up to this one, indexed by event number."""
+        """The nodes of this process up to this one, indexed by event number. So [0] is the start, and [-2] `before`."""
         # An event depends directly on the event that it names, and a delivery also on its send.
         sources = [x for x in (before and before.timeline[depends_on], send_node) if x]
         own = [sent.message] if sent else []
@@ -71,7 +71,8 @@ class EventGraph:
         self.calls = calls
         self.algorithm = algorithm
         self.processes = processes
-        self.step, self.holds = cache(self._step), cache(self._holds)  # each event is replayed only once
+        # `step(node)` and `holds(test, node)` are cached, so that each event is replayed only once.
+        self.step, self.holds = cache(self._step), cache(self._holds)
         self._interpretation = cache(self._interpret_pre_state)
         self._nodes: dict[Any, EventNode] = {}  # by the arguments of `_intern`
         self._sends: dict[int, tuple[Sent, EventNode]] = {}  # by identity: a Sent with events is slow to hash
@@ -113,7 +114,7 @@ class EventGraph:
     def _step(self, node: EventNode) -> Any:
         """Call the model again in the state before the event, and return the Step that the event took."""
         state, p = self.state(node.timeline[-2]), node.process
-        if node.send_node:
+        if node.send_node:  # a delivery: its packet is among those of the replayed send
             steps = self.calls.receive(
                 state, next(packet for packet in self.step(node.send_node).packets if packet.to == p)
             )
@@ -125,6 +126,7 @@ class EventGraph:
         """Return the state before the event as tables, on which a formula can be evaluated."""
         tables = Tables()
         tabulate(self.algorithm.state, self.state(node.timeline[-2]), STATE, tables)
+        # Quantifiers over integers range over the numbers of the events, and over all numbers that the state stores.
         numbers = sorted({*range(len(node.timeline)), *collect_integers(tables)})
         return Interpretation(self.processes, numbers, tables, {ME: node.process, DEPENDS_ON: node.depends_on})
 
@@ -133,7 +135,10 @@ class EventGraph:
         return bool(test.data if test.op == "const" else self._interpretation(node).evaluate(test))
 
     def find_sends(self, packet: Packet, past: Past) -> list[Sent]:
-        """Return the sends after this past that transmit the packet: one for each dependency that yields it."""
+        """Return the sends that may have transmitted the packet, given the sender's past just before.
+
+        A packet does not say on which event its send depended. So there is one for each choice that gives this packet.
+        """
         if not self.algorithm.semantic:
             return [Sent(packet.message, past)]
         steps = self.calls.send(self.state(self.node_at(packet.sender, past)), packet.message)

@@ -1,6 +1,7 @@
 """The search for an invariant that does not assume causal order: under semantic order, or for a weaker property.
 
-A proof needs a `Plan`, which says for which messages a copy waits, and several plans may fit the sampled runs.
+A proof needs a `Plan`: a guess at the messages for which the model makes a copy wait, such as "its sender's earlier
+messages, and all that precede a barrier". Several plans may fit the sampled runs.
 `WeakSearch` picks the one under which the most variables have an exact meaning, such as "D[k] is the count of awaited
 messages of k". It then runs the usual search (base/houdini.py), which drops candidates until the rest is inductive.
 
@@ -54,7 +55,10 @@ OUTSTANDING_NOTE = (
 
 
 def needs_causal_order(problem: Problem) -> bool:
-    """Return whether this search cannot take the place of one that proves CausalOrder, as a property or a lemma."""
+    """Return whether a proof must establish CausalOrder, as a property or as a lemma, so that this search cannot serve.
+
+    That is so for a model that is not direct, and for the two properties that are defined by causal order.
+    """
     return not problem.calls.model.direct or not {"CausalOrder", "Minimality"}.isdisjoint(problem.properties)
 
 
@@ -87,22 +91,17 @@ class WeakSearch(InvariantSearch):
             interpretations = samples.interpret(plan.barriers)
             load = self.bounds.dests
             templates = partial(WeakTemplates, plan=plan, semantic=algorithm.semantic)
-            found = [
+            generators = [
                 CandidateGenerator(slot, interpretations[slot.holder], load, on_progress, templates(slot))
                 for slot in slots
             ]
-            return _PreparedPlan(plan, interpretations, found)
+            return _PreparedPlan(plan, interpretations, generators)
 
         prepared_plans = map(prepare, samples.find_plans(algorithm, self.bounds.channel)[:MAX_PLANS])
-        self.plan, interpretations, generators = max(prepared_plans, key=lambda one: _count_exact_slots(one.generators))
-        # Under semantic order, further candidates describe dependencies. Each list goes from strong to weak, and
-        # `candidates` offers the first of each that has not been dropped.
-        nonzero_slots = [generator.slot for generator in generators if generator.values.any()]
-        barriers = self.plan.barriers
-        candidate_lists = dependency_candidates(algorithm, barriers, nonzero_slots) if algorithm.semantic else ()
-        self._dependencies = [
-            [c for c in x if holds_in_all(c.formula, interpretations[c.holder])] for x in candidate_lists
-        ]
+        best = max(prepared_plans, key=lambda prepared: _count_exact_slots(prepared.generators))
+        self.plan, generators, barriers = best.plan, best.generators, best.plan.barriers
+        self._dependencies = _find_dependency_candidates(algorithm, best) if algorithm.semantic else []
+        """Lists of candidates, each from strong to weak. `candidates` offers the first of each that is not dropped."""
         # For `build_interpretations`, with which the proved invariant is tested in all runs within the bound.
         self._builder = InterpretationBuilder(EventGraph(problem.calls, algorithm, self.bounds.processes), barriers)
         conditions = WeakConditions(algorithm, self.bounds, self.plan, list(map(property_name, problem.properties)))
@@ -137,8 +136,9 @@ class WeakSearch(InvariantSearch):
         return [self._builder.interpret_copy(packet, sent) for sent in self._builder.graph.find_sends(packet, past)]
 
     def notes(self) -> dict[str, str]:
-        """Return explanations of the special terms in the conjuncts."""
+        """Return the report's footnotes on the words AWAITED and OUTSTANDING. The first says what a barrier is."""
         send, internal, at_sender, at_receiver = self.plan.barriers
+        # The writer needs the TLA+ name and the type (shape) of each variable of the state, by its SMT name (path).
         variables = {path: (name, shape) for name, (_, path, shape) in state_variables(self.algorithm.state).items()}
         events = []
         for name, test in (("send", send), ("internal event", internal)):
@@ -157,5 +157,15 @@ class WeakSearch(InvariantSearch):
 
 def _count_exact_slots(generators: Sequence[CandidateGenerator]) -> int:
     """Count the slots that have candidates, all of which are equations: the measure of how well a plan fits."""
-    conjuncts = (generator.select_strongest(()) for generator in generators)
-    return sum(all(c.template and c.template.op == "=" for c in some) for some in conjuncts if some)
+    candidates_by_slot = (generator.select_strongest(()) for generator in generators)  # none is dropped yet
+    return sum(all(c.template and c.template.op == "=" for c in of_slot) for of_slot in candidates_by_slot if of_slot)
+
+
+def _find_dependency_candidates(algorithm: SymbolicAlgorithm, prepared: _PreparedPlan) -> list[list[Conjunct]]:
+    """Return the candidates that relate the slots to the dependencies between events, and hold in all samples."""
+    # A slot that is 0 or false in all samples records no dependency.
+    nonzero_slots = [generator.slot for generator in prepared.generators if generator.values.any()]
+    return [
+        [one for one in candidates if holds_in_all(one.formula, prepared.interpretations[one.holder])]
+        for candidates in dependency_candidates(algorithm, prepared.plan.barriers, nonzero_slots)
+    ]

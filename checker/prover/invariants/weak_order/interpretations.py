@@ -1,9 +1,10 @@
-"""Computes, for a sampled state or copy, the values of the functions of the weak-order theory.
+"""Computes the tables of values on which guessed invariants are tested, for a model that keeps only a weak order.
 
+Under a *weak order*, a message waits for only a part of its causal past, such as the messages that it depends on.
 trusted/theories/weak_order/axioms.py describes what a process knows by a `View`: counters for its whole causal past,
 and for the awaited part of it. This module is the concrete counterpart, with tables of numbers in place of terms. A
 table `known` of {(1,): 2}, for example, says that the past has the first two messages of process 1. The tables after an
-event are computed from those before it, along the nodes of event_graph.py. Guessed invariants are evaluated on them.
+event are computed from those before it, along the nodes of event_graph.py.
 
 Terms:
 
@@ -11,7 +12,8 @@ Terms:
 - A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
 - An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
-- A `Sent` is a message with the causal past of its send.
+- A message is identified by (k, t): it is number t of process k. A `Sent` is a message with the causal past of its
+  send. A `Past` has the messages that were `sent` in it, and the pairs (message, process) that were `delivered`.
 - An `EventNode` is one event of a `process`, with its previous node (`before`) and the list of all its nodes so far
   (`timeline`). A send and a delivery have `sent`, and a delivery also the `send_node`. `known` has the nodes in its
   causal past, and `dependencies` the messages that it sends or depends on.
@@ -40,7 +42,7 @@ Counts = Counter[tuple[int, ...]]
 
 
 class CounterTables(NamedTuple):
-    """The values of the `PastCounters` of a set of messages."""
+    """The counters that describe a set of messages; `PastCounters` has the same as terms."""
 
     known: Counts  # at (k,): the latest message of k in the set
     seen: Counts  # at (k, d): the latest message of k that d is known to have sent or delivered
@@ -78,64 +80,81 @@ class InterpretationBuilder:
         return self._tables_after(node.timeline[-2]).after_barrier(self.is_barrier(node))
 
     def _compute_tables(self, node: EventNode) -> ViewTables:
-        """Compute the counters (known, seen, covered) after an event, as `View.after_send` and `after_delivery` do."""
-        if node.before is None:
+        """Compute the tables after an event, as `View.after_send` and `View.after_delivery` do with terms."""
+        if node.before is None:  # the start
             nothing = CounterTables(Counts(), Counts(), Counts())
             return ViewTables(nothing, nothing)
         if node.sent is None:  # an internal event
             return self.tables_before(node)
-        # A send, or the send of the delivered message: add that message to the tables of its sender.
-        send = node.send_node or node
-        sender, number, dests = node.sent.message
-        p = node.process
+        if node.send_node is None:  # a send
+            return self._tables_with_message(node, node.sent, node.process, self.barriers.at_sender)
+        arriving = self._tables_with_message(node.send_node, node.sent, node.process, self.barriers.at_receiver)
+        return _merge_at_delivery(self._tables_after(node.before), arriving, node.process)
+
+    def _tables_with_message(self, send: EventNode, sent: Sent, process: int, awaits_at_once: bool) -> ViewTables:
+        """Return the sender's tables with the message of `send` added, which `process` has sent or now delivers.
+
+        `awaits_at_once` says whether the message itself is awaited, if its send is a barrier.
+        """
+        sender, number, dests = sent.message
         (known, seen, covered), awaited = self.tables_before(send)
-        waited = awaited.known | Counts({(sender,): number - 1})  # the awaited messages, and the sender's earlier ones
+        # The message waits for the awaited messages, and for the earlier ones of its sender.
+        waits_for = awaited.known | Counts({(sender,): number - 1})
         past = CounterTables(
             known | Counts({(sender,): number}),
-            seen | Counts({(sender, sender): number, (sender, p): number}),
-            covered | Counts({(k, d): t for (k,), t in waited.items() for d in dests}),
+            seen | Counts({(sender, sender): number, (sender, process): number}),
+            covered | Counts({(k, d): t for (k,), t in waits_for.items() for d in dests}),
         )
-        awaits_own_message = self.barriers.at_receiver if node.send_node else self.barriers.at_sender
-        sent = ViewTables(past, awaited).after_barrier(awaits_own_message and self.is_barrier(send))
-        if node.send_node is None:  # a send; a delivery goes on to merge these tables into the receiver's
-            return sent
-        mine = self._tables_after(node.before)
-        past = mine.past.merge(sent.past)
-        awaited = mine.awaited.merge(sent.awaited)
-        seen_here = Counts({(k, p): min(t, past.seen[k, p]) for (k,), t in awaited.known.items()})
-        return ViewTables(past, awaited._replace(seen=awaited.seen | seen_here))
+        return ViewTables(past, awaited).after_barrier(awaits_at_once and self.is_barrier(send))
 
     def interpret_state(self, process: int, state: Any, past: Past) -> Interpretation:
         """Build the interpretation of a process."""
         interpretation = build_interpretation(self.graph.algorithm, self.graph.processes, state=(process, state, past))
         node = self.graph.node_at(process, past)
-        return _add_view(interpretation, STATE, past, node, node, self._tables_after(node))
+        _add_view(interpretation, STATE, past, node, self._tables_after(node))
+        _add_history(interpretation, past, node)
+        return interpretation
 
     def interpret_copy(self, packet: Packet, sent: Sent) -> Interpretation:
         """Build the interpretation of a copy."""
         interpretation = build_interpretation(self.graph.algorithm, self.graph.processes, copy=(packet, sent.past))
         send = self.graph.node_of_send(sent)
+        # Two constants describe the copy's send. `data` is the symbol of such a term, and its table has the one key ().
         interpretation.tables[weak.COPY_DEPENDS_ON.data] = {(): send.depends_on}
         interpretation.tables[weak.IS_BARRIER.data] = {(): self.is_barrier(send)}
-        return _add_view(interpretation, CONTROL, sent.past, send.timeline[-2], send, self.tables_before(send))
+        # The view of a copy is that of its sender just before the send. The history includes the send itself.
+        _add_view(interpretation, CONTROL, sent.past, send.timeline[-2], self.tables_before(send))
+        _add_history(interpretation, sent.past, send)
+        return interpretation
+
+
+def _merge_at_delivery(mine: ViewTables, arriving: ViewTables, receiver: int) -> ViewTables:
+    """Return the receiver's tables after a delivery, given its own (`mine`) and those that come with the message."""
+    past = mine.past.merge(arriving.past)
+    awaited = mine.awaited.merge(arriving.awaited)
+    # In the awaited part, the receiver has seen what it has seen of the whole past, up to the last awaited message.
+    seen_here = Counts({(k, receiver): min(t, past.seen[k, receiver]) for (k,), t in awaited.known.items()})
+    return ViewTables(past, awaited._replace(seen=awaited.seen | seen_here))
 
 
 def tabulate_seen(past: Past) -> dict[tuple[int, ...], int]:
-    """Compute the table of `PastCounters.seen` for a whole past."""
+    """Compute the table `seen` for a whole past. The messages are sorted, so the latest one of each key stays."""
     own: dict[tuple[int, ...], int] = {(k, k): t for k, t in sorted(send.id for send in past.sent)}
     return {**own, **{(k, d): t for (k, t), d in sorted(past.delivered)}}
 
 
-def _add_view(
-    interpretation: Interpretation, holder: str, past: Past, node: EventNode, last: EventNode, view_tables: ViewTables
-) -> Interpretation:
-    """Add the view at `node`, and the dependencies of the events up to `last`, to the interpretation."""
-    events = Counts((x.process,) for x in node.known if x.before)
+def _add_view(interpretation: Interpretation, holder: str, past: Past, node: EventNode, counters: ViewTables) -> None:
+    """Add a table for each function of the holder's `View`. `node` is the holder's latest event in `past`."""
+    events = Counts((event.process,) for event in node.known if event.before)  # for each process, how many are known
     delivered = {(k, t, d): True for (k, t), d in past.delivered}
-    whole = count_by_sender(past), tabulate_seen(past), view_tables.past.covered
-    view: list[Any] = [*whole, *view_tables.awaited, events, delivered]  # in the order of `view_symbols`
+    whole_past = count_by_sender(past), tabulate_seen(past), counters.past.covered  # known, seen and covered
+    view: list[Any] = [*whole_past, *counters.awaited, events, delivered]  # in the order of `view_symbols`
+    interpretation.tables |= zip(weak.view_symbols(holder), view, strict=True)
+
+
+def _add_history(interpretation: Interpretation, past: Past, last: EventNode) -> None:
+    """Add the tables about earlier events: the past of each send in `past`, and the dependencies up to `last`."""
     tables = interpretation.tables
-    tables |= zip(weak.view_symbols(holder), view, strict=True)
     for symbol in (weak.DEPENDS, weak.HIGHEST, weak.HIGHEST_TO, weak.SEEN_BEFORE, weak.DELIVERED_BEFORE):
         tables[symbol] = {}
     for send in past.sent:  # for each message, `seen` and the deliveries in the past of its own send
@@ -149,5 +168,4 @@ def _add_view(
             tables[weak.DEPENDS][q, u, k, t] = True
             tables[weak.HIGHEST][q, u, k] = t
             tables[weak.HIGHEST_TO] |= {(q, u, k, d): t for d in dests}
-    interpretation.add_numbers(range(max(len(x.timeline) for x in last.known)))
-    return interpretation
+    interpretation.add_numbers(range(max(len(x.timeline) for x in last.known)))  # so that quantifiers reach each event

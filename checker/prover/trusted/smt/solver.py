@@ -46,7 +46,11 @@ def operator_axioms(term: Term) -> Iterator[Term]:
 
 
 def _maximum_axioms(greatest: Term) -> Iterator[Term]:
-    """Instantiate the axiom of a maximum for each item, as in max(f(k) for k in ...): Z3 would not try f(k)."""
+    """Yield instances of the axiom "the maximum is at least each number that satisfies the body, and satisfies it too".
+
+    For max(f(k) for k if P(k)), the instance is "for all k with P(k), f(k) <= maximum, and the maximum satisfies the
+    body". `Script` asserts the general axiom, but Z3 would not think of trying f(k) as the number.
+    """
     maximum = terms.with_args(greatest, [terms.fresh(a.sort) for a in greatest.args])
     (number,), body = terms.open_binder(maximum)
     is_greatest = terms.and_(terms.le(number, maximum), terms.substitute(body, {number: maximum}))
@@ -65,7 +69,7 @@ def _sum_axioms(term: Term) -> Iterator[Term]:
     bounds_items = and_(le(ZERO, total), forall(bound, le(item, total)))
     yield forall(total.args, implies(forall(bound, le(ZERO, item)), bounds_items))
     if [x.sort for x in bound] == [terms.PROCESS] and item.op == "ite" and set(item.args[1:]) == {ONE, ZERO}:
-        # The sum counts the processes that satisfy a test.
+        # The sum counts the processes that satisfy a test. It is at most PROCESS_COUNT, and above 1 just if two do.
         condition, if_true, _ = item.args
         q = terms.fresh(terms.PROCESS)
         test = condition if if_true is ONE else terms.not_(condition)
@@ -89,7 +93,10 @@ class Script:
         self._names: dict[Any, str] = {}  # by (op, sort, data), the name of each function, free variable or binder
 
     def render(self, term: Term, bound: Sequence[Term] = ()) -> str:
-        """Render a term, with each shared subterm written once, and add the declarations it needs to `lines`."""
+        """Render a term, with each shared subterm written once, and add the declarations it needs to `lines`.
+
+        For example, V(p) <= 3 becomes `(let ((s0 (f0 f1))) (let ((s1 (<= s0 3))) s1))`, where f0 is V and f1 is p.
+        """
         texts = {v: str(v.data) for v in bound}  # the name of each subterm so far; `bound` variables keep their own
         lets: list[str] = []  # the openings of nested `let`s, which name the subterms s0, s1 and so on
 
@@ -97,7 +104,7 @@ class Script:
             if t.op == "const":
                 return str(t.data).lower() if t.sort == BOOL or t.data >= 0 else f"(- {-t.data})"
             if t not in texts:
-                texts[t] = t.op if t.data is None else self._declare(t)
+                texts[t] = t.op if t.data is None else self._declare(t)  # an operator such as `and` keeps its name
                 if t.args:
                     call = f"({texts[t]} {' '.join(map(visit, t.args))})"
                     texts[t] = f"s{len(lets)}"
@@ -121,9 +128,9 @@ class Script:
         return self._names[key]
 
     def _define_binder(self, name: str, op: str, binder: terms.Binder) -> str:
-        """Define `exists` as a macro, or `greatest` by an axiom: if a number satisfies the body, the maximum does too.
+        """Return the command that defines `exists` as a macro, or `greatest` by an axiom.
 
-        The maximum is also at least that number.
+        The axiom: if a number satisfies the body, the maximum is at least that number, and satisfies the body too.
         """
         params, bound = (" ".join(f"({v.data} {v.sort})" for v in part) for part in (binder.params, binder.bound))
         body = self.render(binder.body, (*binder.params, *binder.bound))

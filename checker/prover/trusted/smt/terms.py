@@ -42,6 +42,7 @@ class Term:
         self.args = args
         self.data = data
         self.free: dict[Term, None] = {self: None} if op == "var" else {v: None for a in args for v in a.free}
+        # The term's own function, or those inside its quantifier. A Binder's body is not among the `args`.
         own = {data} if op == "apply" else data.body.symbols if isinstance(data, Binder) else ()
         self.symbols: frozenset[Symbol] = frozenset(own).union(*(a.symbols for a in args))
 
@@ -219,7 +220,7 @@ def eq(a: Term, b: Term) -> Term:
         # An equation between numbers of processes becomes one between the processes, which `solve` can use.
         if i == j and x.data == y.data == RANK:
             return eq(x.args[0], y.args[0])
-        for rank, other, number in ((x, y, j - i), (y, x, i - j)):
+        for rank, other, number in ((x, y, j - i), (y, x, i - j)):  # RANK(p) = 1, written either way round
             if rank.data == RANK and other is ZERO and number == 1:
                 return eq(rank.args[0], FIRST_PROCESS)
     return _intern("=", BOOL, (a, b))
@@ -253,6 +254,7 @@ def ite(test: Term, a: Term, b: Term) -> Term:
         return or_(test, b) if a.data else and_(not_(test), b)
     if a.sort == BOOL and b.op == "const":
         return or_(not_(test), a) if b.data else and_(test, a)
+    # A choice between numbers of processes becomes the number of a chosen process, so that it stays recognisable.
     if (p := as_process(a)) and (q := as_process(b)) and p.offset == q.offset:
         return plus(RANK(ite(test, p.process, q.process)), p.offset)
     return _intern("ite", a.sort, (test, a, b))
@@ -291,6 +293,7 @@ def exists(bound: Sequence[Term], body: Term) -> Term:
         return body
     if body.op == "or":
         return or_(*(exists(bound, part) for part in body.args))
+    # Move the parts that mention no bound variable out of the quantifier.
     inner = [part for part in conjuncts(body) if any(v in part.free for v in bound)]
     outer = (part for part in conjuncts(body) if part not in inner)
     return and_(*outer, make_binder("exists", BOOL, bound, and_(*inner)))
@@ -302,7 +305,10 @@ def forall(bound: Sequence[Term], body: Term) -> Term:
 
 
 def greatest(number: Term, body: Term) -> Term:
-    """Return the greatest `number` that satisfies the body, or any integer if none does. Only finitely many may."""
+    """Return the greatest `number` that satisfies the body, or any integer if none does.
+
+    The caller must ensure that only finitely many numbers satisfy it.
+    """
     return make_binder("greatest", INT, (number,), body)
 
 
@@ -319,7 +325,11 @@ def open_binder(term: Term) -> tuple[tuple[Term, ...], Term]:
 
 
 def maximum_candidates(term: Term) -> Iterator[tuple[tuple[Term, ...], Term, Term]]:
-    """Yield the numbers over which a `greatest` ranges as (variables, test, value), solving equations if possible."""
+    """Yield the numbers over which a `greatest` ranges, as sets {value for variables if test}, one for each disjunct.
+
+    "The greatest n such that exists k: P(k) and n = f(k)" gives (variables, test, value) = ((k,), P(k), f(k)). If no
+    equation determines n, the result is ((n,), the disjunct, n).
+    """
     (number,), body = open_binder(term)
     for case in body.args if body.op == "or" else (body,):
         parts = [open_binder(part) if part.op == "exists" else ((), part) for part in conjuncts(case)]
@@ -353,9 +363,12 @@ def substitute(term: Term, values: Mapping[Term, Term]) -> Term:
 
 
 def expand(term: Term, definitions: Definitions) -> Term:
-    """Replace functions by their definitions, simultaneously."""
-    done: dict[Term, Term] = {}
-    binders: dict[tuple[str, Binder], tuple[list[Term], Term]] = {}
+    """Replace functions by their definitions, simultaneously.
+
+    With the definition {V: V(axis0) + 1}, the term V(p) <= V(q) becomes V(p) + 1 <= V(q) + 1.
+    """
+    done: dict[Term, Term] = {}  # the expansion of each subterm so far
+    binders: dict[tuple[str, Binder], tuple[list[Term], Term]] = {}  # each quantifier as (placeholders, its expansion)
 
     def visit(t: Term) -> Term:
         if t.symbols.isdisjoint(definitions):
@@ -415,7 +428,7 @@ def message_group(sender: Term, number: Term) -> Term:
 
 def group(p: Term, test: Term) -> Term:
     """Return the group of all p that satisfy the test."""
-    if test.data == MEMBER:
+    if test.data == MEMBER:  # the group of all members of a group is that group
         whole, member = test.args
         if member is p and p not in whole.free:
             return whole

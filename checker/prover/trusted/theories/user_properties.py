@@ -7,7 +7,14 @@ one process, which the proof must then show to be invariant.
         return sum(state.V) == len(past.sent)
 
 The argument `past` is the causal past. No model stores it, so `PastArgument` builds it from the functions of
-base/axioms.py. Minimality says that each state and each copy stores exactly the facts that causal order requires.
+base/axioms.py. A property may use these parts of it:
+
+- `sent`: its messages, each as a `Sent`, which also has the `past` of that message's send;
+- `to(d)` and `delivered_at(d)`: those that are addressed to d, and those that are known to be delivered there;
+- `delivered`: all known deliveries, as pairs ((k, t), d);
+- `required()`: the facts that causal order requires a holder of this past to keep.
+
+Minimality says that each state and each copy stores exactly the required facts.
 
 Terms:
 
@@ -64,14 +71,15 @@ PASTS = {STATE: STATE_PAST, CONTROL: COPY_PAST}
 
 
 class Past:
-    """The type tag of the symbolic `past` argument, a tuple (holder, number of messages of each process).
+    """The type tag of a symbolic past, which is a tuple (holder, vector with the number of messages of each process).
 
-    For the past of an earlier message, `sent.past`, the holder is None, and evaluation appends `DELIVERIES`.
+    The past of an earlier message, as in `sent.past`, has None as its holder. Only its messages are translated, and not
+    its deliveries, so it offers only `sent` and `to`.
     """
 
 
 DELIVERIES = sym.Opaque("the past of a message")
-"""Stands for what is not translated of such a past, so that comparing or hashing it is refused."""
+"""A third item for such a past. Comparing or hashing it is refused, since the result would depend on the deliveries."""
 
 
 def facts_where(test: Callable[[Term, Term, Term], Term]) -> SymCollection:
@@ -94,14 +102,16 @@ class PastArgument(Extension):
     def on_evaluate_node(self, proceed: Proceed[Value], node: ast.expr) -> Value:
         """Evaluate an expression. If it is the past of an earlier message, mark its deliveries as untranslated."""
         found = proceed(node)
-        return SymTuple(Past, (*found.items[:2], DELIVERIES)) if sym.is_a(found, Past) and not found.items[0] else found
+        if sym.is_a(found, Past) and not found.items[0]:  # it has no holder
+            return SymTuple(Past, (*found.items[:2], DELIVERIES))
+        return found
 
     def on_attribute(self, proceed: Proceed[Value], owner: Value, name: str) -> Value:
         """Evaluate `owner.name`."""
         if not sym.is_a(owner, Past):
             return proceed(owner, name)
         holder, counts, *_ = owner.items
-        if name == "sent":
+        if name == "sent":  # the set of a Sent for each k and t with 1 <= t <= counts[k]
             k, t = smt.fresh(PROCESS), smt.fresh(INT)
             before = SymTuple(Past, (None, sym.vector(tuple, lambda q: CLOCK(k, t, q))))
             # A Sent has its message, its past, the event on which it depends, and the count of sends before a restart.
@@ -125,13 +135,17 @@ class PastArgument(Extension):
             return facts_where(PASTS[holder].required)
         addressed = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))
         facts = addressed if name == "to" else self.evaluator.attribute(value, "delivered")
-        # The facts are pairs (message, destination), like the items of a dict.
+        # Of these pairs (message, destination), keep those for the given destination, and return their messages.
         matches = sym.filter_branches(facts, lambda fact: sym.equal(sym.value_of(fact), args[0]))
         return SymCollection(frozenset, tuple(fact._replace(item=sym.key_of(fact.item)) for fact in matches))
 
 
 def _build_conjunct(evaluator: Evaluator, holder: str, formula: Term, text: str) -> Conjunct:
-    """Return the conjunct "the formula is true, and the code that it came from raises no error"."""
+    """Return the conjunct "the formula is true, and the code that it came from raises no error".
+
+    The evaluator has collected the conditions for the latter as `obligations`. All free variables that do not name the
+    holder are quantified.
+    """
     whole = smt.and_(formula, *(one.formula for one in evaluator.obligations))
     return Conjunct(holder, smt.forall([x for x in whole.free if x not in (ME, SENDER, NUMBER, TO)], whole), text)
 
@@ -142,14 +156,20 @@ def translate_property(
     algorithm: SymbolicAlgorithm | SymbolicProtocol,
     pasts: PastArgument | None = None,
 ) -> Conjunct:
-    """Translate a property of states or of packets into a conjunct. Raises Unsupported."""
-    holder, pasts = STATE if user_property.kind == "state" else CONTROL, pasts or PastArgument()
+    """Translate a property of states or of packets into a conjunct. Raises Unsupported.
+
+    `algorithm` is the model as formulas. A theory that describes pasts in another way passes its own `pasts`.
+    """
+    holder = STATE if user_property.kind == "state" else CONTROL
+    pasts = pasts or PastArgument()
     evaluator = Interpreter(algorithm.translation, [pasts])
+    # A symbolic value for each parameter that a property may have. `needs` names those that it has.
     inputs = {
         "model": model, "process": RANK(ME), "state": arbitrary_value(algorithm.state, STATE),
         "packet": symbolic_packet(algorithm.control, TO), "past": pasts.past(holder),
     }  # fmt: skip
     function, _, _ = unwrap_partial(user_property.function)
+    # Errors get the property's file and line, and its code is held to the same checks as the model's (`continuing`).
     with locate_errors(source_location(function)), continuing(algorithm.translation):
         if user_property.kind not in ("state", "packet") or not user_property.needs <= inputs.keys():
             what = f"{user_property.name} is a {user_property.kind} property"
@@ -157,7 +177,7 @@ def translate_property(
         if holder == CONTROL:
             _require_no_relays(algorithm)
         answer = _call_property(evaluator, user_property, inputs)
-        returned = answer.value if isinstance(answer, sym.Maybe) else answer  # None counts as false
+        returned = answer.value if isinstance(answer, sym.Maybe) else answer  # a Maybe can be None, which is false
         if not isinstance(returned, Term) or returned.sort != smt.BOOL:
             what = f"{user_property.name} may return {sym.describe(answer)}"
             raise Unsupported(what, "let every path return True or False")
@@ -169,7 +189,7 @@ def holds_of_all_signals(user_property: UserProperty, model: Model, protocol: Sy
 
     That is so if it begins with a test of the packet's type, for example. No invariant is used.
     """
-    for shape in protocol.signals:
+    for shape in protocol.signals:  # the type of each kind of signal
         evaluator = Interpreter(protocol.translation, [pasts := PastArgument()])
         signal = SymTuple(Signal, (RANK(SENDER), RANK(TO), arbitrary_value(shape, SIGNAL)))
         inputs = {"model": model, "packet": signal, "past": pasts.past(CONTROL)}
@@ -193,7 +213,10 @@ def _call_property(evaluator: Evaluator, user_property: UserProperty, inputs: di
 
 
 def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicProtocol) -> list[Conjunct]:
-    """Return the conjuncts "states and copies assert exactly the required facts". Raises Unsupported."""
+    """Return the conjuncts "states and copies assert exactly the required facts". Raises Unsupported.
+
+    The model's methods `state_facts` and `packet_facts` say which facts its metadata stands for, or *asserts*.
+    """
     found = []
     for holder, name, argument, required in (
         (STATE, "state_facts", arbitrary_value(algorithm.state, STATE), STATE_PAST.required),

@@ -108,19 +108,20 @@ class SymbolicPast(NamedTuple):
     def after_send(self, sender: Term, number: Term = NUMBER) -> SymbolicPast:
         """Return this past of the sender after it has sent the message `number`."""
         return SymbolicPast(
-            lambda k: ite(eq(k, sender), number, self.known(k)),
-            lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), number, self.seen(k, d)),
-            lambda k, d: ite(DEST(sender, number, d), self.known(k), self.covered(k, d)),
-            self.known,
+            known=lambda k: ite(eq(k, sender), number, self.known(k)),
+            seen=lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), number, self.seen(k, d)),
+            # The new message follows the whole old past, and so covers it for each of its destinations.
+            covered=lambda k, d: ite(DEST(sender, number, d), self.known(k), self.covered(k, d)),
+            followed=self.known,
         )
 
     def after_delivery(self, sent: SymbolicPast) -> SymbolicPast:
         """Return this past of ME after a delivery; `sent` is the past just after the message's send."""
         return SymbolicPast(
-            lambda k: maximum(self.known(k), sent.known(k)),
-            lambda k, d: maximum(self.seen(k, d), ite(eq(d, ME), sent.known(k), sent.seen(k, d))),
-            lambda k, d: maximum(self.covered(k, d), sent.covered(k, d)),
-            lambda k: maximum(self.followed(k), sent.followed(k)),
+            known=lambda k: maximum(self.known(k), sent.known(k)),
+            seen=lambda k, d: maximum(self.seen(k, d), ite(eq(d, ME), sent.known(k), sent.seen(k, d))),
+            covered=lambda k, d: maximum(self.covered(k, d), sent.covered(k, d)),
+            followed=lambda k: maximum(self.followed(k), sent.followed(k)),
         )
 
     def axioms(self, owner: Term, load: str) -> list[Term]:
@@ -129,6 +130,7 @@ class SymbolicPast(NamedTuple):
         seen = self.seen(k, d)
         covered = self.covered(k, d)
         followed = self.followed(k)
+        # A broadcast goes to d or comes from d. So what precedes it is covered for d, or seen by d.
         if_broadcast = [forall([k, d], le(followed, maximum(covered, seen)))] if load == "broadcast" else []
         return [
             forall([k], le(ZERO, known)),
@@ -193,7 +195,7 @@ IN_FIFO_ORDER = le(COPY_PAST.latest(SENDER, ME), STATE_PAST.known(SENDER))
 
 
 def last_missing(k: Term, t: Term) -> Term:
-    """Return the formula "ME has not delivered k.t, which the copy's past requires for ME".
+    """Return the formula "k.t is the latest message of k to ME in the copy's past, is required, and is undelivered".
 
     Such a message exists unless the copy is DELIVERABLE: a past is finite, so some missing message is a last one.
     """
@@ -239,7 +241,9 @@ def step_axioms(step: str, load: str) -> list[Term]:
         and_(DEST(SENDER, NUMBER, ME), lt(my_past.known(SENDER), NUMBER), le(sender_past.known(ME), my_past.known(ME))),
         forall([k], le(sender_past.seen(k, ME), my_past.known(k))),
         forall([k], le(my_past.seen(k, SENDER), sender_past.known(k))),
+        # If ME has delivered the messages to it in the copy's past, it knows all that precedes them.
         implies(DELIVERABLE, forall([k], le(sender_past.covered(k, ME), my_past.known(k)))),
+        # If ME knows all messages in the copy's past, it also knows which of them are followed by another.
         implies(knows_sender_past, forall([k], le(sender_past.followed(k), my_past.followed(k)))),
     ]
 
@@ -257,6 +261,7 @@ def group_axioms(step: str) -> list[Term]:
     latest = LATEST_IN(k, t, g)
     count = COUNT_IN(k, t, g)
     own_group = smt.message_group(k, u)
+    # The same four facts as COUNTER_AXIOMS has of LATEST and COUNT_TO, with "is in the group g" for "goes to d".
     found = [
         forall([k, t, g], implies(le(ZERO, t), smt.or_(
             eq(latest, ZERO), and_(within(latest, t), eq(smt.message_group(k, latest), g))))),
@@ -265,7 +270,7 @@ def group_axioms(step: str) -> list[Term]:
         forall([k, t, u, g], implies(and_(le(ZERO, u), le(ZERO, t)), eq(
             le(count, COUNT_IN(k, u, g)), le(latest, u)))),
     ]  # fmt: skip
-    if step in ("send", "receive"):
+    if step in ("send", "receive"):  # the message of the step adds one to the count of its own group
         sender, past = (ME, STATE_PAST) if step == "send" else (SENDER, COPY_PAST)
         before = COUNT_IN(sender, past.known(sender), g)
         after = smt.ite(eq(g, smt.message_group(sender, NUMBER)), smt.plus(before, 1), before)
@@ -274,9 +279,9 @@ def group_axioms(step: str) -> list[Term]:
 
 
 def tabulate_counters(messages: Iterable[Message]) -> Tables:
-    """Compute the group counters for these messages, which are a prefix of each sender's messages."""
+    """Compute the values of LATEST_IN and COUNT_IN in a real run, given a prefix of each sender's messages."""
     found: Tables = {LATEST_IN: {}, COUNT_IN: {}}
-    numbers: dict[int, dict[int, list[int]]] = {}
+    numbers: dict[int, dict[int, list[int]]] = {}  # the messages so far, by sender and by group (as a bit mask)
     for sender, number, dests in sorted(messages):
         numbers.setdefault(sender, {}).setdefault(smt.to_bitmask({sender, *dests}), []).append(number)
         for group, members in numbers[sender].items():

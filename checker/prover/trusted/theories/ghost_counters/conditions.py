@@ -11,12 +11,16 @@ wait. `_side_conditions` make Z3 prove that of the model.
 
 Terms:
 
-- k.t is message number t of process k.
-- ME is the process that takes the step.
+- k.t is message number t of process k. ME is the process that takes the step, and NUMBER is the number of the message
+  that it sends or receives. The *load* says whom a message may address: unicast, multicast or broadcast.
+- A `Snapshot` has all ghost counters at one time. Among them, `known(q, k)` counts the messages of k in the causal past
+  of q. LATER is the snapshot after a step of another process.
 - A *packet* is a *copy* (a message on its way to one destination) or a *signal* (a control message). The packet that a
   step receives comes from SENDER.
 - A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
-  (`cells`), transmissions and deliveries.
+  (`cells`), transmissions and deliveries. Its `obligations` are what the translation assumes: "the index is in range".
+  One iteration of a `while` loop (ITERATION) is a handler too, and so is one call of a recursion. The calls are counted
+  after the step of the calling method (RECURSION_AFTER), or before it (RECURSION_BEFORE).
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
 - A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
 - A transmission's `kind` is None for a copy, and else numbers the type of the signal. TO is the receiver of a packet.
@@ -60,7 +64,8 @@ DELIVERS_OWN_PACKET = "receive delivers the message of its packet, and no other 
 ONE_SIGNAL = "a `for` loop transmits at most one signal to each process"
 ITERATION_STEPS = (RECURSION_AFTER, RECURSION_BEFORE, ITERATION)
 """The names of the handlers that are no methods: each is one recursive call, or one iteration of a loop."""
-# The base theory's known(k) of ME and of the copy, in ghost counters. TAKEN.axes[0] is just the formal parameter k.
+# base/axioms.py has a function known(k) for the past of ME, and one for that of the copy: the first of `past_symbols`.
+# This defines both by ghost counters. TAKEN.axes[0] serves only as the formal parameter k.
 _PASTS_AS_COUNTERS = {
     base.past_symbols(STATE)[0]: NOW.known(ME, TAKEN.axes[0]),
     base.past_symbols(CONTROL)[0]: THEN.known(SENDER, TAKEN.axes[0]),
@@ -101,7 +106,10 @@ def _transmits_to(transmissions: Sequence[Transmission], to: Term) -> Term:
 
 
 def _at_departure(formula: Term, packet: Transmission, then: Snapshot) -> Term:
-    """Restate a formula about any packet for one that ME transmits, given the counters just before it leaves."""
+    """Restate a formula about any packet for one that ME transmits, given the counters just before it leaves.
+
+    For example, "the stored number is THEN.messages()" becomes "the value that the move stores is `then.messages()`".
+    """
     definitions = ghost.define_snapshot("then", then) | base.define_past(CONTROL, base.STATE_PAST)
     definitions[KIND] = smt.constant(packet.kind or 0)
     definitions |= {cell.symbol: cell.value for cell in packet.cells}
@@ -151,10 +159,14 @@ class GhostConditions(Theory):
             self.lemmas = [TERMINATION_HYPOTHESIS]
         self.token = find_token(protocol)
         """How a process tells that it has the token, and which signals carry it; None if there is no token."""
+        # Follow the order of the code: signals come first if a recursion precedes its step, or if a send begins with
+        # a signal. With a token they come last, since no message may be sent while it is in transit.
         self.signals_first = not self.token and (
             any(handler.name == RECURSION_BEFORE for handler in protocol.handlers)
             or any(one.kind is not None for move in send.moves for one in move.transmissions[:1])
         )
+        # The goals of each built-in property. Integrity (no message is delivered twice) needs no goal of its own: the
+        # side conditions, proved with CausalOrder, give each destination one copy, which delivers only itself.
         safety = self._call_condition(receive, [receive.enabled], network.DELIVERABLE, WAITS_LONG_ENOUGH)
         self.goals = {
             "CausalOrder": [safety, *self._side_conditions()],
@@ -172,12 +184,14 @@ class GhostConditions(Theory):
         return super().covers(problem) and covers_model(problem) and covers_protocol(self.protocol)
 
     def _may_read(self, holder: str, symbol: Symbol) -> bool:
+        """Return whether a conjunct about this holder may mention the function: a state has NOW, a packet THEN."""
         readable = {
             STATE: (*ghost.counter_symbols("now"), TAKEN, IDLE),
             CONTROL: (*ghost.counter_symbols("then"),),
             SIGNAL: (*ghost.counter_symbols("then"), KIND),
             SYSTEM: (AT_MOST_ONE_TOKEN,),
         }
+        # No step changes these. The AMONG functions number messages by their sends: all, or those to one process.
         is_timeless = symbol in (ghost.PACKET_PAST, *ghost.AMONG_ALL, *ghost.AMONG_ADDRESSED)
         return is_timeless or symbol in readable[holder] or super()._may_read(holder, symbol)
 
@@ -186,12 +200,13 @@ class GhostConditions(Theory):
         name = handler.name
         effect = Effect([], {cell.symbol: cell.value for cell in move.cells}, [])
         now = {"start": ghost.START, "receive": NOW.after_delivery()}.get(name, NOW)
-        # The copies of a message leave together, and each signal by itself. Each such group advances the counters.
+        # 1. Put the packets in the order of departure. The copies of a message leave together, each signal by itself.
         signals = [[packet] for packet in move.transmissions if packet.kind is not None]
         copies = [packet for packet in move.transmissions if packet.kind is None]
         groups = signals
         if name == "send":
             groups = [*signals, copies] if self.signals_first else [copies, *signals]
+        # 2. Let each group leave: it sees the counters `now`, and then advances them.
         for group in groups:
             effect.departures.extend((packet, now) for packet in group)
             if group is copies:
@@ -201,6 +216,7 @@ class GhostConditions(Theory):
                 is_receiver = partial(_transmits_to, group)
                 now = now.after_packets(ME, is_receiver)
             effect.packet_pasts.append(now.record_packet_past(ME, is_receiver))
+        # 3. Define the ghost functions after the step. A received packet becomes TAKEN, at its position in the channel.
         effect.after.update(ghost.define_snapshot("now", now))
         effect.after.update(base.define_past(STATE, base.PAST_AFTER.get(name, base.STATE_PAST)))
         effect.after[IDLE] = smt.constant(move.next_loop is None)
@@ -218,6 +234,7 @@ class GhostConditions(Theory):
         self, handler: Handler, move: Move, assumed: Sequence[Term], goal: Term, text: str
     ) -> Condition:
         """Build a condition about a step that is taken and does not violate causal order."""
+        # Give Z3 the pasts of the new packets only if the goal mentions them, or if it looks for a contradiction.
         needs_pasts = ghost.PACKET_PAST in goal.symbols or goal is smt.FALSE
         packet_pasts = self.compute_effect(handler, move).packet_pasts if needs_pasts else ()
         in_causal_order = [network.DELIVERABLE] if handler.name == "receive" else []
@@ -248,16 +265,10 @@ class GhostConditions(Theory):
         if is_fifo and not self._is_oldest_offered():
             text = "no packet waits in a FIFO channel behind another of the same step"
             yield self._call_condition(receive, [], smt.FALSE, text)
-        # For the oldest packet, all messages sent before it are delivered. A stored number may be a position in the
-        # order of all sends; Z3 also gets a name for the first message of ME after that position. That message exists
-        # if any later one does, but Z3 cannot derive a least element itself.
+        # What makes a packet the oldest: ME has delivered all its messages that were sent before the packet left.
         oldest = [ghost.EARLIER_DELIVERED]
         if self.token and self.protocol.loops:
-            for slot in find_slots(self.protocol.state, STATE, STATE):
-                if slot.symbol.sort == smt.INT and slot.symbol.takes in ((), (smt.PROCESS,)):
-                    oldest.append(
-                        ghost.first_own_above(slot.symbol(*[ME] * len(slot.symbol.takes)), smt.fresh(smt.INT))
-                    )
+            oldest.extend(self._name_next_own_messages())
         if self.token and not is_fifo:
             yield self._call_condition(receive, oldest, receive.enabled, "the oldest copy does not wait")
             return
@@ -265,22 +276,37 @@ class GhostConditions(Theory):
             text = "the oldest packet in transit does not wait"
             yield self._call_condition(handler, [*oldest, ghost.EARLIER_TAKEN], handler.enabled, text)
 
+    def _name_next_own_messages(self) -> Iterator[Term]:
+        """Yield formulas that name, for each number n that ME stores, the first message of ME after position n.
+
+        Positions count all sends of the system. That message exists if ME has any later one, but Z3 cannot derive a
+        least element by itself. Of a vector, only the item of ME is considered.
+        """
+        for variable in find_slots(self.protocol.state, STATE, STATE):
+            function = variable.symbol
+            if function.sort == smt.INT and function.takes in ((), (smt.PROCESS,)):
+                stored = function(ME) if function.takes else function()
+                yield ghost.first_own_above(stored, smt.fresh(smt.INT))
+
     def _is_oldest_offered(self) -> bool:
         """Return whether a FIFO channel cannot block the packet that the proof calls oldest.
 
-        The proof may count the packets of one step in another order than the channel has them. That is harmless if no
-        step transmits two to one receiver, or if a waiting packet can be overtaken and signals cause no more packets.
+        The proof may count the packets of one step in another order than the channel has them. There are two cases in
+        which that is harmless.
         """
-        loop_transmits = any(one.name in ITERATION_STEPS and move.transmissions for one, move in self.steps)
+        # 1. No step transmits two packets to one receiver, so there is no order to get wrong.
+        loop_transmits = any(handler.name in ITERATION_STEPS and move.transmissions for handler, move in self.steps)
         if not loop_transmits and all(len(move.transmissions) < 2 for _, move in self.steps):
             return True
-        names = [handler.name for handler in self.protocol.handlers]  # a recursion stands behind its method
+        # 2. A waiting packet can be overtaken, as in the channel "fifo", and neither a signal nor an internal step
+        # causes more packets. The handler of a recursion is listed after that of its method.
+        names = [handler.name for handler in self.protocol.handlers]
         from_first_signal = dropwhile(lambda name: name != SIGNAL, names)
         has_recursion = not {RECURSION_AFTER, RECURSION_BEFORE}.isdisjoint(from_first_signal)
         signal_has_effects = any(
-            one.name == SIGNAL and (move.transmissions or move.next_loop) for one, move in self.steps
+            handler.name == SIGNAL and (move.transmissions or move.next_loop) for handler, move in self.steps
         )
-        has_internal = any(one.name == "internal" for one, _ in self.steps)
+        has_internal = any(handler.name == "internal" for handler, _ in self.steps)
         return self.channel == "fifo" and not (has_recursion or signal_has_effects or has_internal)
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
@@ -304,7 +330,10 @@ class GhostConditions(Theory):
             yield GhostCondition(OTHER_PROCESS_STEP, self.protocol.handler("send").location, (), later, text)
 
     def _to_ghost_terms(self, term: Term, kind: int | None = None) -> Term:
-        """Rewrite a term for Z3: express causal pasts by ghost counters, and fix the kind of signal."""
+        """Rewrite a term for Z3: express causal pasts by ghost counters, and fix the kind of signal.
+
+        FROM, the process that transmitted the received packet, is always SENDER, because nothing is relayed.
+        """
         return smt.expand(smt.substitute(term, {FROM: SENDER}), _PASTS_AS_COUNTERS | {KIND: smt.constant(kind or 0)})
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
@@ -313,18 +342,19 @@ class GhostConditions(Theory):
             conjunct.holder in condition.holders for conjunct in conjuncts
         )
         step, kind = condition.step, condition.kind
-        # In the conjuncts, replace the two propositions by what they mean at this step.
+        # In the conjuncts, replace AT_MOST_ONE_TOKEN and IDLE by what they mean at this step.
         token = {AT_MOST_ONE_TOKEN: and_(*self.token.consequences(step, kind))} if self.token else {}
         definitions = token | {IDLE: smt.constant(step != ITERATION)}
-        known = [smt.expand(smt.substitute(conjunct.formula, {TO: ME}), definitions) for conjunct in conjuncts]
+        invariant = [smt.expand(smt.substitute(conjunct.formula, {TO: ME}), definitions) for conjunct in conjuncts]
         formulas = (*(conjunct.formula for conjunct in conjuncts), condition.goal, *condition.assumed)
         symbols = frozenset().union(*(x.symbols for x in formulas))
         given = [*self.relevant_axioms(condition, symbols), *condition.assumed]
         rewrite = self.to_ghost_terms
-        return [rewrite(x) for x in given], rewrite(condition.goal), [rewrite(x, kind) for x in known]
+        return [rewrite(x) for x in given], rewrite(condition.goal), [rewrite(x, kind) for x in invariant]
 
     def relevant_axioms(self, condition: Condition, symbols: frozenset[Symbol]) -> list[Term]:
         """Return those axioms of pasts and ghost counters that mention only the functions that occur."""
+        # Some functions always count as occurring, and others bring along those that their axioms need.
         _, known_now, _, _ = ghost.counter_symbols("now")
         symbols |= {DEST, smt.PROCESS_COUNT.data, *_PASTS_AS_COUNTERS, known_now}
         if symbols & {ghost.PACKET_PAST, TAKEN}:
@@ -336,6 +366,7 @@ class GhostConditions(Theory):
         found = [*self._axioms(condition.step, load), *ghost.ghost_axioms(condition.step)]
         if self.load == "broadcast":
             found.append(forall([k, t, d], eq(DEST(k, t, d), self.specialise(DEST(k, t, d)))))
+        # NOT_ALONE says that there is a second process.
         return [x for x in (*found, NOT_ALONE) if x.symbols <= symbols]
 
 

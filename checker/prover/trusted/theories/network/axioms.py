@@ -11,7 +11,7 @@ The model's `Traffic` decides how much is assumed of packets:
 
 - By default a copy is transmitted at most once, so a message and a receiver identify its packet.
 - With `second_copies`, any process that has a message may transmit it, any number of times. The theory then records on
-  which links the message has left, and lets `receive` get it from such a link again and again.
+  which links (channels) the message has left, and lets `receive` get it from such a link again and again.
 - With `batches`, `receive` may also deliver messages from the causal past of its packet's message, before that message.
   The past of ME is then the same as after delivering that message alone, so the transition does not change.
 
@@ -23,7 +23,10 @@ Terms:
   delivers.
 - A *signal* is a control message, such as an acknowledgement.
 - A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
-  (`cells`), transmissions and deliveries.
+  (`cells`), transmissions and deliveries. A cell gives one function (`symbol`) its `value`; it is a *scalar* if the
+  function `takes` no arguments.
+- A transmission stands for one packet for each item of its `branch`. Such a packet goes `to` a process, has metadata
+  (`cells`), and is a copy of the message `number` of `origin`, or a signal.
 - A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
 - The *axes* of an SMT function are its formal parameters.
 - DEST(k, t, d) says that k.t is addressed to d, and CLOCK(k, t, q) counts the messages of q that causally precede it.
@@ -49,6 +52,7 @@ from ...symexec.translation.model_interface import CONTROL, FROM, ME, NUMBER, SE
 from ..base.axioms import CLOCK, COPY_PAST, STATE_PAST, d, k, maximum, past_symbols, q, t, u, within
 
 COPY_SORTS = (PROCESS, INT, PROCESS)
+"""The sorts of (k, t, d), which identifies the copy of k.t to d."""
 KNOWN = Symbol("known", (PROCESS, PROCESS), INT)
 """known(q, k): how many messages of k are in the causal past of process q."""
 TRANSMITTED, ARRIVED = Symbol("transmitted", COPY_SORTS, BOOL), Symbol("arrived", COPY_SORTS, BOOL)
@@ -76,9 +80,13 @@ def global_symbol(symbol: Symbol) -> Symbol:
 
 
 def to_global(term: Term) -> Term:
-    """Rewrite a term about the state of ME and about THIS_COPY with the functions of the global state."""
-    of_state, of_copy = (past_symbols(holder)[0] for holder in (STATE, CONTROL))
-    definitions = {of_state: KNOWN(ME, KNOWN.axes[0]), of_copy: CLOCK(SENDER, NUMBER, KNOWN.axes[0])}
+    """Rewrite a term about the state of ME and about THIS_COPY with the functions of the global state.
+
+    For example, "state.V"(k) becomes "all state.V"(ME, k), and STATE_PAST.known(k) becomes KNOWN(ME, k).
+    """
+    known_to_state, known_to_copy = (past_symbols(holder)[0] for holder in (STATE, CONTROL))
+    # KNOWN.axes[0] serves only as the formal parameter k of these two functions.
+    definitions = {known_to_state: KNOWN(ME, KNOWN.axes[0]), known_to_copy: CLOCK(SENDER, NUMBER, KNOWN.axes[0])}
     for symbol in term.symbols:
         # A function of the state gets ME as its first argument, and one of the metadata gets THIS_COPY.
         if at := {STATE: (ME,), CONTROL: THIS_COPY}.get(symbol.role):
@@ -96,8 +104,10 @@ class SignalSymbols(NamedTuple):
 def signal_symbols(protocol: SymbolicProtocol, kind: int) -> SignalSymbols:
     """Return the predicates "one" and "several signals of this kind are in transit", by sender, receiver and numbers.
 
-    The vectors and sets in a signal are not tracked: the proof treats them as arbitrary.
+    For the signal ("ack", t), `one(q, d, t)` says that it is on its way from q to d. The vectors and sets in a signal
+    are not tracked: the proof treats them as arbitrary.
     """
+    # The numbers of a signal are the scalars that would identify it as an entry of a set.
     takes = (PROCESS, PROCESS, *(key.sort for key in Entries(set, protocol.signals[kind]).keys().values()))
     return SignalSymbols(Symbol(f"one of kind {kind}", takes, BOOL), Symbol(f"several of kind {kind}", takes, BOOL))
 
@@ -162,13 +172,16 @@ SEEN_AXIOMS = (
     forall([q, u, k], implies(STATE_PAST.has(q, u), le(CLOCK(q, u, k), STATE_PAST.seen(k, q)))),
     forall([k], eq(COPY_PAST.seen(k, k), COPY_PAST.known(k))),
 )
-"""What the sender of a message in a past is known to know. A batch may leave out what its receiver is known to have."""
+"""Axioms of `seen`: a process is known to know its own messages that are in a past, and all that precede them.
+
+Batches need this, since a batch may leave out what its receiver is known to have.
+"""
 
 
 def call_hypotheses(protocol: SymbolicProtocol, handler: Handler) -> tuple[Term, ...]:
     """Return the formulas that hold whenever the handler's method is called."""
     queue_heads = tuple(choice.formula for choice in handler.choices)  # they define variables for each `queue[0]`
-    if handler.kind is not None:
+    if handler.kind is not None:  # the method `signal`: such a signal is in transit
         return (*queue_heads, signal_symbols(protocol, handler.kind).one(*received_signal_key(protocol, handler.kind)))
     if handler.name == "receive" and protocol.traffic.second_copies:
         return (*queue_heads, LEFT(*THIS_COPY, FROM), TRANSMITTED(*THIS_COPY))
@@ -178,6 +191,7 @@ def call_hypotheses(protocol: SymbolicProtocol, handler: Handler) -> tuple[Term,
 
 def received_signal_key(protocol: SymbolicProtocol, kind: int) -> tuple[Term, ...]:
     """Return the sender, the receiver and the numbers of the signal that ME receives."""
+    # The numbers are constants, one for each scalar of the signal. Any transmission of this kind has their symbols.
     sends = (
         packet
         for handler in protocol.handlers
@@ -240,7 +254,7 @@ class Transition:
         return {}
 
     def _update_order(self) -> dict[Symbol, Term]:
-        """Define OLDER after the step."""
+        """Define OLDER after the step: a copy that leaves now is younger than all that have left before it."""
         first_sender, first_number, second_sender, second_number, receiver = OLDER.axes
         second_leaves = self._transmits((second_sender, second_number, receiver))
         first_left_earlier = and_(TRANSMITTED(first_sender, first_number, receiver), second_leaves)
@@ -287,20 +301,24 @@ class Transition:
 
     @property
     def copy_constraints(self) -> Iterator[tuple[Symbol, Term]]:
-        """Formulas that record the transmitter and the scalars of this step's copies in the global functions.
+        """Formulas that record the transmitter and the scalars of this step's copies, each with its global function.
 
-        They are true only if no copy is transmitted twice.
+        An example is "TRANSMITTER(k, t, d) = ME for each copy (k, t, d) that leaves now". These functions describe the
+        whole run and are never updated, so the formulas are true only if no copy is transmitted twice.
         """
         for packet in self.move.transmissions:
             if packet.kind is None:
                 scalars = ((global_symbol(cell.symbol), cell.value) for cell in packet.cells if not cell.symbol.takes)
                 for symbol, value in [(TRANSMITTER, ME), *scalars]:
-                    has = eq(symbol(packet.origin, packet.number, packet.to), value)
-                    yield symbol, forall(packet.branch.bound, implies(packet.branch.test, has))
+                    has_value = eq(symbol(packet.origin, packet.number, packet.to), value)
+                    yield symbol, forall(packet.branch.bound, implies(packet.branch.test, has_value))
 
 
 def find_transmissions(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[sym.Branch]:
-    """Return the ways in which a move transmits the signal with this kind and key, or this copy if `kind` is None."""
+    """Return the ways in which a move transmits a given packet: one branch for each transmission of that `kind`.
+
+    The `key` of a copy is (sender, number, receiver). That of a signal is (sender, receiver, *its numbers).
+    """
     found = []
     its_key: tuple[Term, ...]
     for packet in move.transmissions:
@@ -320,11 +338,12 @@ def transmits_in_order(move: Move) -> Term:
     The order is known if the packets form a sequence: either the first copy comes from an earlier part of it, or
     both come from one queue, in which the first is ahead.
     """
-    *first, q, u, d = OLDER.axes
+    *first, q, u, d = OLDER.axes  # the copies are (*first, d) and (q, u, d)
     firsts = find_transmissions(move, None, (*first, d))
     seconds = find_transmissions(move, None, (q, u, d))
     if not sym.is_ordered(move.packets):
         return smt.FALSE
+    # Both lists have one branch for each transmission of copies, in the order of the sequence.
     ways = []
     for i, earlier in enumerate(firsts):
         for j, later in enumerate(seconds[i:], i):
@@ -364,7 +383,10 @@ def delivers_any(move: Move) -> Term:
 
 
 def find_transitions(protocol: SymbolicProtocol) -> Iterator[Transition]:
-    """Yield transitions that cover all steps, provided that a `receive` that delivers anything delivers THIS_COPY."""
+    """Yield up to two transitions for each move: one that delivers nothing, and one that delivers THIS_COPY.
+
+    They cover all steps, provided that a `receive` that delivers anything delivers THIS_COPY, and `send` nothing.
+    """
     for handler in protocol.handlers:
         for move in handler.moves:
             for case, delivers in ((not_(delivers_any(move)), False), (delivers_this(move), True)):
@@ -373,7 +395,11 @@ def find_transitions(protocol: SymbolicProtocol) -> Iterator[Transition]:
 
 
 def has_destination(move: Move) -> Iterator[Term]:
-    """Yield formulas which say that each message that the move may transmit has a destination."""
+    """Yield, for each stored number t of a copy that the move may transmit: "if t >= 1, ME.t has a destination".
+
+    That is true of every message. Left out are NUMBER, of which the axioms of a step say it, and a number that varies
+    within its transmission.
+    """
     for packet in move.transmissions:
         if (
             packet.kind is None
