@@ -1,6 +1,7 @@
 """Runs `precede minimal`: checks that a model stores and sends no more and no less than causal order needs.
 
-This tests Theorem 2 of Kshemkalyani and Singhal (claim KS-33) within a bound. `check_minimality` has three stages:
+Kshemkalyani and Singhal give a rule for which metadata a process must keep. Their Theorem 2 (claim KS-33) says that
+this is necessary and sufficient. `check_minimality` tests that, and the model, within a bound. It has three stages:
 
 1. The model checker explores all runs, and a `Recorder` collects each holder with its facts and its causal past.
 2. Holders whose pasts differ only in the numbers of the processes are grouped, so that Z3 is asked once for them all.
@@ -82,6 +83,7 @@ class Recorder:
         """The recorded states and copies, in the order in which they are reached."""
         self.disordered = 0
         """How many holders were skipped because their past already violates causal order."""
+        # A property has a name, what it is called for, the names of the arguments that it wants, and its function.
         state = frozenset({"process", "state", "past"})
         packet = frozenset({"packet", "past"})
         self.properties = (
@@ -197,15 +199,16 @@ def _check_past(result: MinimalityResult, group: Group, deadline: float | None) 
     from precede.proofs.framework.solver import Undecided
     from precede.proofs.minimality.minimal_facts import FactMinimiser
 
-    first, permutation = group[0]
+    first, permutation = group[0]  # each holder comes with the permutation that gives its past the canonical numbering
     optimum = FactMinimiser(first.cut, result.more, deadline).find_optimum()
+    # The statistics for the report. What is true of the first holder counts for all of the group.
     result.questions += optimum.questions
     result.pasts_decided += 1
     holders = len(group)
     result.decided[first.kind] += holders
     result.sizes[len(optimum.facts)] += holders
     result.needed[first.kind] += holders * len(optimum.facts)
-    if first.cut.sends:
+    if first.cut.sends:  # a holder with an empty past can lack no fact, and so is no evidence
         result.evaluated += holders
     if not optimum.is_unique:
         result.not_unique += holders
@@ -216,6 +219,7 @@ def _check_past(result: MinimalityResult, group: Group, deadline: float | None) 
     # The set was found for the first holder. The canonical numbering of the processes carries it to the others.
     smallest = {permute_fact(fact, permutation) for fact in optimum.facts}
     for holder, permutation in group:
+        # `candidate_facts` are all facts about the messages that the holder knows of.
         expected = frozenset(fact for fact in holder.cut.candidate_facts if permute_fact(fact, permutation) in smallest)
         if expected != holder.cut.required:
             result.not_required += 1

@@ -8,9 +8,10 @@ Terms:
 
 - A *copy* is a message on its way to one destination.
 - A *fact* ((k, t), d) says that message t of process k must still reach process d.
-- The *causal past* of a state or a copy is all sends and deliveries that happened before it. In a `Past`, each send is
-  a `Sent` with the past of its own. A `Cut` has the same in flat form: `sends` pairs each message id (k, t) with its
-  destinations, the messages `known` at its send and the deliveries before it.
+- The *causal past* of a state or a copy is all sends and deliveries that happened before it. The model checker's `Past`
+  is nested: each of its sends has a `Past` again.
+- A `Cut` is the same in flat form. Its `sends` are pairs of a message id (k, t) and a `SentMessage`, which has the
+  destinations, the ids `known` at the send, and the deliveries before it. `sent` has the same pairs as a dict.
 - The *holder* of a cut is the process `at`, or else the `copy` (message id, destination). Copies and deliveries have
   the same form as facts.
 - A `Move` continues a cut: its `process` delivers the message `taken`, or else sends one to `dests`.
@@ -58,13 +59,13 @@ def is_causally_ordered(cut: Cut) -> bool:
 
 
 class PastKey(NamedTuple):
-    """A `Cut` as sorted tuples, which can be compared. Each of `sent` has a message's copies, the messages in its
-    past, and the deliveries in its past. `copy` has one item for a copy, and none for a state."""
+    """A `Cut` as sorted tuples, so that two of them can be compared."""
 
     sent: tuple[tuple[tuple[Fact, ...], ...], ...]
+    """For each message, three tuples: its copies, the messages in its past, and the deliveries in its past."""
     delivered: tuple[Fact, ...]
-    at: int
-    copy: tuple[Fact, ...]
+    at: int  # the process that has the state, or has sent the copy
+    copy: tuple[Fact, ...]  # one item for a copy, and none for a state
 
 
 def canonicalise(cut: Cut) -> tuple[PastKey, Permutation]:

@@ -27,12 +27,13 @@ class Outcome(ProofRecord, JobResult):
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede prove MODEL --json`."""
-        loaded = self.question.calls.loaded
+        loaded = self.question.calls.loaded  # the model, with its parameters and its readings of ambiguous steps
         outside = self.outside  # the error for code that cannot be translated, or None
         trace = self.trace
         return THEOREM.document(
             model=loaded.name,
             readings=loaded.readings,
+            # A parameter is a number, or a list of sets of processes.
             settings={n: x if isinstance(x, int) else list(map(sorted, x)) for n, x in loaded.settings.items()},
             bounds=self.question.bounds.as_json(),
             verdict=self.verdict,
@@ -55,6 +56,7 @@ class Outcome(ProofRecord, JobResult):
                 {"text": conjunct.text, "step": failed.step, **_location_json(failed.place)}
                 for conjunct, failed in self.lost.items()
             ],
+            # The first piece of code that cannot be translated, and then all of them.
             outside=outside and _obstacle_json(outside),
             obstacles=[
                 _obstacle_json(one) | {"curable": one.is_curable}
@@ -64,8 +66,9 @@ class Outcome(ProofRecord, JobResult):
             explanation=self.explanation,
             hypotheses=self.hypotheses,
             long_runs=self.long_runs and self.long_runs.as_json(),
-            on_paper=self.on_paper,
+            on_paper=self.on_paper,  # the steps of the proof that Z3 does not check
             global_states=self.global_states,
+            # Counts of the work done; `hard` counts the conditions at which Z3 hit a resource limit with some seed.
             **{name: getattr(self, name) for name in ("seeds", "conditions", "hard", "calls", "values", "explored")},
             seconds=round(self.seconds, 3),
         )

@@ -1,10 +1,12 @@
 """Formats a read of a stored value as a TLA+ expression.
 
-The prover's formulas encode a nested value as flat SMT functions, whereas in TLA+ it has
-the same structure as in Python. So each function application must be turned back into an access. At process i:
+The prover's formulas encode a nested value as flat SMT functions, whereas in TLA+ it has the same structure as in
+Python. So expressions.py, which prints those formulas as TLA+, has each function application turned back into an
+access. At process i, for an item of a vector, a member of a set of pairs, and a key of a dict:
 
     state.clock(k)     becomes   clock[i][k]
     state.seen(k, t)   becomes   <<k, t>> \\in seen[i]
+    state.last(k)      becomes   \\E entry \\in last[i] : entry[1] = k
 
 Terms:
 
@@ -13,12 +15,14 @@ Terms:
 - Three kinds of `Fields` are special: `Maybe` is a value or None, `Words` is one of several strings, and `Padded` is a
   vector with an unused item 0.
 - A *path* is the dotted name of a part of a value, such as `state.clock`. It is also the name of its function.
-- The *key* of an entry is the tuple of its scalars, by which the functions identify it.
+- The *key* of an entry is the tuple of the scalars that identify it. The function `path(key)` says that a collection
+  has such an entry, and the functions `path.entry...(key)` give its other parts.
+- A scalar with an `offset` is stored as the function's value plus that offset, as when a model stores `sender - 1`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from ..trusted.smt.terms import BOOL, Term
@@ -32,20 +36,23 @@ def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: 
     """Format the function application `read` as an access to the TLA+ value `text` with this path and shape.
 
     It descends through the shape, and adds one selector to `text` at each level. `args` yields the formatted
-    arguments of `read`; a vector takes one as its index, and a collection takes those of its key.
+    arguments of `read`; a vector takes one as its index, and a collection takes those of its key. The name of the
+    function, `read.data.name`, tells which field to descend into.
     """
     if isinstance(shape, Scalar):
         return format_offset(text, -shape.offset)
     if isinstance(shape, Vector):
         return format_access(read, args, path, f"{text}[{next(args)}]", shape.item)
-    if isinstance(shape, Fields) and shape.kind is Maybe:  # TLC refuses to compare a number with a string
+    if isinstance(shape, Fields) and shape.kind is Maybe:
+        # None is the string "none". The TLA+ model checker TLC refuses to compare that with a number, hence ToString.
         is_present = f'ToString({text}) # ToString("none")'
         if read.data.name == f"{path}.test":
             return is_present
         _, present = shape.parts
         inside = format_access(read, args, f"{path}.value", text, present)
-        return f"(IF {is_present} THEN {inside} ELSE {'FALSE' if read.sort == BOOL else 1})"
-    if isinstance(shape, Fields) and isinstance(shape.kind, Words):
+        any_value = "FALSE" if read.sort == BOOL else 1  # an SMT function has some value even where Python has None
+        return f"(IF {is_present} THEN {inside} ELSE {any_value})"
+    if isinstance(shape, Fields) and isinstance(shape.kind, Words):  # the function path.2 says "it is word 2"
         _, _, word_index = read.data.name.rpartition(".")
         return f"{text} = {quote(shape.kind[int(word_index)])}"
     if isinstance(shape, Fields) and shape.kind is Padded:
@@ -68,10 +75,8 @@ def _format_entry_access(read: Term, args: Iterator[str], path: str, text: str, 
     `args` yields the key. If that is the whole entry, the result is a test of membership. Otherwise it searches for
     an entry whose fields match the key.
     """
-    if shape.kind is tuple and read.data.name == f"{path}.ahead":  # two keys: is the first at an earlier position?
-        fields = [x for position in ("m_", "n_") for x in key_expressions(shape.item, f"{text}[{position}]")]
-        have_keys = "".join(f" /\\ {field} = {next(args)}" for field in fields)
-        return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{have_keys}"
+    if shape.kind is tuple and read.data.name == f"{path}.ahead":
+        return _format_queue_order(args, text, shape)
     # `kind` is the Python type; `sorted` stands for a sorted sequence. A sequence is searched as the set of its items.
     text = f"Range({text})" if shape.kind in (tuple, sorted) else text
     entry = "entry" + "_" * path.count(".entry")  # nested collections need different bound names
@@ -80,11 +85,11 @@ def _format_entry_access(read: Term, args: Iterator[str], path: str, text: str, 
         assert isinstance(shape.item, Fields)
         key_shape, _ = shape.item.parts
         keyed = Fields(tuple, (key_shape, Fixed(None)))
-    tests: list[tuple[str, str]] = []
-    if full_key := _format_key(keyed, entry, args, tests.append):
+    tests: list[tuple[str, str]] = []  # the equations by which an entry matches the key
+    if full_key := _format_key(keyed, entry, args, tests):
         return f"{full_key} \\in {text}"
     matches = " /\\ ".join(f"{left} = {right}" for left, right in tests) or "TRUE"
-    if read.data.name == path:
+    if read.data.name == path:  # the function says whether the key is present; any other reads a part of its entry
         return f"\\E {entry} \\in {text} : {matches}"
     inside = format_access(read, args, f"{path}.entry", entry, shapes.non_key_shape(shape))
     if read.sort == BOOL:
@@ -93,8 +98,15 @@ def _format_entry_access(read: Term, args: Iterator[str], path: str, text: str, 
     return f"Greatest({{{inside} : {entry} \\in {{{entry} \\in {text} : {matches}}}}})"
 
 
+def _format_queue_order(args: Iterator[str], text: str, shape: Entries) -> str:
+    """Format "in the queue `text`, the entry with the first key is before that with the second". `args` yields both."""
+    fields = [x for position in ("m_", "n_") for x in key_expressions(shape.item, f"{text}[{position}]")]
+    have_keys = "".join(f" /\\ {field} = {next(args)}" for field in fields)
+    return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{have_keys}"
+
+
 def key_expressions(shape: Shape | None, text: str) -> Iterator[str]:
-    """Yield the expressions for the key of the entry `text`."""
+    """Yield the expressions for the key of the entry `text`: for a pair e of numbers, `e[1]` and `e[2]`."""
     if isinstance(shape, Scalar):
         yield format_offset(text, -shape.offset)
     elif isinstance(shape, Fields) and shape.kind is not Padded:
@@ -102,18 +114,20 @@ def key_expressions(shape: Shape | None, text: str) -> Iterator[str]:
             yield from key_expressions(part, text + selector)
 
 
-def _format_key(shape: Any, text: str, args: Iterator[str], require: Callable[[tuple[str, str]], None]) -> str | None:
-    """Format the entry (or part of one) with the key `args`, such as `<<k, t>>`. If it has more than its key, return
-    None, and pass to `require` each pair (access within `text`, required value)."""
+def _format_key(shape: Any, text: str, args: Iterator[str], tests: list[tuple[str, str]]) -> str | None:
+    """Format the entry `text`, or a part of one, from the key `args`; None if it has more than its key.
+
+    A pair of scalars gives `<<k, t>>`. A pair of a scalar and a set gives None, and adds ("entry[1]", "k") to `tests`:
+    the part of the entry that the key does determine, with its value.
+    """
     if isinstance(shape, Scalar):
         return format_offset(next(args), shape.offset)
     if not isinstance(shape, Fields) or shape.kind is Padded:
         return None
     fields = zip(selectors(shape), shape.parts, strict=True)
-    parts = {text + s: _format_key(part, text + s, args, require) for s, part in fields}
-    known = {left: right for left, right in parts.items() if right}
+    parts = {text + selector: _format_key(part, text + selector, args, tests) for selector, part in fields}
+    known = {access: value for access, value in parts.items() if value}
     if len(known) == len(parts):
         return format_record(shape.kind, list(known.values()))
-    for piece in known.items():
-        require(piece)
+    tests.extend(known.items())
     return None

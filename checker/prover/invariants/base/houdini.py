@@ -40,7 +40,7 @@ class InductiveProof:
 class InvariantSearch:
     """Searches for invariants of one model. `dropped` maps each abandoned candidate to the condition that failed.
 
-    `effort` multiplies all limits. Every method raises TimeoutError after the `deadline`, a time of `time.monotonic()`.
+    `effort` multiplies all limits. A search raises TimeoutError after the `deadline`, a time of `time.monotonic()`.
     """
 
     def __init__(
@@ -53,7 +53,7 @@ class InvariantSearch:
         deadline: float | None = None,
     ) -> None:
         self.conditions = conditions
-        self.generators = generators  # one for each variable of the model
+        self.generators = generators  # one for each variable of the model; they test their guesses on random runs
         self.hints = hints
         self.on_progress = on_progress
         self.effort = effort
@@ -64,7 +64,8 @@ class InvariantSearch:
 
     def candidates(self) -> list[Conjunct]:
         """Return the strongest candidates that hold in the samples and have not been dropped."""
-        # A statement that has failed for some indices (its `template`) is not offered again for others.
+        # A candidate may restrict a statement, its `template`, to some indices, as in "where k is d". Once it has
+        # failed, that statement is not offered again for other indices.
         dropped: set[Term] = {conjunct.template or conjunct.formula for conjunct in self.dropped}
         generated = [conjunct for generator in self.generators for conjunct in generator.select_strongest(dropped)]
         return [*generated, *(hint for hint in self.hints if hint not in self.dropped)]
@@ -75,6 +76,7 @@ class InvariantSearch:
 
     def has_hit_limit(self, failed: Condition) -> bool:
         """Return whether more effort may help: the search gave up, or Z3 never decided a condition that has failed."""
+        # `follows` is True if Z3 proved the condition, False if it found a counterexample, and None if it gave up.
         last_answers = {attempt.condition: result.follows for attempt, result in self.solver.results.items()}
         return self.should_give_up() or any(
             last_answers.get(x, False) is None for x in (failed, *self.dropped.values())
@@ -93,20 +95,21 @@ class InvariantSearch:
             worklist: list[tuple[Conjunct | None, Condition]] = [(None, goal) for goal in goals]
             for required in wanted:
                 worklist += [(None, check) for check in self.conditions.preservation_conditions(required)]
-            needed_for_goal: dict[Conjunct | None, Condition] = {}  # the goal to report if a conjunct fails
-            for conjunct, condition in worklist:
+            # For each conjunct, the goal whose proof first led to it. That goal is reported if the search gives up.
+            needed_for_goal: dict[Conjunct | None, Condition] = {}
+            for conjunct, condition in worklist:  # which grows meanwhile
                 used = self._prove(condition, candidates)
                 if used is None:
                     if conjunct is None or self.should_give_up():
                         return InductiveProof(failed=needed_for_goal.get(conjunct, condition))
                     self.dropped[conjunct] = condition
-                    break
+                    break  # start again without it
                 proof.uses[condition] = used
-                for new in (conjunct for conjunct in used if conjunct not in proof.conjuncts):
+                for new in (one for one in used if one not in proof.conjuncts):
                     proof.conjuncts.append(new)
                     needed_for_goal[new] = needed_for_goal.get(conjunct, condition)
                     worklist += [(new, check) for check in self.conditions.preservation_conditions(new)]
-            else:
+            else:  # every condition is proved
                 return proof
 
     def _prove(self, condition: Condition, candidates: list[Conjunct]) -> tuple[Conjunct, ...] | None:
@@ -122,15 +125,15 @@ class InvariantSearch:
 
         The first round leaves out the `doubtful` candidates, which are bounds that may fit the samples by chance.
         """
-        usable = condition.select_usable(candidates)
+        usable = condition.select_usable(candidates)  # one about a packet helps only if the step has a packet
         likely = tuple(conjunct for conjunct in usable if not conjunct.doubtful)
         for conjuncts, attempts in ((likely, limits[:3]), (usable, limits)):
             for seed, limit in enumerate(attempts):
-                follows, used = self.solver.solve(condition, conjuncts, seed, limit)
-                if follows is False:
+                follows, core = self.solver.solve(condition, conjuncts, seed, limit)  # `core` has indexes
+                if follows is False:  # a counterexample, which no higher limit will change
                     break
                 if follows:
-                    self._proofs[condition] = self._minimise_core(condition, tuple(conjuncts[i] for i in used))
+                    self._proofs[condition] = self._minimise_core(condition, tuple(conjuncts[i] for i in core))
                     return self._proofs[condition]
         return None
 
@@ -138,6 +141,7 @@ class InvariantSearch:
         """Remove the conjuncts that Z3 used without need: each would have to be proved, and read by the user."""
         needed_elsewhere = {conjunct for conjuncts in self._proofs.values() for conjunct in conjuncts}
         for conjunct in reversed(used):
+            # `used` shrinks to each new core, which may have lost this conjunct already.
             if conjunct in used and conjunct not in needed_elsewhere:
                 others = tuple(other for other in used if other is not conjunct)
                 follows, indexes = self.solver.solve(condition, others, 0, RESOURCE_LIMITS[0] // 2)

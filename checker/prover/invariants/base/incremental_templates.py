@@ -2,7 +2,8 @@
 
 An example is a vector clock that transmits only its changed items. The usual guess, "the copy has V[k] for every k", is
 false of it. The guesses here say "the copy has V[k] if that grew since the last copy on the channel", and that the
-sender remembers what it last sent to each process. A *measure* is what such a value may count; see MEASURES.
+sender remembers what it last sent to each process. A *measure* is a meaning that such a value may have, such as "the
+count of known messages of k". A guess (`Conjunct`) is a holder, a formula and its wording.
 
 Terms:
 
@@ -17,6 +18,7 @@ Terms:
   last of them that goes to d. STATE_PAST is the past of ME, and COPY_PAST that of a copy's send.
 - Of a slot, `value` is its function applied to its axes, `axes(sort)` maps those of one sort to their printed names,
   and `present` says where it exists. A set is a Boolean slot: "it has the entry (k, t)".
+- PASTS[CONTROL] has the past of a copy without and with its own message, by the adjective printed for each.
 """
 
 from __future__ import annotations
@@ -39,12 +41,14 @@ MEASURES: dict[str, Callable[..., Term]] = {
     "the number of the latest {known} message of {k} to {d}": LATEST.__call__,
     "the count of {known} messages of {k} to {d}": COUNT_TO.__call__,
 }
-"""For each wording, the term as a function of (k, t, d), where t is the count of messages of k in the past."""
+"""Each measure by its wording, as a function of a sender k, the count t of its known messages, and a destination d."""
 
 
 def find_candidates(state: Shape, control: Shape, samples: Mapping[str, Sequence[Interpretation]]) -> list[Conjunct]:
-    """Return the candidates that hold in the samples. There are none unless copies carry every changed value and omit
-    some others. `state` and `control` are the types of a state and of a copy's metadata; `samples` is by holder."""
+    """Return the guesses that hold in the samples; none unless copies carry each changed value and omit some others.
+
+    `state` and `control` are the types of a state and of a copy's metadata. `samples` has the sampled ones, by holder.
+    """
     # First the copies, which tell the measures that the model uses; then the state, for those measures only.
     found, measures = dict[Term, Conjunct](), dict[str, None]()
     for slot in find_slots(control, CONTROL, CONTROL):
@@ -63,24 +67,29 @@ def find_candidates(state: Shape, control: Shape, samples: Mapping[str, Sequence
 def _known_at_last_send(past: SymbolicPast, sender: Term, to: Term, k: Term) -> Term:
     """Return how many messages of k the sender knew just after its last message to `to` in this past."""
     last = past.latest(sender, to)
+    # A message's clock does not count the message itself, and without any message (0) nothing was known.
     return smt.ite(smt.or_(smt.eq(k, sender), smt.eq(last, smt.ZERO)), last, maximum(smt.ZERO, CLOCK(sender, last, k)))
 
 
 def _copy_templates(slot: Slot) -> Iterator[tuple[str, Term, Conjunct]]:
-    """Yield (measure, formula, candidate) for each measure that this slot of a copy may store.
+    """Yield (measure, always, candidate) for each measure that this slot of a copy may store.
 
-    The formula says that the slot stores the measure whenever that is positive. The weaker candidate says so only if
-    the measure has grown since the previous copy on the channel.
+    For a set S of pairs (k, t) and the first measure, `always` is "S has (k, known(k)) whenever known(k) > 0". The
+    weaker candidate demands that pair only if known(k) has grown since the previous copy on the channel.
     """
     axes, numbers = slot.axes(PROCESS), list(slot.axes(INT))
-    # The value is either the number in the entries of a set, or an integer that is indexed by processes only.
-    if slot.present is not smt.TRUE or (slot.symbol.sort, len(numbers)) not in ((BOOL, 1), (INT, 0)):
+    is_set_with_number = slot.symbol.sort == BOOL and len(numbers) == 1  # such as "S has (k, t)"
+    is_integer = slot.symbol.sort == INT and not numbers  # such as V[k]
+    if slot.present is not smt.TRUE or not (is_set_with_number or is_integer):
         return
+    # The measure is about messages from k to d. With only one process index, d is the copy's own destination.
     pairs = permutations(axes, 2) if len(axes) > 1 else ((k, TO) for k in axes)
     for (k, d), (measure, compute), (known, past) in product(pairs, MEASURES.items(), PASTS[CONTROL].items()):
-        now, at_last_send = (compute(k, t, d) for t in (past.known(k), _known_at_last_send(COPY_PAST, SENDER, TO, k)))
-        stored = smt.substitute(slot.value, {numbers[0]: now}) if numbers else smt.eq(slot.value, now)
-        always, if_grown = (forall(slot.symbol.axes, implies(lt(old, now), stored)) for old in (smt.ZERO, at_last_send))
+        counts = (past.known(k), _known_at_last_send(COPY_PAST, SENDER, TO, k))
+        now, at_last_send = (compute(k, count, d) for count in counts)
+        is_stored = smt.eq(slot.value, now) if is_integer else smt.substitute(slot.value, {numbers[0]: now})
+        always = forall(slot.symbol.axes, implies(lt(smt.ZERO, now), is_stored))
+        if_grown = forall(slot.symbol.axes, implies(lt(at_last_send, now), is_stored))
         value = measure.format(known=known, k=axes[k], d=slot.processes[d])
         verb = "where t is" if numbers else "is"
         text = f"{slot.text} {verb} {value}, if that grew since the last copy on the channel"
@@ -88,7 +97,11 @@ def _copy_templates(slot: Slot) -> Iterator[tuple[str, Term, Conjunct]]:
 
 
 def _state_templates(slot: Slot, measure: str) -> Iterator[Conjunct]:
-    """Yield candidates which say that a slot records what each process was last sent, or what has changed since."""
+    """Yield candidates which say that a slot records what each process was last sent, or what has changed since.
+
+    The slot is indexed by that `receiver`, by the k of the measure, and perhaps by its d, in any order. An example is
+    "SENT[receiver][k] is at most the count of known messages of k at the last send to the receiver".
+    """
     axes = slot.axes(PROCESS)
     # The number that may be the measure: the slot itself, or a part of its entries. Without one, the slot is a flag.
     numbers = [slot.value] if slot.symbol.sort == INT else list(slot.axes(INT))
@@ -99,13 +112,13 @@ def _state_templates(slot: Slot, measure: str) -> Iterator[Conjunct]:
             now, at_last_send = (MEASURES[measure](k, t, d) for t in counts)
             value = measure.format(known="known", k=axes[k], d=axes[d])
             last = f"the last send to {axes[receiver]}"
-            if not numbers:
+            if not numbers:  # a flag "has changed"
                 term = implies(lt(at_last_send, now), slot.value)
                 text = f"if {value} grew since {last}"
-            elif slot.symbol.sort == INT:
+            elif slot.symbol.sort == INT:  # the value that was last sent
                 term = smt.le(slot.value, at_last_send)
                 text = f"is at most {value} at {last}"
-            else:
+            else:  # a set of the values that were sent
                 term = implies(slot.value, smt.le(numbers[0], at_last_send))
                 text = f"only if t is at most {value} at {last}"
             for_others = smt.and_(slot.present, smt.not_(smt.eq(receiver, ME)))

@@ -1,9 +1,9 @@
 """Guesses what the numbers in states and packets count, for a model that counts packets or all the messages sent.
 
-An example is "got[k] is the count of packets from k to this process so far". slot_templates.py lists such guesses for
-one slot. `GhostCandidateGenerator` takes for each slot the first equation that holds in all sampled runs, and adds
-weaker statements, such as bounds, where needed. If Z3 refutes a candidate, it is `dropped`, and the next one takes its
-place.
+An example is "got[k] is the count of packets from k to this process so far". Such a count is a *ghost counter*: it
+exists only in the proof. slot_templates.py lists the guesses for one slot. `GhostCandidateGenerator` takes for each
+slot the first equation that holds in all sampled runs, and adds weaker statements, such as bounds, where needed. If Z3
+cannot prove a candidate, the search has `dropped` it when it asks again, and the next one takes its place.
 
 Terms:
 
@@ -13,13 +13,16 @@ Terms:
   step receives comes from SENDER.
 - A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
 - The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
-- AMONG_ALL and AMONG_ADDRESSED give a message its position among all messages sent, and among those to one process.
+- DEST(k, t, d) says that k.t is addressed to d, and `AMONG_ADDRESSED.position(k, t, d)` which of all messages to d it
+  is, in the order of their sends. `within(t, n)` says that 1 <= t <= n.
 - A `Template` is a formula (`term`) with its wording, and a `Conjunct` is a candidate: (holder, formula, wording). The
   holder may also be each signal (SIGNAL), whose type is KIND().
 - Of a slot, `symbol.takes` has the sorts of its indices, and `present` says where it exists. An `Interpretation` is a
   sampled state or packet, on which formulas are evaluated.
 - A *token* is a permission to send, which only one process has at a time. IDLE() says that ME is not inside a loop, and
   `NOW.addressed(d)` counts all messages sent to d so far.
+- `conditions` generates what Z3 must prove. Its `protocol` is the model as formulas, in which each method or loop has
+  `moves`: possible outcomes, each for the values of its `bound` variables that satisfy its `guard`.
 """
 
 from __future__ import annotations
@@ -61,6 +64,9 @@ from ..base import templates
 from ..base.templates import Template
 from .slot_templates import SlotTemplates, entry_templates, is_delivered_here
 
+_FirstHolding = Callable[[Sequence[Template], Sequence[Template]], list[Conjunct]]
+"""Given cases and statements about a slot, returns the first combination that holds in the samples, if any."""
+
 
 class GhostCandidateGenerator:
     """Generates the candidates about states and packets. `samples` has the interpretations of each holder."""
@@ -70,12 +76,13 @@ class GhostCandidateGenerator:
     ) -> None:
         protocol, token = conditions.protocol, conditions.token
         self.conditions = conditions
-        self.token = token
+        self.token = token  # None if the model has none; `token.held` says that ME has it
         self.samples = samples
         self.on_progress = on_progress
         self._holds_cache: dict[tuple[str, Term], bool] = {}
-        # Pairs (holder, slot). The buffers are the sets of the state whose entries may name a message.
+        # All slots as pairs (holder, slot): those of a state, of a copy, and of each kind of signal.
         self._slots = [(STATE, slot) for slot in find_slots(protocol.state, STATE, STATE)]
+        # The sets of the state whose entries may name a message.
         self._buffers = [slot for _, slot in self._slots if _is_keyed_by_message(slot) and slot.present is smt.TRUE]
         self._slots += [(CONTROL, slot) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
         for kind, shape in enumerate(protocol.signals):
@@ -85,6 +92,7 @@ class GhostCandidateGenerator:
         self._other_candidates = list(_general_candidates(conditions))
 
     def _holds(self, holder: str, formula: Term) -> bool:
+        """Return whether the formula is true in all samples of this holder."""
         if holder == SIGNAL and not self.samples[SIGNAL]:
             return all(self._holds(STATE, one) for one in self._restate_about_states(formula))
         if (holder, formula) not in self._holds_cache:
@@ -95,12 +103,12 @@ class GhostCandidateGenerator:
     def _restate_about_states(self, formula: Term) -> Iterator[Term]:
         """Turn a candidate about signals into formulas about states, for when no sampled run has a signal.
 
-        They say that the candidate would hold of the signals that a loop or an internal step transmits from a state,
-        whether or not its guard allows that. Signals to ME itself are excepted.
+        Every candidate would hold in an empty sample. So these formulas test it on the signals that a loop or an
+        internal step would transmit from a state, whether or not its guard allows that. Signals to ME are excepted.
         """
         for condition in self.conditions.preservation_conditions(Conjunct(SIGNAL, formula, "")):
             if condition.step in (*ITERATION_STEPS, "internal"):
-                chosen = [x for x in condition.goal.free if x is not ME]
+                chosen = [x for x in condition.goal.free if x is not ME]  # by the step, such as the signal's receiver
                 yield forall(chosen, or_(*(eq(x, ME) for x in chosen if x.sort == PROCESS), condition.goal))
 
     def select_strongest(self, dropped: Container[Term | None]) -> list[Conjunct]:
@@ -112,7 +120,7 @@ class GhostCandidateGenerator:
         return list(reversed(distinct.values()))
 
     def _slot_candidates(self, holder: str, slot: Slot, dropped: Container[Term | None]) -> Iterator[Conjunct]:
-        """Yield the first exact value that fits the samples, for the slot or its cases, and weaker facts if needed."""
+        """Yield the candidates about one slot."""
 
         def first_holding(cases: Sequence[Template], statements: Sequence[Template]) -> list[Conjunct]:
             """Return the first "in this case, this statement" that holds in all samples, as a list of at most one."""
@@ -122,28 +130,35 @@ class GhostCandidateGenerator:
                     return [Conjunct(holder, formula, case.text + statement.text)]
             return []
 
-        if INT in slot.symbol.takes:  # a collection with numbers in its keys
-            if holder == STATE and _is_keyed_by_message(slot):
-                for statements in entry_templates(slot):
-                    yield from first_holding([Template(smt.TRUE, "")], statements)
-            return
-        # Only a copy belongs to a message, so only its cases may mention one.
+        if INT not in slot.symbol.takes:  # a single value, a vector or a matrix
+            yield from self._value_candidates(holder, slot, first_holding)
+        elif holder == STATE and _is_keyed_by_message(slot):  # a collection of messages, or a field of its entries
+            for statements in entry_templates(slot):
+                yield from first_holding([Template(smt.TRUE, "")], statements)
+
+    def _value_candidates(self, holder: str, slot: Slot, first_holding: _FirstHolding) -> Iterator[Conjunct]:
+        """Yield an equation for the whole slot, or else for parts of it, and then weaker statements if needed."""
+        # A case restricts a statement: not at all (`always`), to some indices ("where k is d"), or to a process with
+        # the token. Only a copy belongs to a message, so only its cases may mention one.
         always, *index_cases = (
             x for x in templates.case_splits(slot) if holder == CONTROL or NUMBER not in x.term.free
         )
         general_cases = [always]
         if self.token and holder == STATE:
             general_cases.append(Template(self.token.held, "with the token: "))
+        # 1. One equation for all indices.
         slot_templates = SlotTemplates(holder, slot, bool(self.token), self._buffers)
         equations = list(slot_templates.equalities())
         exact = first_holding(general_cases, equations)
         yield from exact
         if slot.symbol.sort != INT:
             return
-        if not exact:  # parts of the slot, such as the diagonal of a matrix, may each have their own equation
+        # 2. Failing that, an equation for each part of the slot, such as the diagonal of a matrix.
+        if not exact:
             for case in index_cases:
                 yield from first_holding([case], equations)
-        # The weaker facts are left out if one equation always holds, unless that counts the messages of one channel.
+        # 3. Weaker statements. An equation that always holds makes them needless, unless it counts the messages of one
+        # channel (COUNTERS).
         if any(COUNTERS.isdisjoint(c.formula.symbols) for c in first_holding([always], equations)):
             return
         negated_cases = [case for case in index_cases if case.term.op == "not"]  # such as "unless k is d"
@@ -166,6 +181,7 @@ def _general_candidates(conditions: GhostConditions) -> Iterator[Conjunct]:
         yield from _last_delivery_candidates(protocol)
     for loop in protocol.loops:
         if not loop.choices:  # its test does not read the head of a queue
+            # A move with a `next_loop` is an iteration; the others leave the loop.
             can_iterate = or_(*(exists(move.bound, move.guard) for move in loop.moves if move.next_loop))
             text = f"between calls, the loop in line {loop.line} has nothing to do"
             yield Conjunct(STATE, implies(IDLE(), not_(can_iterate)), text)
@@ -180,7 +196,10 @@ def _is_keyed_by_message(slot: Slot) -> bool:
 
 
 def _last_delivery_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
-    """Yield "these two numbers of a state are the sender and the number of the last delivered message"."""
+    """Yield, for each two integers of a state, "they are the sender and the number of the last delivered message".
+
+    That is: both are 0 and nothing is delivered, or they name a message to ME and exactly those up to it are delivered.
+    """
     slots = find_slots(protocol.state, STATE, STATE)
     numbers = [slot for slot in slots if slot.symbol.sort == INT and not slot.symbol.takes]
     for sender, number in permutations(numbers, 2):

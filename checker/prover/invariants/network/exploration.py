@@ -2,11 +2,11 @@
 
 After a proof, the invariant is evaluated in each of them, as a test that does not rely on Z3. The model checker cannot
 do that, because it does not keep the history that such an invariant reads, such as which packets have arrived. An
-`Observer` (observer.py) does: it is a `run` of the model that can `fork`, `take` an event, and `tabulate_state`.
+`Observer` (observer.py) does. It wraps a `run` of the model, and can `fork` itself and `take` an event.
 
-The result of that is `Tables`: for each SMT function (a `Symbol`, whose `takes` are the sorts of its arguments), a dict
-from arguments to values. An `InterpretationBatch` holds the tables of many states, so that NumPy evaluates a formula in
-all of them at once.
+Its `tabulate_state` returns the global state as `Tables`: for each SMT function (a `Symbol`, whose `takes` are the
+sorts of its arguments), a dict from arguments to values. An `InterpretationBatch` holds the tables of many states, so
+that NumPy evaluates a formula in all of them at once.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ AnyObserver = TypeVar("AnyObserver", bound=Observer)
 
 
 def batch_states(processes: int, states: Sequence[Tables]) -> InterpretationBatch:
-    """Batch global states for evaluation. Quantifiers range over all numbers in keys, and one more at each end."""
+    """Batch global states. Integer quantifiers range over 0, the tables' arguments, and one more at each end."""
     # States share most of their tables, so each table is read only once.
     distinct_tables = {id(table): (symbol, table) for state in states for symbol, table in state.items()}
     numbers = {0}

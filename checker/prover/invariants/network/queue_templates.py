@@ -4,9 +4,10 @@ In such a model, a sender queues a message with a note of what it must wait for.
 as in "if an entry of U has needs = False, then all earlier messages of its sender are delivered". A `Mention`
 (mentions.py) is a place that refers to the message k.t, such as that entry.
 
-`generate_queue_families` is the entry point. The `_atoms` functions build single statements about a mention, and the
-`_family` functions group them into templates (`Family` in atoms.py), of which clauses.py builds short clauses. The
-number after an atom's wording is its cost: cheaper clauses are tried first.
+The guesses are clauses: short disjunctions of *atoms*, which are single statements such as "k.t is delivered at d". The
+`_atoms` functions build those, and the `_family` functions say which of them may share a clause. clauses.py then tries
+the combinations on sampled states, cheapest first. So a family may be generous: false guesses are simply discarded.
+`generate_queue_families` is the entry point.
 
 Terms:
 
@@ -14,20 +15,26 @@ Terms:
 - A *copy* is a message on its way to one destination.
 - A *signal* is a control message, such as an acknowledgement.
 - CLOCK(k, t, q) is the vector clock of message t of k: how many messages of q precede it.
-- `Atom(term, text, cost)` is a formula with its wording. `Family(variables, context, atoms, size)` stands for all
-  clauses "if `context`, then ..." with up to `size` (by default 3) of the atoms, negated or not.
+- `Atom(term, text, cost)` is a formula with its wording, in which variables stand in braces so that they can be
+  renamed. The cost, by default 1, only ranks the guesses.
+- `Family(variables, context, atoms, size)` is a *template*. It stands for all clauses "for all `variables`, if
+  `context`, then a or b or ..." with up to `size` (by default 3) of the atoms, negated or not.
+- `conditions.protocol` is the model as formulas. A *slot* is one of its variables as an SMT function.
 - The imported atoms say that k.t exists (WAS_SENT), is addressed to d (SENT), HAS_LEFT for d, HAS_ARRIVED there, and is
   DELIVERED. ALWAYS is the empty context.
 - DEST(k, t, d) says that k.t is addressed to d, and KNOWN(q, k) counts the messages of k that q knows of.
 
-A mention has:
+For example, let k have a queue U of entries (number, ticket, needs, after), of which the first two identify an entry.
+The mention "U of k has (k.t, _)" then has:
 
-- `atom`, which says that the place exists, and `owner`, the process that stores or has sent it;
-- `key`, the owner and the scalars that identify the entry. Its `hidden` variables are wildcards, and `names` has the
-  field names of the scalars;
-- `ahead`, the order of the entries if the place is in a queue;
-- `fields_of_sort(sort, *indices)`, the other values stored there, each with its name;
-- `satisfying(test, text, more)`, the atom "the place exists and passes the test, for some values of `more`".
+- `atom`: the statement that such an entry exists;
+- `owner`: k, the process that stores the place or has sent it;
+- `key`: (k, t, _), the owner and the identifying scalars, whose field `names` are number and ticket;
+- `hidden`: the variable for the wildcard _;
+- `ahead`: the predicate "this entry is before that one", or None if the place is in no queue;
+- `fields_of_sort(sort, *indices)`: the other values with their names. `fields_of_sort(BOOL)` yields the flag `needs`,
+  and `fields_of_sort(INT, p)` the item `after[p]` of a vector;
+- `satisfying(test, text, more)`: the atom "such an entry exists and passes the test, for some values of `more`".
 """
 
 from __future__ import annotations
@@ -60,21 +67,22 @@ from .atoms import (
 from .mentions import Mention, find_mentions
 
 NOT_PREVIOUS = "is neither 0 nor the number of an earlier message to {d}"
+"""The wording for the negation of `_is_previous`."""
 LATER_MESSAGE, OTHER_SENDER = {t: u, d: e}, {k: q, t: u, d: e}
 """Renamings that turn a statement about the copy of k.t to d into one about that of k.u, or of q.u, to e."""
 
 
 def _counters(conditions: NetworkConditions, owner: Term, *at: Term) -> Iterator[tuple[Term, str]]:
-    """Yield the integer fields of a process, or the items of its vectors at the index `at`, with their descriptions."""
+    """Yield the integer variables of the process `owner`, or its vectors' items at the index `at`, with their names."""
     for slot in find_slots(conditions.protocol.state, STATE, STATE):
         fits = (slot.symbol.sort, slot.symbol.takes, slot.present) == (INT, (PROCESS,) * len(at), smt.TRUE)
-        if fits and slot.symbol not in conditions.redundant_fields:
+        if fits and slot.symbol not in conditions.redundant_fields:  # those always equal some other term
             text = f"{slot.describe(list(map(format_term, at)))} of {format_term(owner)}"
-            yield global_symbol(slot.symbol)(owner, *at), text
+            yield global_symbol(slot.symbol)(owner, *at), text  # V[d] of k is the term V(k, d)
 
 
 def _flag_atoms(mention: Mention) -> Iterator[Atom]:
-    """Yield the mention's atom, and its refinement by each value of each flag."""
+    """Yield "the place exists", and the same with each flag true, each flag false, and d in each set of processes."""
     yield mention.atom
     for x, name in mention.fields_of_sort(BOOL):
         yield from (mention.satisfying(x, f"with {name} = True"), mention.satisfying(not_(x), f"with {name} = False"))
@@ -87,7 +95,7 @@ def _is_previous(number: Term) -> Term:
 
 
 def _invalid_number_atoms(conditions: NetworkConditions, mention: Mention) -> Iterator[Atom]:
-    """Yield atoms that are often never true: two numbers for one process, or a number not yet issued."""
+    """Yield atoms which say that a stored number is malformed. The invariant may need "this never happens"."""
     x, y = smt.fresh(INT), smt.fresh(INT)
     # A field that is a set of pairs (process, number), such as the previous message to each destination.
     for has_pair, name in mention.fields_of_sort(BOOL, d, x):
@@ -97,13 +105,14 @@ def _invalid_number_atoms(conditions: NetworkConditions, mention: Mention) -> It
         yield mention.satisfying(has_none, f"with no pair for a destination {{d}} in {name}")
         has_wrong = and_(has_pair, not_(_is_previous(x)))
         yield mention.satisfying(has_wrong, f"with a number for {{d}} in {name} that {NOT_PREVIOUS}", [x])
+    # A field that is one number: it names no earlier message, or one that its owner has not counted yet.
     for number, name in mention.fields_of_sort(INT):
         yield mention.satisfying(not_(_is_previous(number)), f"where {name} {NOT_PREVIOUS}")
         for counter, text in _counters(conditions, mention.owner):
             yield mention.satisfying(lt(counter, number), f"with {name} above {text}")
-    yield from (
-        mention.satisfying(lt(number, smt.ZERO), f"with {name} below 0") for number, name in _wildcard_numbers(mention)
-    )
+    # A number in the key, such as a ticket: it is negative, or its owner has not issued it yet.
+    for number, name in _wildcard_numbers(mention):
+        yield mention.satisfying(lt(number, smt.ZERO), f"with {name} below 0")
     for (number, name), (counter, text) in product(_wildcard_numbers(mention), _counters(conditions, mention.owner)):
         yield mention.satisfying(le(counter, number), f"with {name} at least {text}")
 
@@ -118,11 +127,10 @@ def _wildcard_numbers(mention: Mention) -> list[tuple[Term, str]]:
 
 
 def _number_below_t_atoms(mention: Mention, p: Term) -> Iterator[Atom]:
-    """Yield the atoms "a number of the mention, or its number for process p, is below t"."""
+    """Yield the atoms "a number stored here is below t": a plain field, item p of a vector, or a pair (p, number)."""
     x, p_name = smt.fresh(INT), format_term(p)
-    yield from (
-        mention.satisfying(lt(number, t), f"with {name} below {{t}}") for number, name in mention.fields_of_sort(INT)
-    )
+    for number, name in mention.fields_of_sort(INT):
+        yield mention.satisfying(lt(number, t), f"with {name} below {{t}}")
     for number, name in mention.fields_of_sort(INT, p):
         yield mention.satisfying(lt(number, t), f"with {name}[{p_name}] below {{t}}")
     for has_pair, name in mention.fields_of_sort(BOOL, p, x):
@@ -130,37 +138,43 @@ def _number_below_t_atoms(mention: Mention, p: Term) -> Iterator[Atom]:
 
 
 def _successor_entry(mention: Mention) -> tuple[Mention, Term]:
-    """For an entry at the receiver, return q's entry for another message of k, and the test that it follows k.t."""
-    later, n = mention.rename({d: q}), smt.fresh(INT)
-    atom = later.atom._replace(text=later.atom.text.replace("{t}", "a number above {t}"))
-    return later._replace(atom=atom, key=[n if x is t else x for x in later.key], hidden=[n, *later.hidden]), lt(t, n)
+    """Turn "d has an entry for k.t" into "q has an entry for k.n", and return it with the test t < n.
+
+    The new variable n is the first wildcard of the result.
+    """
+    at_q, n = mention.rename({d: q}), smt.fresh(INT)
+    atom = at_q.atom._replace(text=at_q.atom.text.replace("{t}", "a number above {t}"))
+    key = [n if x is t else x for x in at_q.key]
+    return at_q._replace(atom=atom, key=key, hidden=[n, *at_q.hidden]), lt(t, n)
 
 
 def _no_older_successor_atoms(mention: Mention, received: Sequence[Mention]) -> Iterator[Atom]:
-    """Yield the atoms "the sender has no entry for a successor of k.t numbered below this mention".
+    """Yield atoms which say that q queued the entry `mention` before it received any message of k after k.t.
 
-    A successor is a later message of k. If a process numbers the entries that it receives, a queued message can
-    store that counter to say "wait for the entries before me". `received` has the mentions at a receiver.
+    Suppose that q gives tickets 0, 1, 2, ... to the messages that it receives, and stores the next ticket in each entry
+    that it queues. The atom then reads "q has no entry for a later message of k with a ticket below the stored one".
+    `received` has the mentions in the state of a receiver.
     """
     for (number, name), (entry, follows) in product(mention.fields_of_sort(INT), map(_successor_entry, received)):
         message_number, *_ = entry.hidden
-        for place, its_name in _wildcard_numbers(entry):
-            if place is message_number:
+        for ticket, ticket_name in _wildcard_numbers(entry):
+            if ticket is message_number:
                 continue
-            older = entry.satisfying(and_(follows, lt(place, number)), f"with {its_name} below that entry's {name}")
+            older = entry.satisfying(and_(follows, lt(ticket, number)), f"with {ticket_name} below that entry's {name}")
             yield mention.satisfying(not_(older.term), f"and it is not so that {older.text}")
 
 
 def _queue_order_families(mentions: Sequence[Mention]) -> Iterator[Family]:
     """Yield the templates "a queue is sorted by message number" and "all its messages precede another's"."""
     for mention, other in product([x for x in mentions if x.ahead and not x.hidden], repeat=2):
+        # The second entry is about k.u. In a queue of the sender, it may also have another destination.
         other = other.rename(LATER_MESSAGE if mention.owner is k else {t: u})
-        both = Atom(and_(mention.atom.term, other.atom.term), f"{mention.atom.text} and {other.atom.text}", 0.5)
-        atom = Atom(lt(t, u), "{t} is below {u}", 0.5)
-        if mention.ahead and mention.ahead == other.ahead:
+        both = Atom(and_(mention.atom.term, other.atom.term), f"{mention.atom.text} and {other.atom.text}", cost=0.5)
+        atom = Atom(lt(t, u), "{t} is below {u}", cost=0.5)
+        if mention.ahead and mention.ahead == other.ahead:  # both entries are in the same queue
             ahead = mention.ahead(*mention.key, *other.key[1:])
-            atom = Atom(eq(ahead, atom.term), f"the former is ahead exactly if {atom.text}", 0.5)
-        yield Family(list(both.term.free), both, [atom], 1)
+            atom = Atom(eq(ahead, atom.term), f"the former is ahead exactly if {atom.text}", cost=0.5)
+        yield Family(list(both.term.free), both, [atom], size=1)
 
 
 def _is_message_or_zero(number: Term, sender: Term, receiver: Term, top: Term) -> Term:
@@ -169,10 +183,16 @@ def _is_message_or_zero(number: Term, sender: Term, receiver: Term, top: Term) -
 
 
 def _waiting_families(conditions: NetworkConditions, mention: Mention, queues: Sequence[Mention]) -> Iterator[Family]:
-    """Yield templates for Delivery: why an entry at the sender waits, and that it waits only for its own past."""
-    # An anomaly should never occur, so it is a clause by itself. Of the reasons to wait, one or two should apply.
-    p, reasons, anomalies = smt.fresh(PROCESS), [], []
-    for item, name in mention.fields_of_sort(INT, p):  # a vector, which may name a message of each p to wait for
+    """Yield templates which show that an entry in a queue of the sender k does not wait for ever.
+
+    The entry may store a vector, whose item p is the number of a message of p that k must deliver first. The clauses
+    say that such a message exists and precedes k.t, and that an entry is still queued only if it has a reason to wait.
+    `queues` has the mentions in all queues of k.
+    """
+    p = smt.fresh(PROCESS)
+    anomalies = []  # what should never be true of the vector
+    reasons = []  # why the entry may wait: an item is above k's own counter, or an earlier message is still queued
+    for item, name in mention.fields_of_sort(INT, p):
         is_invalid = not_(_is_message_or_zero(item, p, k, CLOCK(k, t, p)))
         text = f"where an item of {name} is neither 0 nor an earlier message to {{k}}"
         anomalies.append(mention.satisfying(is_invalid, text, [p]))
@@ -181,12 +201,17 @@ def _waiting_families(conditions: NetworkConditions, mention: Mention, queues: S
             is_above = lt(smt.substitute(counter, {q: p}), item)
             reasons.append(mention.satisfying(is_above, f"with {name}[q] above {text} for some q", [p]))
     reasons += [_for_earlier_message(other.atom) for other in queues]
-    yield Family((k, t, d), ALWAYS._replace(cost=2), anomalies, 1)
-    yield Family((k, t, d), mention.atom, [Atom(exists([p], DEST(k, t, p)), "{k}.{t} has a destination", 2)], 1)
+    yield Family((k, t, d), ALWAYS._replace(cost=2), anomalies, size=1)
+    yield Family(
+        (k, t, d), mention.atom, [Atom(exists([p], DEST(k, t, p)), "{k}.{t} has a destination", cost=2)], size=1
+    )
+    # At each setting of the flags, some reason applies: to every such entry, or at least to the earliest.
     for stage in _flag_atoms(mention):
         first = and_(stage.term, not_(_for_earlier_message(stage).term))
-        yield Family((k, t, d), stage._replace(cost=2), reasons, 2)
-        yield Family((k, t, d), Atom(first, stage.text + " and no such entry of an earlier message", 2.5), reasons, 2)
+        yield Family((k, t, d), stage._replace(cost=2), reasons, size=2)
+        yield Family(
+            (k, t, d), Atom(first, stage.text + " and no such entry of an earlier message", cost=2.5), reasons, size=2
+        )
 
 
 def _for_earlier_message(atom: Atom) -> Atom:
@@ -202,6 +227,7 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
     """
     protocol = conditions.protocol
     mentions = list(find_mentions(conditions, occurs))
+    # For each set, queue or kind of signal: which parts of an entry are always equal.
     for relation in find_relations(protocol, conditions.redundant_fields):
         yield key_equality_family(protocol, relation)
     # A stage says how far k.t has come, as in "it is in this queue, with this flag set".
@@ -211,7 +237,7 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
     for queue in queues:
         yield from _waiting_families(conditions, queue, queues)
     yield _same_sender_family(conditions, mentions, stages)
-    # The places in the state of the receiver, as opposed to packets in transit.
+    # The places in the state of the receiver, as opposed to packets in transit. Their functions are "all state...".
     received = [
         mention for mention in mentions if mention.owner is d and mention.symbol.name.startswith(f"all {STATE}")
     ]
@@ -224,39 +250,46 @@ def _single_message_families(
 ) -> Iterator[Family]:
     """Yield the templates that relate the stages of k.t to each other, and to the counters of k and d."""
     vectors = [*_counters(conditions, k, d), *_counters(conditions, d, k)]
-    reached = [Atom(le(t, x), text + " is at least {t}", 1.1) for x, text in vectors]
+    reached = [Atom(le(t, x), text + " is at least {t}", cost=1.1) for x, text in vectors]
     too_high = [Atom(lt(KNOWN(k, k), x), text + " is above the count of messages of {k}") for x, text in vectors]
     anomalies = [x for mention in mentions for x in _invalid_number_atoms(conditions, mention)]
-    yield Family((k, d, t), ALWAYS, [*too_high, *anomalies], 1)
-    yield Family((k, d, t), ALWAYS, [SENT, WAS_SENT, DELIVERED, HAS_ARRIVED, *stages], 2)
+    # What never happens, which stages imply or exclude each other, and where a sent message may be.
+    yield Family((k, d, t), ALWAYS, [*too_high, *anomalies], size=1)
+    yield Family((k, d, t), ALWAYS, [SENT, WAS_SENT, DELIVERED, HAS_ARRIVED, *stages], size=2)
     yield Family((k, t, d), SENT, [DELIVERED, HAS_ARRIVED, *stages, *reached])
     yield from _queue_order_families(mentions)
+    # The stages of an entry whose ticket, or other number in its key, is positive.
     for mention in mentions:
         for x, name in _wildcard_numbers(mention):
-            yield Family(
-                (k, t, d), mention.satisfying(le(smt.ONE, x), f"with {name} at least 1")._replace(cost=2), stages
-            )
-    yield Family((k, d), Atom(smt.TRUE, "{k} and {d} are any processes", 0), list(_counter_atoms(conditions)), 1)
-    yield Family((k, t, d), DELIVERED._replace(cost=2), [*stages, *reached], 4)
+            is_positive = mention.satisfying(le(smt.ONE, x), f"with {name} at least 1")
+            yield Family((k, t, d), is_positive._replace(cost=2), stages)
+    # Which messages the counters name, and what is left of a message after its delivery.
+    yield Family(
+        (k, d), Atom(smt.TRUE, "{k} and {d} are any processes", cost=0), list(_counter_atoms(conditions)), size=1
+    )
+    yield Family((k, t, d), DELIVERED._replace(cost=2), [*stages, *reached], size=4)
 
 
 def _counter_atoms(conditions: NetworkConditions) -> Iterator[Atom]:
     """Yield the atoms "the receiver's counter for k names a delivered message", and the same for the sender's."""
     for x, name in _counters(conditions, d, k):
         text = " is 0 or the number of a message of {k} that {d} has delivered"
-        yield Atom(_is_message_or_zero(x, k, d, KNOWN(d, k)), name + text, 3)
+        yield Atom(_is_message_or_zero(x, k, d, KNOWN(d, k)), name + text, cost=3)
     for x, name in _counters(conditions, k, d):
         text = " is 0 or the number of a message that {k} has sent to {d}"
-        yield Atom(_is_message_or_zero(x, k, d, KNOWN(k, k)), name + text, 3)
+        yield Atom(_is_message_or_zero(x, k, d, KNOWN(k, k)), name + text, cost=3)
 
 
 def _same_sender_family(conditions: NetworkConditions, mentions: Sequence[Mention], stages: Sequence[Atom]) -> Family:
-    """Return the template for the order within one sender: what holds of k.t once its later k.u has come so far."""
+    """Return the template for two messages k.t and k.u of one sender, with t < u.
+
+    An example is "if k.u has left for e, then k.t is delivered at d, or e is d".
+    """
     later = [atom.rename(LATER_MESSAGE) for atom in stages]
     later += [x for mention in mentions for x in _number_below_t_atoms(mention.rename(LATER_MESSAGE), d)]
     earlier = [DELIVERED, *(mention.atom for mention in mentions if mention.ahead)]
-    if conditions.is_fifo:
-        earlier.append(Atom(OLDER(k, t, k, u, d), "{k}.{t} left for {d} before {k}.{u} did", 0.7))
+    if conditions.is_fifo:  # the order in which two copies left matters only if the channel keeps it
+        earlier.append(Atom(OLDER(k, t, k, u, d), "{k}.{t} left for {d} before {k}.{u} did", cost=0.7))
     before = Atom(and_(SENT.term, SENT.rename(LATER_MESSAGE).term, lt(t, u)), SENT.text + " before {k}.{u} to {e}")
     return Family((k, t, d, u, e), before, [*earlier, equality_atom(d, e), *later])
 
@@ -270,13 +303,13 @@ PENDING = Atom(
 
 def _knowledge_family(conditions: NetworkConditions, received: Sequence[Mention]) -> Family:
     """Return the template for how another process q records that it knows of an undelivered k.t."""
-    ways_q_knows = [Atom(le(t, KNOWN(q, k)), "{q} knows of {k}.{t}", 0.5)]
+    ways_q_knows = [Atom(le(t, KNOWN(q, k)), "{q} knows of {k}.{t}", cost=0.5)]
     ways_q_knows += [Atom(le(t, x), name + " is at least {t}") for x, name in _counters(conditions, q, k)]
     successors = map(_successor_entry, received)
     ways_q_knows += [
         mention.satisfying(follows, "")._replace(text=mention.atom.text) for mention, follows in successors
     ]
-    return Family((k, t, d, q), PENDING, ways_q_knows, 2)
+    return Family((k, t, d, q), PENDING, ways_q_knows, size=2)
 
 
 def _blocker_families(queues: Sequence[Mention], received: Sequence[Mention]) -> Iterator[Family]:
@@ -289,13 +322,14 @@ def _blocker_families(queues: Sequence[Mention], received: Sequence[Mention]) ->
     blockers = [HAS_LEFT.rename(OTHER_SENDER)]
     for mention in queued_at_q:
         blockers += [*_number_below_t_atoms(mention, k), *_no_older_successor_atoms(mention, received)]
-    in_past = Atom(le(t, CLOCK(q, u, k)), "{k}.{t} is in the past of {q}.{u}", 2)
+    in_past = Atom(le(t, CLOCK(q, u, k)), "{k}.{t} is in the past of {q}.{u}", cost=2)
     # "If q received k.t before it queued q.u, as the numbers of the two entries show, then k.t precedes q.u."
     for mention, entry in product(queued_at_q, (x.rename({d: q}) for x in received)):
-        for (number, name), (place, its_name) in product(mention.fields_of_sort(INT), _wildcard_numbers(entry)):
-            prior = entry.satisfying(lt(place, number), f"with {its_name} below that entry's {name}")
+        for (number, name), (ticket, ticket_name) in product(mention.fields_of_sort(INT), _wildcard_numbers(entry)):
+            prior = entry.satisfying(lt(ticket, number), f"with {ticket_name} below that entry's {name}")
             both = mention.satisfying(prior.term, f"and {prior.text}")
-            yield Family(list(both.term.free), both, [in_past], 1)
+            yield Family(list(both.term.free), both, [in_past], size=1)
+    # "If q.u has the undelivered k.t in its past, then it has not left, or ...": the clauses that give causal order.
     follows = and_(PENDING.term, SENT.rename(OTHER_SENDER).term, in_past.term)
     context = Atom(follows, PENDING.text + " which knew of it when it sent {q}.{u} to {e}")
-    yield Family((k, t, d, q, u, e), context, [*blockers, equality_atom(k, e)], 2)
+    yield Family((k, t, d, q, u, e), context, [*blockers, equality_atom(k, e)], size=2)

@@ -1,12 +1,13 @@
 """Checks formulas for a few processes and small integers (a *scope*), by grounding them to propositional logic.
 
-A result here proves nothing. But it comes quickly and with a counterexample, so it shows houdini.py which conjuncts a
-proof needs.
+The search for an invariant (houdini.py) uses this to choose among its guesses. "No counterexample in the scope" proves
+nothing. But the answer comes quickly, with a counterexample or with the few formulas that exclude one.
 
 A quantifier becomes a conjunction or disjunction over the scope. Each term becomes a circuit with one literal per
 possible value (`Cases`): for the integers 0 and 1, `x + 1` is {1: "x is 0", 2: "x is 1"}. The circuit goes to Z3 as
-SMT-LIB text, in which g7 is variable or gate number 7, and r7 is the constraint that a free variable or a table entry
-has exactly one value.
+SMT-LIB text, in which g7 is Boolean variable or gate number 7. An *unknown* is a free variable, or a function at fixed
+arguments such as V(2). It gets one Boolean variable for each value. If the last of them is g7, then r7 is the
+constraint that exactly one of them is true.
 
 A `Term` has an operator `op`, `args`, its `free` variables, and `data`: the value of a constant, the `Symbol` of an
 applied function, or a `Binder`. A binder is the scope of `exists`, `sum` or `greatest` (the largest number that passes
@@ -42,7 +43,10 @@ _open_binder = lru_cache(maxsize=4096)(smt.open_binder)
 
 
 class SmallScope:
-    """An incremental SAT solver for one scope. The variables in `fixed` have these values; all others are free."""
+    """An incremental SAT solver for the scope with the processes 1 to `processes` and the integers `numbers`.
+
+    The variables in `fixed` have these values, and all others are free. `deadline` is a time of `time.monotonic()`.
+    """
 
     def __init__(self, processes: int, numbers: range, fixed: Mapping[Term, int], deadline: float | None) -> None:
         self.domains: dict[str, Sequence[int]] = {PROCESS: range(1, processes + 1), INT: numbers, BOOL: (False, True)}
@@ -50,16 +54,20 @@ class SmallScope:
         self._reset()
 
     def _reset(self) -> None:
+        """Start with a new solver and an empty circuit."""
         self._solver = z3.SolverFor("QF_FD", ctx=z3.Context())
         self._solver.set(max_conflicts=MAX_CONFLICTS)
         self._parser = z3.ParserContext(self._solver.ctx)
-        self._one_hot: dict[Any, list[int]] = defaultdict(list)  # by symbol, the constraints "exactly one value"
-        self._asserted: set[int] = set()  # those constraints that the solver has
-        self._lines, self._last_id = ["(define-fun g1 () Bool true)"], 1  # unparsed text; the last number used
+        # For each function or variable, the numbers of its constraints "exactly one value", such as 7 for r7.
+        self._one_hot: dict[Any, list[int]] = defaultdict(list)
+        self._asserted: set[int] = set()  # the numbers of those constraints that the solver has
+        self._lines = ["(define-fun g1 () Bool true)"]  # the text that Z3 has not parsed yet
+        self._last_id = 1  # the number of the latest variable or gate
         self._gates: dict[frozenset[int], int] = {}  # the number of each AND gate, by its inputs
-        self._free_values: dict[Any, Cases] = {}  # by (variable or function, arguments)
-        self._table_entries: dict[int, tuple[Symbol, tuple[int, ...], int]] = {}  # the literals "f(arguments) = value"
-        self._encoded: dict[Any, Cases] = {}  # by a term and the values of its variables
+        self._free_values: dict[Any, Cases] = {}  # the cases of each unknown, by (variable or function, arguments)
+        # For each literal that means "f(arguments) = value", the triple (f, arguments, value).
+        self._table_entries: dict[int, tuple[Symbol, tuple[int, ...], int]] = {}
+        self._encoded: dict[Any, Cases] = {}  # the cache of `_encode` and `_encode_at`
         self._selectors: dict[Term, z3.BoolRef] = {}  # for each asserted formula, the literal that switches it on
 
     def clear_assertions(self) -> None:
@@ -112,6 +120,7 @@ class SmallScope:
         return self._last_id
 
     def _and_gate(self, literals: Iterable[int]) -> int:
+        """Return a literal for the conjunction. A new gate is made only if no constant, input or old gate will do."""
         parts = set()
         for literal in literals:
             if literal == FALSE_LITERAL or -literal in parts:
@@ -130,25 +139,31 @@ class SmallScope:
         return -self._and_gate(-literal for literal in literals)
 
     def _encode_free(self, name: Symbol | Term, at: tuple[int, ...]) -> Cases:
-        """Encode a free variable, or a function at these arguments, one-hot: exactly one value's literal is true."""
+        """Encode an unknown: the free variable `name`, or the function `name` at the arguments `at`."""
         if (name, at) not in self._free_values:
-            found = {x: self._new_variable() for x in ((True,) if name.sort == BOOL else self.domains[name.sort])}
+            values = (True,) if name.sort == BOOL else self.domains[name.sort]  # a Boolean needs only one literal
+            literals = {value: self._new_variable() for value in values}
             if isinstance(name, Symbol):
-                self._table_entries |= {literal: (name, at, value) for value, literal in found.items()}
+                self._table_entries |= {literal: (name, at, value) for value, literal in literals.items()}
             if name.sort != BOOL:
-                clauses = [tuple(found.values()), *((-a, -b) for a, b in combinations(found.values(), 2))]
+                # At least one literal is true, and no two are.
+                clauses = [tuple(literals.values()), *((-a, -b) for a, b in combinations(literals.values(), 2))]
                 one_value = " ".join(f"(or {_format_literals(clause)})" for clause in clauses)
                 self._lines.append(f"(define-fun r{self._last_id} () Bool (and {one_value}))")
                 self._one_hot[name].append(self._last_id)
-            self._free_values[name, at] = _boolean_cases(found[True]) if name.sort == BOOL else found
+            self._free_values[name, at] = _boolean_cases(literals[True]) if name.sort == BOOL else literals
         return self._free_values[name, at]
 
     def _merge_cases(self, sort: str, options: Iterable[tuple[Iterable[int], Cases]]) -> Cases:
-        """Encode a case split. Each option is (literals that select it, its cases); exactly one option applies."""
+        """Encode a case split. Each option is (literals that select it, its cases), and exactly one option applies.
+
+        "If c then 0 else x" has the options ([c], the cases of 0) and ([-c], the cases of x). It has a value if some
+        option is selected and has that value.
+        """
         gates_by_value = defaultdict(list)
         for guard, cases in options:
             for value, literal in cases.items():
-                if value or sort != BOOL:
+                if value or sort != BOOL:  # the literal for False is the negation of that for True
                     gates_by_value[value].append(self._and_gate((*guard, literal)))
         found = {
             value: literal
@@ -165,6 +180,7 @@ class SmallScope:
         return self._encoded[key]
 
     def _encode_uncached(self, term: Term, values: dict[Term, int]) -> Cases:
+        """Do the work of `_encode`, by the term's outermost operator."""
         variables = term.data.bound if isinstance(term.data, smt.Binder) else ()
         if any(x.sort == smt.GROUP for x in (term, *variables)):
             raise Undecided("the question is about groups")
@@ -172,8 +188,10 @@ class SmallScope:
             wanted = term.op != "not"  # a negation is a conjunction of one literal: "the operand is false"
             parts = (self._encode(a, values).get(wanted, FALSE_LITERAL) for a in term.args)
             return _boolean_cases(self._or_gate(parts) if term.op == "or" else self._and_gate(parts))
-        if term.op == "const" or term is smt.PROCESS_COUNT:
-            return {len(self.domains[PROCESS]) if term is smt.PROCESS_COUNT else term.data: TRUE_LITERAL}
+        if term is smt.PROCESS_COUNT:
+            return {len(self.domains[PROCESS]): TRUE_LITERAL}
+        if term.op == "const":
+            return {term.data: TRUE_LITERAL}
         if term.op == "var":
             value = values.get(term, self.fixed.get(term))
             return self._encode_free(term, ()) if value is None else {value: TRUE_LITERAL}
@@ -182,14 +200,24 @@ class SmallScope:
             outcomes = self._encode(test, values).items()
             branches = (((when,), self._encode(yes if holds else no, values)) for holds, when in outcomes)
             return self._merge_cases(term.sort, branches)
+        return self._encode_by_arguments(term, values)
+
+    def _encode_by_arguments(self, term: Term, values: dict[Term, int]) -> Cases:
+        """Encode a function, an arithmetic operator or a binder, by a case split on the values of its arguments.
+
+        V(x) is the unknown V(1) if x is 1, the unknown V(2) if x is 2, and so on.
+        """
         args = [self._encode(a, values) for a in term.args]
-        if term.op == "exists" and any(len(a) > 1 for a in args):  # build the body once, not per argument value
+        # A split would repeat the body of an `exists` for each case. So the arguments are put into the body instead.
+        if term.op == "exists" and any(len(a) > 1 for a in args):
             bound, body = _open_binder(term)
             choices = (dict(zip(bound, x, strict=True)) for x in product(*(self.domains[x.sort] for x in bound)))
             instances = (self._encode(body, values | choice).get(True, FALSE_LITERAL) for choice in choices)
             return _boolean_cases(self._or_gate(instances))
-        # Split by the values of the arguments: under the literals that select them, the term has its value there.
-        options = [([a[x] for a, x in zip(args, at, strict=True)], self._encode_at(term, at)) for at in product(*args)]
+        options = []
+        for at in product(*args):  # one value for each argument
+            selecting = [arg[value] for arg, value in zip(args, at, strict=True)]
+            options.append((selecting, self._encode_at(term, at)))
         if len(options) == 1:
             ((_, cases),) = options
             return cases
@@ -203,29 +231,32 @@ class SmallScope:
             return self._last_true(PROCESS, ranks)
         if term.op == "apply":
             return self._encode_free(term.data, at)
-        # The cases left are arithmetic or a comparison, and then `exists`, `sum` and `greatest`.
-        if term.data is None:
+        if term.data is None:  # arithmetic or a comparison
             function: Any = OPERATORS[term.op]
             return {function(*at): TRUE_LITERAL}
         if (key := (term.op, term.data, at)) not in self._encoded:
-            params, bound, body = term.data
-            choices = product(*(self.domains[x.sort] for x in bound))
-            items = [self._encode(body, dict(zip(params + bound, at + x, strict=True))) for x in choices]
-            truths = [item.get(True, FALSE_LITERAL) for item in items]
-            if term.op == "exists":
-                self._encoded[key] = _boolean_cases(self._or_gate(truths))
-            elif term.op == "sum":
-                self._encoded[key] = reduce(self._encode_sum, items)
-            else:
-                self._encoded[key] = self._last_true(INT, dict(zip(self.domains[INT], truths, strict=True)))
+            self._encoded[key] = self._expand_binder(term, at)
         return self._encoded[key]
+
+    def _expand_binder(self, term: Term, at: tuple[int, ...]) -> Cases:
+        """Encode `exists`, `sum` or `greatest` at the arguments `at`, from its body at each value of its variables."""
+        params, bound, body = term.data
+        choices = product(*(self.domains[x.sort] for x in bound))
+        instances = [self._encode(body, dict(zip(params + bound, at + choice, strict=True))) for choice in choices]
+        if term.op == "sum":
+            return reduce(self._encode_sum, instances)
+        truths = [instance.get(True, FALSE_LITERAL) for instance in instances]
+        if term.op == "exists":
+            return _boolean_cases(self._or_gate(truths))
+        return self._last_true(INT, dict(zip(self.domains[INT], truths, strict=True)))
 
     def _encode_sum(self, a: Cases, b: Cases) -> Cases:
         return self._merge_cases(INT, (((a[x], b[y]), {x + y: TRUE_LITERAL}) for x, y in product(a, b)))
 
     def _last_true(self, sort: str, candidates: Cases) -> Cases:
-        """Encode the last of the values whose literal is true, or else the first."""
+        """Encode "the last of these values whose literal is true". If no literal is true, it is the first value."""
         tests = list(candidates.values())
+        # Value i is chosen if its test is true and all later ones are false. The first value needs no test of its own.
         is_last = ([tests[i] if i else TRUE_LITERAL, *(-later for later in tests[i + 1 :])] for i in range(len(tests)))
         return self._merge_cases(sort, zip(is_last, ({x: TRUE_LITERAL} for x in candidates), strict=True))
 

@@ -55,7 +55,10 @@ class StepEffect(NamedTuple):
 
 
 def bind_solutions(sample: Interpretation, bound: Sequence[Term], test: Term) -> Iterator[None]:
-    """Assign each solution of `test` to the `bound` variables of the interpretation, yielding after each."""
+    """Assign each solution of `test` to the `bound` variables of the interpretation, yielding after each.
+
+    So inside `for _ in bind_solutions(...)`, `sample.evaluate` sees the current solution.
+    """
     for values in compile_enumerator(tuple(bound), test, compile_term)(sample, sample.variables):
         sample.variables.update(zip(bound, values, strict=True))
         if sample.evaluate(test):
@@ -63,10 +66,11 @@ def bind_solutions(sample: Interpretation, bound: Sequence[Term], test: Term) ->
 
 
 def bind_queue_heads(handler: Handler, sample: Interpretation) -> None:
-    """Assign values to the interpretation's variables that stand for the heads of queues."""
+    """Assign to the variables of each choice (`names`) the key of the first entry of its queue (`branch`)."""
     for choice in handler.choices:
         sample.variables |= dict.fromkeys(choice.names, 1)  # any values will do if the queue is empty
         is_in_queue = smt.substitute(choice.branch.test, dict(zip(choice.branch.bound, choice.names, strict=True)))
+        # `choice.formula` says that the entry is ahead of all others. Stopping at a solution leaves it assigned.
         next(bind_solutions(sample, choice.names, smt.and_(is_in_queue, choice.formula)), None)
 
 
@@ -75,7 +79,8 @@ def allows_packet_order(
 ) -> bool:
     """Return whether some enabled move agrees with the order of these copies on each channel.
 
-    A move disagrees if its formulas say, of two copies to one destination, that the later one leaves first.
+    `packets` are those of the Python model, in its order, and `interpret_call` builds the interpretation of its call. A
+    move disagrees if its formulas say, of two copies to one destination, that the later one leaves first.
     """
     copies = (packet for packet in packets if isinstance(packet, Packet))
     inversions = [  # as arguments of OLDER
@@ -87,6 +92,7 @@ def allows_packet_order(
         return True
     sample = interpret_call()
     bind_queue_heads(handler, sample)
+    # `transmits_in_order(move)` defines OLDER for the copies of the move, in terms of OLDER's parameters (`axes`).
     return any(
         not any(sample.evaluate(transmits_in_order(move), dict(zip(OLDER.axes, at, strict=True))) for at in inversions)
         for move in handler.moves
@@ -101,7 +107,7 @@ def evaluate_steps(
 
     `samples.values` counts the values that are computed, for the report.
     """
-    p, found = sample.variables[ME], set()
+    me, found = sample.variables[ME], set()
     bind_queue_heads(handler, sample)
 
     def read(cells: list[Cell], shape: Any, path: str) -> Any:
@@ -119,13 +125,13 @@ def evaluate_steps(
         for _ in bind_solutions(sample, move.bound, move.guard):
             packets = Counter(
                 Packet(
-                    p,
+                    me,
                     sample.evaluate(packet.to),
                     message(packet.origin, packet.number),
                     read(packet.cells, protocol.control, CONTROL),
                 )
                 if packet.kind is None
-                else Signal(p, sample.evaluate(packet.to), read(packet.cells, protocol.signals[packet.kind], SIGNAL))
+                else Signal(me, sample.evaluate(packet.to), read(packet.cells, protocol.signals[packet.kind], SIGNAL))
                 for packet in move.transmissions
                 for _ in bind_solutions(sample, packet.branch.bound, packet.branch.test)
             )

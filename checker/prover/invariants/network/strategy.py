@@ -1,8 +1,9 @@
 """The proof strategies for a model with buffers, relays or signals.
 
-`NetworkStrategy` joins the parts of this package. It samples global states (sampling.py), and searches (houdini.py)
-among two kinds of candidates: meanings of single variables, as for a vector clock, and clauses about the whole system,
-such as "a message in the buffer of d has arrived at d". `DeltaStrategy` adds the candidates of delta_templates.py.
+A strategy guesses an invariant, which Z3 then proves. `NetworkStrategy` samples global states (sampling.py), and
+searches (houdini.py) among two kinds of candidates: meanings of single variables, such as "V[k] counts the known
+messages of k", and clauses about the whole system, such as "a message in the buffer of d has arrived at d".
+`DeltaStrategy` adds candidates for a model that transmits only what has changed since its previous packet.
 
 Terms:
 
@@ -10,7 +11,8 @@ Terms:
 - The *encoding* is the model translated into formulas; for a model with buffers, relays or control messages, a
   *protocol*.
 - A model has *second copies* if one message may reach a process in several packets.
-- A model has *batches* if a packet carries earlier messages, which its receiver delivers first.
+- A model has *batches* if a packet carries earlier messages, which its receiver delivers first. `protocol.traffic`
+  says whether it has either.
 - A *hint* is a candidate for the invariant that the user has written.
 - A *path* is the dotted name of a part of a stored value, such as `state.clock`.
 - The strategy inherits the `loaded` Python model, its `encoding`, and `bounds`, which says what channels and sends to
@@ -58,7 +60,11 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
     """Further fields of the state, by their dotted names, for which no candidates are generated."""
 
     def sample_runs(self) -> Samples:
-        """Sample random runs. If a loop iterates twice, switch to an encoding with one step per iteration."""
+        """Sample random runs, and compare each of their steps with the encoding.
+
+        The first encoding lets a loop over a buffer iterate at most once in a call. If a run disagrees with that, the
+        model is translated again with one step for each iteration (`protocol.loops`), and sampled anew.
+        """
         protocol = self.encoding
         if has_groups(protocol.state, protocol.control, *protocol.signals):
             what = "a set of processes is the key of an entry, and the model is not direct"
@@ -71,7 +77,7 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         except Unsupported:  # the formulas disagree with Python, perhaps because they allow only one iteration
             if protocol.loops or protocol.traffic.batches:
                 raise
-            with defer_signals():
+            with defer_signals():  # delays Ctrl-C while Z3 runs; unrelated to the model's signals
                 protocol = translate_with_loops(self.loaded.model, self.bounds.dests, traffic=protocol.traffic)
             if not protocol.loops:
                 raise
@@ -86,14 +92,15 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         with defer_signals():
             conditions = self.theory_type(protocol, self.bounds)
         skipped = list(self.skipped_paths)  # the paths of the variables whose meaning is not guessed
-        if protocol.traffic.batches:
+        if protocol.traffic.batches:  # add guesses about which earlier messages a packet carries
             hints = [*hints, *find_batch_conjuncts(protocol, samples.interpretations)]
         else:  # the causal past does not determine a buffer; clauses about the whole system describe it
             # A collection is a buffer if its keys name messages. These functions find where in the key they do.
             find_axis = find_id_axis if protocol.traffic.second_copies else partial(find_buffer_axis, protocol)
             skipped += [at for at, shape in find_collections(protocol.state) if find_axis(shape) is not None]
         if protocol.traffic.second_copies:
-            # A redundant field of an entry always equals its `definition`, by which the proof replaces it.
+            # A redundant field always equals its `definition`, by which the proof replaces it. If it is a field of a
+            # collection's entries (".entry"), it then needs no guess.
             for symbol, definition in conditions.redundant_fields.items():
                 # A field that is defined as itself, such as the entries of a clock in a dict, still needs a meaning.
                 is_eliminated = protocol.traffic.batches or definition is not symbol(*symbol.axes)
@@ -112,7 +119,10 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         return None
 
     def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
-        """Evaluate the global conjuncts in all reachable states, in breadth-first order."""
+        """Yield, for each global state reachable with `sends` sends, whether the conjuncts about the system hold.
+
+        The states of one breadth-first level are evaluated together, and share their answer.
+        """
         formulas = [
             *basic_invariants(self.encoding).values(),
             *(conjunct.formula for conjunct in conjuncts if not self.is_local(conjunct)),
@@ -132,7 +142,7 @@ class DeltaStrategy(NetworkStrategy):
     ) -> None:
         super().__init__(problem, encoding, on_progress)
         self._samples = samples
-        self.notes = {"rebuilt": delta_templates.NOTE}
+        self.notes = {"rebuilt": delta_templates.NOTE}  # a footnote to the printed invariant
 
     def sample_runs(self) -> Samples:
         """Return the samples that were taken to decide that this strategy applies."""

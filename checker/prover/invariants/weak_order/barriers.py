@@ -9,9 +9,9 @@ Terms:
 - Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
 - DEPENDS_ON is the number of the earlier event on which the current step depends.
 - An `Action` is a method of the model as formulas: a guard, and the new value of each variable (`cells`).
-- `Barriers(send, internal, at_sender, at_receiver)` is one guess. The first two are formulas, true of the events that
-  are barriers. The others say whether later messages wait for (*await*) a barrier's own message too, when they come
-  from its sender, or from a process that has delivered it.
+- `Barriers(send, internal, at_sender, at_receiver)` is one guess. The first two are formulas, true of the sends and of
+  the internal events that are barriers. The two flags concern the message m of a send that is a barrier: whether the
+  later messages of its sender wait for m too, and whether those of a process that has delivered m do.
 - ME is the process that takes the step. The `role` of an SMT function says whether it is a variable of a process
   (STATE), or metadata of a packet.
 """
@@ -58,5 +58,5 @@ def guess_barriers(algorithm: SymbolicAlgorithm) -> Iterator[Barriers]:
     internals = [smt.FALSE, smt.TRUE, *internals] if algorithm.internal else [smt.FALSE]
     if algorithm.semantic:
         for send, internal in product([smt.TRUE, *sends], internals):
-            # A barrier's own message is awaited at once by nobody, by its sender, or by its receivers too.
-            yield from (Barriers(send, internal, *own) for own in ((False, False), (True, False), (True, True)))
+            # The flags (at_sender, at_receiver). Only the receivers, without the sender, is not tried.
+            yield from (Barriers(send, internal, *flags) for flags in ((False, False), (True, False), (True, True)))

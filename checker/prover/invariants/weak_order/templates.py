@@ -4,8 +4,9 @@ An example is "D[k][d] is the count of awaited messages of k to d". Under semant
 latest message of k that the copy depends on". Templates are only guesses: base/candidates.py keeps those that hold in
 the sampled runs, and Z3 proves the ones that are used.
 
-The terms are built from the functions of trusted/theories/weak_order/axioms.py. In a pair such as (k, k_name), the
-first is a variable and the second its printed name.
+`WeakTemplates` lists the meanings of one variable, and `dependency_candidates` adds guesses about whole events. Both
+build on the SMT functions of trusted/theories/weak_order/axioms.py. In the code, `k` is an SMT variable and `k_name`
+its printed name, and likewise for d, t and u.
 
 Terms:
 
@@ -17,8 +18,9 @@ Terms:
 - A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
 - Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
   those that do.
-- `Template(term, text)` is an expression with its wording. Of a slot, `axes(sort)` maps the indices of one sort to
-  their printed names, and `processes` adds those that its holder can name, such as "the sender".
+- A slot's `axes(sort)` maps its indices of one sort to their printed names. `processes` has its process indices and the
+  processes that its holder can name, such as "the sender". `present` says at which indices it exists.
+- `Template(term, text)` is an expression with its wording, and `Conjunct(holder, formula, text)` a whole guess.
 - A *view* is what a process knows (STATE_VIEW), or what a copy's sender knew (COPY_VIEW). `events(k)` counts the events
   of k in it. For its whole `past` and for its `awaited` part, `known(k)` counts the messages of k, and `seen(k, d)` is
   the latest that d is known to have delivered. A message is *outstanding* at d until it is known to be delivered there,
@@ -58,29 +60,29 @@ from ..base.templates import Template
 from .barriers import find_predicates
 
 OWNERS = {STATE: ME, CONTROL: SENDER}
+"""The process whose knowledge a slot may describe: the one that stores it, or that has sent the copy."""
 # Terms in the texts of the templates, which the report explains in footnotes.
 AWAITED = "awaited"
 OUTSTANDING = "outstanding"
 
 
 class WeakTemplates:
-    """The templates for one slot, simplest first. `owner` is the process that stores the slot or sent the copy.
-
-    `views` and `pasts` map the adjective printed for a message (known, earlier, awaited) to the knowledge meant.
-    """
+    """The templates for one slot, simplest first. `semantic` says whether the model has semantic order."""
 
     def __init__(self, slot: Slot, plan: Plan, semantic: bool) -> None:
         self.slot = slot
         self.plan = plan
         self.semantic = semantic
         self.view, self.owner = VIEWS[slot.holder], OWNERS[slot.holder]
+        # The views by the adjective that is printed for their messages. A copy may also count its own message.
         self.views = {"known": STATE_VIEW}
         if slot.holder == CONTROL:
             self.views = {"earlier": COPY_VIEW, "earlier or present": COPY_VIEW.after_send(SENDER)}
-        self.has_barriers = plan.barriers != Barriers()
+        self.has_barriers = plan.barriers != Barriers()  # the default is that no event is one
+        # The sets of messages that the slot may count, by adjective too: the past of each view, and the awaited part.
         self.pasts: dict[str, weak.PastCounters] = {word: view.past for word, view in self.views.items()}
         self.pasts |= {AWAITED: self.view.awaited} if self.has_barriers else {}
-        self.process_pairs = list(permutations(slot.processes.items(), 2))
+        self.process_pairs = list(permutations(slot.processes.items(), 2))  # each is ((k, k_name), (d, d_name))
 
     def __iter__(self) -> Iterator[Template]:
         if self.slot.symbol.sort == PROCESS:
@@ -88,7 +90,10 @@ class WeakTemplates:
         return self._boolean_templates() if self.slot.symbol.sort == BOOL else self._integer_templates()
 
     def _dependent_events(self) -> Iterator[tuple[Term, str]]:
-        """Yield the owner's events that the slot may refer to, each with a phrase for its dependencies."""
+        """Yield (number, phrase) for each event of the owner whose dependencies the slot may record.
+
+        That is an integer index of the slot, the event on which a copy depends, or the copy's own send.
+        """
         if self.semantic:
             yield from ((u, f"event {u_name} sends or depends on") for u, u_name in self.slot.axes(INT).items())
         if self.semantic and self.slot.holder == CONTROL:
@@ -96,7 +101,8 @@ class WeakTemplates:
             yield smt.plus(COPY_VIEW.events(SENDER), 1), "the copy carries or depends on"
 
     def _depends(self, u: Term, k: Term, t: Term) -> Term:
-        """Return the formula "the owner's event u sends or depends on k.t". An event in the slot must have happened."""
+        """Return the formula "the owner's event u sends or depends on k.t"."""
+        # An index of the slot ranges over all integers, and so also over events that are still to come.
         happened = le(u, self.view.events(self.owner)) if u.op == "var" else smt.TRUE
         return and_(happened, DEPENDS(self.owner, u, k, t))
 
@@ -112,66 +118,67 @@ class WeakTemplates:
 
     def _integer_templates(self) -> Iterator[Template]:
         """Yield the terms that a stored integer may equal: counts of messages, and numbers of latest messages."""
-        seen = self.view.past.seen
         yield Template(smt.ZERO, "0")
         if self.plan.in_order and self.slot.holder == STATE:
             for k, k_name in self.slot.axes(PROCESS).items():
-                yield from _prefix_templates(seen(k, ME), k, ME, f"of {k_name} delivered here")
+                yield from _prefix_templates(self.view.past.seen(k, ME), k, ME, f"of {k_name} delivered here")
         yield from self._count_templates()
         for (k, k_name), (d, d_name) in self.process_pairs:
-            for word, past in self.pasts.items():
-                yield from _prefix_templates(past.known(k), k, d, f"of {k_name} to {d_name}", f"{word} ")
-            if self.plan.in_order:
-                up_to = (
-                    f"up to the last message of {k_name} that {self.slot.processes[self.owner]} has sent or delivered"
-                )
-                yield from _prefix_templates(seen(k, d), k, d, f"of {k_name} known to be delivered at {d_name}")
-                yield from _prefix_templates(seen(k, self.owner), k, d, f"of {k_name} to {d_name}, {up_to}")
-            if self.has_barriers:
-                for word, view in self.views.items():
-                    rest = smt.arithmetic(
-                        "-", COUNT_TO(k, view.past.known(k), d), COUNT_TO(k, view.awaited.known(k), d)
-                    )
-                    yield Template(rest, f"the count of {word} messages of {k_name} to {d_name} that are not {AWAITED}")
-            for u, text in self._dependent_events():
-                yield Template(
-                    HIGHEST_TO(self.owner, u, k, d), f"the latest message of {k_name} to {d_name} that {text}"
-                )
-            yield Template(
-                seen(k, d), f"the latest message of {k_name} that {d_name} is known to have sent or delivered"
-            )
+            yield from self._channel_templates(k, d, k_name, d_name)
         for (u, text), (k, k_name) in product(self._dependent_events(), self.slot.processes.items()):
             yield Template(HIGHEST(self.owner, u, k), f"the latest message of {k_name} that {text}")
 
+    def _channel_templates(self, k: Term, d: Term, k_name: str, d_name: str) -> Iterator[Template]:
+        """Yield the integers that describe the messages from k to d, as an item M[k][d] of a matrix may."""
+        seen, from_k_to_d = self.view.past.seen, f"of {k_name} to {d_name}"
+        for word, past in self.pasts.items():
+            yield from _prefix_templates(past.known(k), k, d, from_k_to_d, f"{word} ")
+        if self.plan.in_order:  # then the latest delivered message tells which others are delivered
+            up_to = f"up to the last message of {k_name} that {self.slot.processes[self.owner]} has sent or delivered"
+            yield from _prefix_templates(seen(k, d), k, d, f"of {k_name} known to be delivered at {d_name}")
+            yield from _prefix_templates(seen(k, self.owner), k, d, f"{from_k_to_d}, {up_to}")
+        if self.has_barriers:
+            for word, view in self.views.items():
+                rest = smt.arithmetic("-", COUNT_TO(k, view.past.known(k), d), COUNT_TO(k, view.awaited.known(k), d))
+                yield Template(rest, f"the count of {word} messages {from_k_to_d} that are not {AWAITED}")
+        for u, text in self._dependent_events():
+            yield Template(HIGHEST_TO(self.owner, u, k, d), f"the latest message {from_k_to_d} that {text}")
+        yield Template(seen(k, d), f"the latest message of {k_name} that {d_name} is known to have sent or delivered")
+
     def _boolean_templates(self) -> Iterator[Template]:
-        """Yield the formulas that a flag or a set membership may stand for."""
-        slot = self.slot
+        """Yield the formulas that a flag may stand for, or a membership such as "LOG has (k, t)"."""
         yield Template(smt.FALSE, "never")
         yield Template(smt.TRUE, "always")
-        if self.has_barriers and slot.holder == CONTROL:
+        if self.has_barriers and self.slot.holder == CONTROL:
             yield Template(IS_BARRIER, "the send is a barrier")
-        # An integer index t may be a count.
+        yield from self._counting_index_templates()
+        for (t, t_name), (k, k_name) in product(self.slot.axes(INT).items(), self.slot.axes(PROCESS).items()):
+            yield from self._message_templates(k, t, f"{k_name}.{t_name}")
+
+    def _counting_index_templates(self) -> Iterator[Template]:
+        """Yield formulas that compare an integer index t with a count, as for a set of all numbers up to it."""
+        slot = self.slot
         for (t, t_name), (term, text, _) in product(slot.axes(INT).items(), self._count_templates()):
             yield Template(within(t, term), f"{t_name} is from 1 to {text}")
             yield Template(and_(le(smt.ZERO, t), le(t, term)), f"{t_name} is from 0 to {text}")
             yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{t_name} is {text}, and not 0")
+        # A set of triples (k, d, t) may be a sparse matrix, in which t is any of the integer templates.
         for (t, t_name), (term, text, _) in product(slot.axes(INT).items(), self._integer_templates()):
             if len(slot.axes(PROCESS)) > 1 and slot.present is smt.TRUE:
                 yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{t_name} is {text}, and not 0")
-        # Or, together with a process index k, it may name the message k.t.
-        for (t, t_name), (k, k_name) in product(slot.axes(INT).items(), slot.axes(PROCESS).items()):
-            message_name, any_process = f"{k_name}.{t_name}", smt.fresh(PROCESS)
-            yield from (
-                Template(self._depends(u, k, t), f"{x} {message_name}")
-                for u, x in self._dependent_events()
-                if u is not t
-            )
-            for d, d_name in slot.processes.items():
-                if d is not k:
-                    yield from self._destination_templates(k, t, d, message_name, d_name)
-            if len(slot.axes(PROCESS)) < 2:
-                for term, text, _ in self._destination_templates(k, t, any_process, message_name, "some process"):
-                    yield Template(smt.exists([any_process], term), text)
+
+    def _message_templates(self, k: Term, t: Term, message_name: str) -> Iterator[Template]:
+        """Yield formulas that take the indices k and t of the slot for the message k.t."""
+        any_process = smt.fresh(PROCESS)
+        for u, text in self._dependent_events():
+            if u is not t:
+                yield Template(self._depends(u, k, t), f"{text} {message_name}")
+        for d, d_name in self.slot.processes.items():
+            if d is not k:
+                yield from self._destination_templates(k, t, d, message_name, d_name)
+        if len(self.slot.axes(PROCESS)) < 2:  # no index is left to name a destination
+            for term, text, _ in self._destination_templates(k, t, any_process, message_name, "some process"):
+                yield Template(smt.exists([any_process], term), text)
 
     def _destination_templates(self, k: Term, t: Term, d: Term, message_name: str, d_name: str) -> Iterator[Template]:
         """Yield statements about the message k.t and the process d, with their printed names."""
@@ -210,8 +217,12 @@ def dependency_candidates(
     u, k = smt.fresh(INT), smt.fresh(PROCESS)
 
     def only_awaited(holder: str, indices: Sequence[Term], q: Term, test: Term, text: str) -> list[Conjunct]:
-        """Return "each event u of q that passes the test depends only on awaited messages", and a weaker form."""
+        """Return "each event u of q that passes the test depends only on awaited messages", and a weaker form.
+
+        `indices` are further variables to quantify over, and `text` is the start of the wording.
+        """
         view = VIEWS[holder]
+        # A vector on a copy may cover the copy's own send, whose message the receiver awaits if that is a barrier.
         if holder == CONTROL and indices and barriers.at_receiver:
             view = view.after_send(SENDER).after_barrier(IS_BARRIER)
         is_awaited = le(HIGHEST(q, u, k), view.awaited.known(k))
@@ -225,12 +236,15 @@ def dependency_candidates(
         return
     yield [Conjunct(CONTROL, IS_BARRIER, "the send is a barrier")]
     yield only_awaited(CONTROL, (), SENDER, eq(u, COPY_DEPENDS_ON), "the send depends")
+    # A vector may mark, for each process q, the event up to which all dependencies are awaited.
     for slot in slots:
         if slot.symbol.sort == INT and slot.symbol.takes == (PROCESS,):
             (q,) = slot.symbol.axes
             yield only_awaited(slot.holder, [q], q, le(u, slot.value), f"each event of k up to {slot.text} depends")
+    # The model may make a send a barrier whenever it would otherwise depend on a message that is not awaited.
     is_no_barrier = and_(le(u, STATE_VIEW.events(ME)), smt.not_(smt.substitute(barriers.send, {DEPENDS_ON: u})))
     yield only_awaited(STATE, (), ME, is_no_barrier, "a send that is no barrier would depend")
+    # A receiver that awaits a barrier's message must recognise it, by one of its code's tests of the metadata.
     if barriers.at_receiver:
         for test in find_predicates(algorithm.receive, CONTROL, [SENDER]):
             names = " and ".join(sorted(symbol.name for symbol in test.symbols))

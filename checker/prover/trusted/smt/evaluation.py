@@ -13,7 +13,9 @@ equation gives d, and the true rows of the table of LOG give k and t. `_plan_sea
 A `Term` has an operator `op`, `args`, its `free` variables, and `data`: the value of a constant, the `Symbol` of an
 applied function, or a `Binder`. A binder is the scope of `exists`, `sum`, `greatest` (the largest number that passes a
 test) or `group` (the set of processes that do). Its `body` mentions its `bound` variables, and `params` that stand for
-the term's arguments. Concretely, a process is a number from 1, and a group is a bit mask.
+the term's arguments: with the argument 2 for the parameter p, the body V(k) = p means V(k) = 2. Concretely, a process
+is a number from 1, and a group is a bit mask. MEMBER(group, p) tests a bit, and PROCESS_OF turns an integer into a
+process.
 """
 
 from __future__ import annotations
@@ -56,47 +58,60 @@ def compile_enumerator(
 def _plan_search(
     unknown: frozenset[Term], wanted: tuple[Term, ...], test: Term, compiler: Callable[[Term], Any]
 ) -> Finder:
-    """Build a finder of values for the `wanted` variables that may satisfy the test. It uses the first that applies: an
-    equation, a function's table, a nested quantifier (whose variables join the `unknown` ones), the cases of a
-    disjunction, or else all combinations."""
+    """Build a finder of values for the `wanted` variables that may satisfy the test.
+
+    `unknown` has the variables without a value so far. Each call takes the first of five ways that applies, and plans
+    the rest by recursion. The finder may yield too much, since its caller evaluates the test again.
+    """
     unset = [x for x in wanted if x in unknown]
+    # The conjuncts of the test that can still narrow the search; none once all wanted variables have values.
     parts = [part for part in smt.conjuncts(test) if not unknown.isdisjoint(part.free)] if unset else []
 
     def plan_rest(known: Iterable[Term]) -> Finder:
+        """Plan the search that remains once these variables have values."""
         return _plan_search(unknown.difference(known), wanted, test, compiler)
 
     def plan_replacing(part: Term, other: Term, more: Iterable[Term] = ()) -> Finder:
+        """Plan the search with `other` in place of the conjunct `part`, and with `more` unknown variables."""
         replaced = smt.and_(other, *(x for x in parts if x is not part))
         return _plan_search(unknown.union(more), wanted, replaced, compiler)
 
+    # 1. An equation x = value, in either direction, whose other side is known.
     for x, value in (sides for part in parts if part.op == "=" for sides in (part.args, part.args[::-1])):
         if x in unknown and unknown.isdisjoint(value.free):
             return _by_equation(x, compiler(value), plan_rest([x]))
+    # 2. A predicate with an unknown argument: only the true rows of its table can satisfy it.
     for part in parts:
         if part.op == "apply" and part.data != MEMBER and not unknown.isdisjoint(part.args):  # MEMBER has no table
             return _by_table(part, unknown, plan_rest(part.args))
+    # 3. A nested `exists`: search its variables too, to reach the equations and predicates in its body.
     for part in parts:
         if part.op == "exists":
             more, body = smt.open_binder(part)
             return plan_replacing(part, body, more)
+    # 4. A disjunction: search each of its cases.
     if disjunction := next((part for part in parts if part.op == "or"), None):
         parts = [x for x in parts if x.op != "or"]  # splitting the others too would multiply the cases
         return _by_cases([plan_replacing(disjunction, case) for case in disjunction.args])
+    # 5. All combinations. If no variable is unset, the only one is the assignment itself.
     return lambda interp, values: (
         values | dict(zip(unset, at, strict=True)) for at in product(*(interp.domains[x.sort] for x in unset))
     )
 
 
 def _by_equation(x: Term, value: Any, rest: Finder) -> Finder:
+    """Build a finder that assigns the compiled term `value` to x, and continues with `rest`."""
     return lambda interpretation, values: rest(interpretation, {**values, x: value(interpretation, values)})
 
 
 def _by_cases(cases: list[Finder]) -> Finder:
+    """Build a finder that yields what any of the cases finds."""
     return lambda interpretation, values: (found for case in cases for found in case(interpretation, values))
 
 
 def _by_table(atom: Term, unknown: frozenset[Term], rest: Finder) -> Finder:
     """Build a finder that takes values for the unknown arguments of `atom` from the true rows of its table."""
+    # By position, the arguments that a row gives values to, and the variables whose values it must agree with.
     to_assign = [(i, x) for i, x in enumerate(atom.args) if x in unknown]
     to_match = [(i, x) for i, x in enumerate(atom.args) if x.op == "var" and x not in unknown]
 
@@ -116,6 +131,7 @@ OPERATORS = {
     "max": max, "min": min, "=": operator.eq, "<=": operator.le,
 }  # fmt: skip
 _FOLDS: dict[str, Any] = {"exists": any, "sum": sum, "group": to_bitmask, "greatest": partial(max, default=0)}
+"""For each kind of binder, the function that combines its items into its value."""
 _EMPTY: dict[tuple[int, ...], int] = {}
 
 
@@ -152,6 +168,7 @@ def holds_in_all(formula: Term, interpretations: Iterable[Interpretation]) -> bo
 
 
 Compiled = Callable[[Interpretation, dict[Term, int]], Any]
+"""A term as a function of an interpretation and of the values of its variables."""
 
 
 @lru_cache(maxsize=50_000)
@@ -193,6 +210,7 @@ def compile_term(term: Term) -> Compiled:
 
 
 def _compile_connective(op: str, parts: list[Compiled]) -> Compiled:
+    """Compile `and` or `or` as a chain of binary operators, which stops at the first operand that decides it."""
     if len(parts) == 1:
         return parts[0]
     a, b = parts[0], _compile_connective(op, parts[1:])
@@ -204,7 +222,11 @@ def _compile_connective(op: str, parts: list[Compiled]) -> Compiled:
 
 
 def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
-    """Compile a quantifier, sum, set or maximum: fold an item over the assignments that satisfy a test."""
+    """Compile a quantifier, sum, set or maximum, whose arguments are compiled in `parts`.
+
+    Each is evaluated like the Python `fold(item for variables if test)`. "The sum of V(k) over all k" has the fold
+    `sum`, the item V(k) and the test true. A maximum may chain several such ranges, one for each case of its body.
+    """
     op, binder = term.op, term.data
     ranges: Iterable[tuple[tuple[Term, ...], Term, Term]]  # each is (variables, test, item)
     if op == "greatest":
@@ -219,8 +241,10 @@ def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
         cases.append(((*binder.params, *bound), choices, compile_term(test), compile_term(item)))
 
     def matching_items(interp: Interpretation, args: tuple[int, ...]) -> Iterator[int]:
+        """Yield the items to fold, given the values `args` of the binder's parameters."""
         for names, choices, test, item in cases:
-            for choice in choices(interp, dict(zip(names, args, strict=False))):
+            parameters = dict(zip(names, args, strict=False))  # they come first in `names`
+            for choice in choices(interp, parameters):
                 assignment = dict(zip(names, args + choice))  # noqa: B905 (the innermost loop)
                 if test(interp, assignment):
                     yield item(interp, assignment)

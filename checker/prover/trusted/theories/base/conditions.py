@@ -23,6 +23,8 @@ Terms:
   axioms.
 - Delivery says that each message is delivered in the end, and NoNeedlessDelay that none waits longer than it must.
 - The *load* says whom a message may address. For broadcasts, `specialise` simplifies a formula.
+- DELIVERABLE says that causal order allows ME to deliver the copy. If not, some message that ME lacks is the
+  `last_missing(k, t)`. IN_FIFO_ORDER says that ME has delivered the earlier messages from the copy's sender.
 """
 
 from __future__ import annotations
@@ -52,8 +54,8 @@ class DirectConditions(Theory):
         super().__init__(bounds)
         self.algorithm, receive = algorithm, algorithm.receive
         # On the channel `fifo-delivery`, a packet is offered only after the earlier ones of its sender are delivered.
-        # The guard of `receive` must be false while some k.t is missing (safety), and true once none is (liveness).
         fifo = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
+        # The guard of `receive` must be false while some k.t is missing (safety), and true once none is (liveness).
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         too_early = (*fifo, axioms.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t))
         accepts_if_deliverable = [at_step(receive, (axioms.DELIVERABLE,), receive.guard, WAITS_NO_LONGER)]
@@ -78,7 +80,10 @@ class DirectConditions(Theory):
         return super().covers(problem) and has_direct_runs(problem) and not problem.calls.model.semantic
 
     def liveness_conditions(self, name: str, bounds: Bounds) -> list[Condition] | None:
-        """Return those of Delivery if sends are atomic: all copies are then on their way, whoever crashes."""
+        """Return the conditions of Delivery under crashes; None if a crash may cut off some copies of a send.
+
+        Otherwise all copies are on their way whoever crashes, and so the usual conditions suffice.
+        """
         return None if bounds.cuts_sends else self.goals["Delivery"]
 
     def _preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
@@ -86,6 +91,7 @@ class DirectConditions(Theory):
         start = self.algorithm.start
         send = self.algorithm.send
         receive = self.algorithm.receive
+        # `expand` replaces each variable of the conjunct by its value after the step.
         if conjunct.holder == CONTROL:
             goal = smt.expand(smt.substitute(conjunct.formula, {SENDER: ME}), _post_state(send, self.pasts))
             return [at_step(send, (send.guard, DEST(ME, NUMBER, TO)), goal, conjunct.text)]
@@ -97,7 +103,7 @@ class DirectConditions(Theory):
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
-        invariant = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
+        invariant = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]  # ME receives the copy
         symbols = smt.and_(*invariant).symbols.union(condition.goal.symbols, *(a.symbols for a in condition.assumed))
         hypotheses = [*self.relevant_axioms(condition, symbols | {axioms.LATEST}), *condition.assumed]
         specialise = self.specialise
@@ -116,9 +122,10 @@ def instantiation_hints(symbols: frozenset[smt.Symbol], k: Term, t: Term) -> Ite
     nothing, but makes S(k, t) occur.
     """
     for symbol in sorted(symbols):
-        # A function may be indexed by messages if it takes exactly one number, or one *group*: the set of a message's
-        # sender and destinations. Within a group, an algorithm may identify a message by its `count` instead of by t.
+        # Only a function that may be indexed by messages: it takes exactly one number, or exactly one *group*, which is
+        # the set of a message's sender and destinations.
         if 1 in map(symbol.takes.count, (smt.INT, smt.GROUP)) and smt.BOOL not in symbol.takes:
+            # Within a group, an algorithm may number a message by the count of its sender's messages to that group.
             count = axioms.COUNT_IN(k, axioms.COPY_PAST.known(k), message_group(k, t))
             numbers = (t, count) if smt.GROUP in symbol.takes else (t,)
             options = {smt.INT: numbers, smt.PROCESS: (k, ME), smt.GROUP: (message_group(k, t),)}
@@ -132,6 +139,7 @@ def at_step(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) ->
 
 
 def _post_state(action: Action, past_after: dict[str, axioms.SymbolicPast]) -> dict[smt.Symbol, Term]:
-    """Define the state and its past after the step, and any copy sent with its past, in terms of the pre-state."""
+    """Return the value of each SMT function after the step, as a term over the functions before it."""
+    # ME has a new causal past, and a copy that the step sends has the old one.
     pasts = axioms.define_past(STATE, past_after[action.name]) | axioms.define_past(CONTROL, axioms.STATE_PAST)
     return pasts | {cell.symbol: cell.value for cell in action.cells}

@@ -20,7 +20,8 @@ Terms:
 - CLOCK(k, t, q) is the vector clock of message t of k: how many messages of q precede it.
 - `CallCondition(handler, assumed, goal, text)` asks Z3 to derive `goal` from `assumed` at any call of the method. A
   `StepCondition` does so for one `Transition`: a move that is taken. The `text` is shown to the user.
-- DEST(k, t, d) says that k.t is addressed to d, and `within(t, n)` that 1 <= t <= n.
+- DEST(k, t, d) says that k.t is addressed to d, `delivered(k, t, d)` that d had delivered it before the step, and
+  `within(t, n)` that 1 <= t <= n.
 - The deliveries of a move are branches whose `item.items` is (sender, number). `freshen` gives a branch new bound
   variables, so that two instances of it can occur in one formula.
 """
@@ -47,7 +48,7 @@ IN_ORDER = "receive delivers the messages of one packet in causal order"
 
 
 def _deliveries_of(move: Move, sender: Term, number: Term) -> list[sym.Branch]:
-    """Return the ways in which the move delivers this message."""
+    """Return the move's deliveries, each with its test narrowed to "and the item is the message sender.number"."""
     fresh = (delivery.freshen() for delivery in move.deliveries)
     return [one._replace(test=and_(one.test, smt.all_equal(one.item.items, (sender, number)))) for one in fresh]
 
@@ -60,6 +61,7 @@ def integrity_conditions(receive: Handler, move: Move) -> Iterator[CallCondition
         yield CallCondition(receive, given, and_(DEST(k, t, ME), not_(delivered(k, t, ME))), IS_MISSING)
         is_carried = or_(smt.all_equal((k, t, ME), THIS_COPY), within(t, CLOCK(SENDER, NUMBER, k)))
         yield CallCondition(receive, given, and_(is_carried, delivers_this(move)), IS_CARRIED)
+    # The fresh variables stand for any message. At most one of the deliveries may be of it.
     twice = sym.has_several(_deliveries_of(move, smt.fresh(PROCESS), smt.fresh(INT)))
     yield CallCondition(receive, [move.guard], not_(twice), ONLY_ONCE)
 
@@ -70,10 +72,12 @@ def order_conditions(step: Transition) -> Iterator[StepCondition]:
     is_missing = [DEST(k, t, ME), within(t, CLOCK(SENDER, NUMBER, k)), not_(delivered(k, t, ME))]
     is_in_batch = or_(*(exists(one.bound, one.test) for one in _deliveries_of(step.move, k, t)))
     yield StepCondition(step, is_missing, is_in_batch, IS_COMPLETE)
-    # The deliveries are a sequence of branches, each a single message or a part of a queue.
+    # If one delivered message (`cause`) causally precedes another (`effect`), it must come first. The deliveries are a
+    # sequence of branches, each a single message or a part of a queue. Within one branch, the queue's order decides.
     for (i, cause), (j, effect) in product(enumerate(step.move.deliveries), repeat=2):
         cause, effect = cause.freshen(), effect.freshen()
         comes_first = cause.is_ahead_of(effect) if i == j else smt.constant(i < j)
         sender, number = cause.item.items
         given = [cause.test, effect.test, within(number, CLOCK(*effect.item.items, sender))]
+        # If the model delivers in no known order, as from a set, then no such two messages may exist.
         yield StepCondition(step, given, comes_first if sym.is_ordered(step.move.delivered) else smt.FALSE, IN_ORDER)

@@ -54,7 +54,7 @@ DOWN = Symbol("down", (PROCESS,), BOOL)
 
 
 def generate_conditions(protocol: SymbolicProtocol, name: str, bounds: Bounds) -> Iterator[CallCondition]:
-    """Yield the conditions of Delivery or Agreement (`name`), apart from those about loops."""
+    """Yield the conditions of Delivery or Agreement (`name`). loop_conditions.py adds those about the model's loops."""
     receive = protocol.handler("receive")
     internal = protocol.handler("internal")
     # Point 1 of the argument above.
@@ -64,22 +64,25 @@ def generate_conditions(protocol: SymbolicProtocol, name: str, bounds: Bounds) -
             if handler.name == SIGNAL:
                 yield CallCondition(handler, [], handler.enabled, "a signal never waits")
     yield CallCondition(receive, [DELIVERABLE], receive.enabled, NEXT_MESSAGE + "is received", has_copy=True)
-    # Point 2. Fairness gives `arrives`, from which Z3 must derive that the message which ME lacks has arrived.
+    # Point 2. Fairness gives `arrives`: a packet that is never cut off reaches a live destination. By point 1 that may
+    # be assumed of THIS_COPY, so Z3 must show that THIS_COPY has such a packet.
     arrives = implies(and_(is_never_cut(protocol, bounds), not_(DOWN(d))), ARRIVED(k, t, d))
-    if is_valid(receive.enabled):  # then the same goes for every packet, which helps if a relay needs several hops
+    if is_valid(receive.enabled):  # no packet is ever refused, so assume it of all; a relay may need several hops
         arrives = forall([k, t, d], arrives)
     is_lacking = [network.sent(*THIS_COPY), not_(network.delivered(*THIS_COPY)), DELIVERABLE, not_(DOWN(ME))]
     given = [*is_lacking, is_owed(name, bounds), smt.substitute(arrives, dict(zip((k, t, d), THIS_COPY, strict=True)))]
-    if not bounds.crashes:
+    if not bounds.crashes:  # then nobody is down
         given = [smt.expand(formula, {DOWN: smt.FALSE}) for formula in given]
     the_end = Handler("the end of a run", None, receive.location)  # no method is called; ME is any process
     yield CallCondition(the_end, given, ARRIVED(*THIS_COPY), NEXT_MESSAGE + "reaches each destination that stays up")
     # Point 3. If loops empty the buffer, loop_conditions.py has the conditions instead.
     if not delivers_by_loops(protocol):
+        # An `internal` that never delivers cannot empty the buffer: the first condition is then "nothing is held".
         moves = internal.moves if any(move.deliveries for move in internal.moves) else []
         text = NEXT_MESSAGE + "leaves the receiver's buffer"
         can_step = internal.enabled if moves else smt.FALSE
         yield CallCondition(internal, [DELIVERABLE, HELD], can_step, text, has_copy=True)
+        # There are finitely many internal steps, because each moves one of finitely many messages on.
         for move in moves:
             text = "each internal step transmits or delivers a message"
             yield CallCondition(internal, [move.guard], network.moves_message(protocol, move), text)
@@ -94,14 +97,15 @@ def is_never_cut(protocol: SymbolicProtocol, bounds: Bounds) -> Term:
         return TRANSMITTED(k, t, d)
     if protocol.traffic.second_copies:
         return exists([r], or_(and_(LEFT(k, t, d, r), not_(DOWN(r))), LEFT_EARLIER(k, t, d, r)))
+    # The only packet is safe if the process that it left from stays up. Without relays, that is the sender k.
     return and_(TRANSMITTED(k, t, d), not_(DOWN(TRANSMITTER(k, t, d) if protocol.relays else k)))
 
 
 def is_owed(name: str, bounds: Bounds) -> Term:
     """Return the formula "the property may demand that THIS_COPY, which was sent, is delivered".
 
-    Without partial sends that is every message. With them, Delivery is about the causal pasts of live processes.
-    Agreement is about delivered messages. They, and their pasts, are known to some process besides their sender.
+    Without partial sends, every message is owed. With them, Delivery owes the messages in the causal past of a live
+    process. Agreement owes the delivered messages and their pasts, which some process besides their sender knows of.
     """
     if not bounds.cuts_sends:
         return smt.TRUE

@@ -7,15 +7,16 @@ knowledge, and DEPENDS records the dependencies. `weak_axioms` returns what Z3 m
 says how the step changes the views.
 
 Some algorithms approximate the dependencies: at certain sends or internal events, the *barriers*, they make later
-messages wait for everything known so far. The messages in the past of a known barrier are *awaited*. The prover guesses
-which events are barriers. The axioms hold for any choice, as tests/prover/test_weak_order_axioms.py checks.
+messages wait for everything known so far. The messages in the past of a known barrier are *awaited*. If a process sends
+m1, passes a barrier, and sends m2 and m3, then m1 is awaited and m2 is merely known. The prover guesses which events
+are barriers. The axioms hold for any choice, as tests/prover/test_weak_order_axioms.py checks.
 
 Terms:
 
 - k.t is message number t of process k.
 - ME is the process that takes the step.
 - A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
-- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- The *holder* of a view is the process ME (STATE), or the copy (CONTROL).
 - Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
   those that do.
 - DEPENDS_ON is the number of the earlier event on which the current step depends.
@@ -23,6 +24,8 @@ Terms:
 - The *events* of a process are its sends, deliveries and internal steps, numbered from 1. In the formulas, (q, u) is
   mostly event u of process q.
 - The *load* says whom a message may address: unicast, multicast or broadcast.
+- A `Symbol` is an uninterpreted function, and its `axes` are its formal parameters. A dict from symbols to terms
+  *defines* each in terms of its axes. `within(u, n)` says that 1 <= u <= n.
 """
 
 from __future__ import annotations
@@ -63,12 +66,13 @@ HIGHEST = Symbol("highest", (PROCESS, INT, PROCESS), INT)
 HIGHEST_TO = Symbol("highest to", (PROCESS, INT, PROCESS, PROCESS), INT)
 """highest to(q, u, k, d): the same among the messages to d."""
 SEEN_BEFORE = Symbol("seen before", (PROCESS, INT, PROCESS, PROCESS), INT)
+"""seen before(q, u, k, d): the latest message of k that d had sent or delivered in the past of the message q.u."""
 DELIVERED_BEFORE = Symbol("delivered before", (PROCESS, INT, PROCESS, INT, PROCESS), BOOL)
-"""`seen` and `delivered` of the past of a send; the first two arguments are its message."""
+"""delivered before(q, u, k, t, d): the delivery of k.t at d is in the past of the message q.u."""
 TIMELESS_SYMBOLS = (DEPENDS, HIGHEST, HIGHEST_TO, SEEN_BEFORE, DELIVERED_BEFORE)
 """These functions describe the run as a whole, so no step changes them."""
 COPY_DEPENDS_ON = Symbol("the copy depends on", (), INT)()
-"""The `depends_on` of the copy's send."""
+"""The number of the sender's event on which the copy's send depends, or 0."""
 IS_BARRIER = Symbol("the copy is a barrier", (), BOOL)()
 """Whether the copy's send is a barrier."""
 
@@ -83,7 +87,11 @@ class Barriers(NamedTuple):
 
 
 class PastCounters(NamedTuple):
-    """A causal past, or its awaited part. Each field is the number of a message of k, or 0."""
+    """A causal past, or its awaited part. Each field is a function that gives the number of a message of k, or 0.
+
+    If k has sent k.1 and k.2 to d, and has not heard from d, its past has known(k) = 2 and seen(k, d) = 0. It also has
+    covered(k, d) = 1: k.2 waits for k.1 at d, so a message that waits for k.2 need not mention k.1.
+    """
 
     known: Function
     """known(k): the latest message in this part."""
@@ -142,14 +150,15 @@ class View(NamedTuple):
             return ite(eq(k, sender), known(k), self.awaited.known(k))
 
         past = PastCounters(
-            lambda k: ite(eq(k, sender), NUMBER, known(k)),
-            lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), NUMBER, seen(k, d)),
-            lambda k, d: ite(DEST(sender, NUMBER, d), maximum(covered(k, d), waits_for(k)), covered(k, d)),
+            known=lambda k: ite(eq(k, sender), NUMBER, known(k)),
+            seen=lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), NUMBER, seen(k, d)),
+            covered=lambda k, d: ite(DEST(sender, NUMBER, d), maximum(covered(k, d), waits_for(k)), covered(k, d)),
         )
         return self._replace(past=past).after_event(sender)
 
     def after_delivery(self, sent: View) -> View:
         """Return the view after ME has delivered the copy; `sent` is the view just after its send."""
+        # ME learns all that the sender knew. Only `seen` at ME itself, and `delivered`, need more than that merge.
         past = _combine(maximum, self.past, sent.past)
         awaited = _combine(maximum, self.awaited, sent.awaited)
 
@@ -157,22 +166,27 @@ class View(NamedTuple):
             # ME knows best what it has delivered, so the sender's view adds nothing here but the copy itself.
             return ite(eq(k, SENDER), maximum(self.past.seen(k, ME), NUMBER), self.past.seen(k, ME))
 
+        def past_seen(k: Term, d: Term) -> Term:
+            return ite(eq(d, ME), seen_by_me(k), past.seen(k, d))
+
+        def awaited_seen(k: Term, d: Term) -> Term:
+            return ite(eq(d, ME), smt.arithmetic("min", seen_by_me(k), awaited.known(k)), awaited.seen(k, d))
+
+        def delivered(k: Term, t: Term, d: Term) -> Term:
+            before = self.delivered(k, t, d), sent.delivered(k, t, d)
+            return or_(*before, and_(_is_current_message(SENDER, k, t), eq(d, ME)))
+
         return View(
-            past._replace(seen=lambda k, d: ite(eq(d, ME), seen_by_me(k), past.seen(k, d))),
-            awaited._replace(
-                seen=lambda k, d: ite(
-                    eq(d, ME), smt.arithmetic("min", seen_by_me(k), awaited.known(k)), awaited.seen(k, d)
-                )
-            ),
-            lambda k: maximum(self.events(k), sent.events(k)),
-            lambda k, t, d: or_(
-                self.delivered(k, t, d), sent.delivered(k, t, d), and_(_is_current_message(SENDER, k, t), eq(d, ME))
-            ),
+            past=past._replace(seen=past_seen),
+            awaited=awaited._replace(seen=awaited_seen),
+            events=lambda k: maximum(self.events(k), sent.events(k)),
+            delivered=delivered,
         ).after_event(ME)
 
     def axioms(self) -> Iterator[Term]:
         """Yield the axioms that hold of every view."""
         known, seen, _ = self.past
+        # Each counter lies between 0 and the count of known messages.
         for part in (self.past, self.awaited):
             yield forall([k], and_(le(ZERO, part.known(k)), le(part.known(k), known(k))))
             for count in (part.seen(k, d), part.covered(k, d)):
@@ -197,7 +211,7 @@ def _is_current_message(sender: Term, k: Term, t: Term) -> Term:
 
 def view_symbols(holder: str) -> list[Symbol]:
     """Return the uninterpreted functions for the view of a state, or of a copy."""
-    # The names and arities, in the order of `View.functions`.
+    # The names and arities in the order of `View.functions`: known, seen and covered for each part, then events.
     sizes = {"known": 1, "last seen": 2, "waited for": 2}
     sizes |= {f"awaited and {name}": size for name, size in sizes.items()} | {"events": 1}
     counters = [Symbol(f"{name} of {holder}", (PROCESS,) * size, INT) for name, size in sizes.items()]
@@ -205,6 +219,7 @@ def view_symbols(holder: str) -> list[Symbol]:
 
 
 def _build_view(functions: Sequence[Any]) -> View:
+    """Return the view with these `View.functions`."""
     return View(PastCounters(*functions[:3]), PastCounters(*functions[3:6]), *functions[6:])
 
 
@@ -214,6 +229,7 @@ VIEWS = {STATE: STATE_VIEW, CONTROL: COPY_VIEW}
 
 
 def _define_view(holder: str, view: View) -> dict[Symbol, Term]:
+    """Define each function of the holder's view as the same field of `view`."""
     return {symbol: field(*symbol.axes) for symbol, field in zip(view_symbols(holder), view.functions, strict=True)}
 
 
@@ -226,6 +242,7 @@ def views_after(step: str, barriers: Barriers) -> dict[Symbol, Term]:
     if step == "receive":
         sent = COPY_VIEW.after_send(SENDER).after_barrier(and_(IS_BARRIER, smt.constant(barriers.at_receiver)))
         return _define_view(STATE, STATE_VIEW.after_delivery(sent))
+    # A send. If it is a barrier, the copy already awaits the past; ME may afterwards await the new message too.
     copy = STATE_VIEW.after_barrier(barriers.send)
     state = copy.after_send(ME).after_barrier(and_(barriers.send, smt.constant(barriers.at_sender)))
     about_send = {COPY_DEPENDS_ON.data: DEPENDS_ON, IS_BARRIER.data: barriers.send}
@@ -242,7 +259,12 @@ def dependency_axioms(step: str) -> list[Term]:
 
 
 def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], sender: Term | None) -> list[Term]:
-    """Define the dependencies of an event (process, number): those of `sources`, and message NUMBER of `sender`."""
+    """Return axioms that give DEPENDS, HIGHEST and HIGHEST_TO of an event, which is a pair (process, number).
+
+    The event depends on all that the events `sources` depend on. If it sends or delivers message NUMBER of `sender`, it
+    depends on that too. For an internal event, `sender` is None.
+    """
+    # The values for the event's own message alone; each source then adds to them.
     is_sender = eq(k, sender) if sender else smt.FALSE
     depends = and_(is_sender, eq(t, NUMBER))
     highest = ite(is_sender, NUMBER, ZERO)
@@ -253,7 +275,8 @@ def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], se
         depends = or_(depends, DEPENDS(*source, k, t))
         highest, highest_to = maximum(highest, HIGHEST(*source, k)), maximum(highest_to, HIGHEST_TO(*source, k, d))
     process, number = event
-    # Two inequalities instead of an equation, which `forall` would solve: the axiom is to match DEPENDS at any u.
+    # This says u = number. Given an equation, `forall` would substitute it for u, and Z3 would then apply the axiom
+    # only to terms of that very form.
     is_this_event = and_(le(u, number), le(number, u))
     return [
         forall([u, k, t], implies(is_this_event, eq(DEPENDS(process, u, k, t), depends))),
@@ -263,13 +286,14 @@ def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], se
 
 
 def _delivered_under_fifo(delivered: Symbol, seen: Function) -> Term:
-    """Return the definition "k.t is delivered at d if it goes to d, and is at most the latest that d has seen of k"."""
-    *message, k, t, d = delivered.axes
+    """Define the predicate `delivered` by a counter: k.t is delivered at d if it goes to d and t <= seen(k, d)."""
+    *message, k, t, d = delivered.axes  # `message` is (q, u) for DELIVERED_BEFORE, and empty for a view
     return and_(DEST(k, t, d), le(t, seen(*message, k, d)))
 
 
 FIFO_DEFINITIONS = {
     DELIVERED_BEFORE: _delivered_under_fifo(DELIVERED_BEFORE, lambda *at: SEEN_BEFORE(*at)),
+    # The last symbol of each view is its `delivered`.
     **{view_symbols(h)[-1]: _delivered_under_fifo(view_symbols(h)[-1], view.past.seen) for h, view in VIEWS.items()},
 }
 """Definitions of the delivered messages, valid while each process delivers each sender's messages in order."""
@@ -298,38 +322,52 @@ def last_missing(k: Term, t: Term) -> Term:
 
 
 def weak_axioms(step: str, load: str) -> list[Term]:
-    """Return the axioms for a step of ME: `start`, `send` of its message NUMBER, `receive` (a copy to ME is not yet
-    delivered), or an `internal` event."""
+    """Return what Z3 may assume at a step of ME: `start`, `send`, `receive` or `internal`."""
+    found = _general_axioms(load)
+    if step != "start":
+        found += STATE_VIEW.axioms()
+    if step == "send":
+        return [*found, *_message_axioms(ME, STATE_VIEW), smt.exists([d], DEST(ME, NUMBER, d))]
+    if step == "receive":
+        return [*found, *_message_axioms(SENDER, COPY_VIEW), *_receipt_axioms()]
+    return found
+
+
+def _general_axioms(load: str) -> list[Term]:
+    """Return the axioms about the run as a whole, which mention no view."""
     highest, highest_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
-    found = [
-        *base.step_axioms("start", load),
+    return [
+        *base.step_axioms("start", load),  # those of the base theory that do not assume causal order
         # Events and messages are numbered from 1; HIGHEST and HIGHEST_TO bound the dependencies of an event.
         forall([q, u, k, t], implies(DEPENDS(q, u, k, t), and_(lt(ZERO, u), lt(ZERO, t)))),
         forall([q, u, k, t], implies(DEPENDS(q, u, k, t), le(t, highest))),
         forall([q, u, k, t, d], implies(and_(DEPENDS(q, u, k, t), DEST(k, t, d)), le(t, highest_to))),
         forall([q, u, k], or_(eq(highest, ZERO), and_(lt(ZERO, u), lt(ZERO, highest)))),
         forall([q, u, k, d], or_(eq(highest_to, ZERO), and_(lt(ZERO, u), DEST(k, highest_to, d)))),
+        # The message q.u comes after u - 1 others of q.
         forall([q, u], implies(lt(ZERO, u), eq(CLOCK(q, u, q), plus(u, -1)))),
-        *(STATE_VIEW.axioms() if step != "start" else ()),
     ]
-    if step not in ("send", "receive"):
-        return found
-    # The message that is sent or received is its sender's next, and records the sender's view at that time.
-    sender, sender_view = (ME, STATE_VIEW) if step == "send" else (SENDER, COPY_VIEW)
+
+
+def _message_axioms(sender: Term, sender_view: View) -> list[Term]:
+    """Return axioms: message NUMBER is the sender's next, and its past is what the sender knew when it sent it."""
     old_count = COUNT_TO(sender, sender_view.past.known(sender), d)
-    found += [
+    return [
         eq(NUMBER, plus(sender_view.past.known(sender), 1)),
         forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(old_count, 1), old_count))),
         forall([k], eq(CLOCK(sender, NUMBER, k), sender_view.past.known(k))),
         forall([k, d], eq(SEEN_BEFORE(sender, NUMBER, k, d), sender_view.past.seen(k, d))),
         forall([k, t, d], eq(DELIVERED_BEFORE(sender, NUMBER, k, t, d), sender_view.delivered(k, t, d))),
     ]
-    if step == "send":
-        return [*found, smt.exists([d], DEST(ME, NUMBER, d))]
+
+
+def _receipt_axioms() -> list[Term]:
+    """Return the axioms about the copy that ME receives."""
     return [
-        *found,
         *COPY_VIEW.axioms(),
+        # Its send was the sender's next event, and depends on event COPY_DEPENDS_ON.
         *_event_axioms((SENDER, plus(COPY_VIEW.events(SENDER), 1)), [(SENDER, COPY_DEPENDS_ON)], SENDER),
+        # It goes to ME and is not yet delivered, and the event on which it depends came before it.
         DEST(SENDER, NUMBER, ME),
         smt.not_(STATE_VIEW.delivered(SENDER, NUMBER, ME)),
         and_(le(ZERO, COPY_DEPENDS_ON), le(COPY_DEPENDS_ON, COPY_VIEW.events(SENDER))),
@@ -338,5 +376,6 @@ def weak_axioms(step: str, load: str) -> list[Term]:
         le(COPY_VIEW.events(ME), STATE_VIEW.events(ME)),
         forall([k], le(COPY_VIEW.past.seen(k, ME), STATE_VIEW.past.seen(k, ME))),
         forall([k, t], implies(COPY_VIEW.delivered(k, t, ME), STATE_VIEW.delivered(k, t, ME))),
+        # A copy whose send is a barrier awaits its whole past.
         implies(IS_BARRIER, forall([k], eq(COPY_VIEW.awaited.known(k), COPY_VIEW.past.known(k)))),
     ]

@@ -1,25 +1,30 @@
 """The verification conditions of a direct model that keeps a weaker order than causal order.
 
-The base theory assumes that earlier deliveries were in causal order. This one assumes a `Plan` in its place, such as
-"the guard enforces FIFO order, and a copy waits for the messages that its sender had delivered". `_plan_conditions`
-show that the guard of `receive` is false until the plan allows the delivery. All other conditions may then assume that
-of each delivery. The plan is only a guess: with a wrong one, those conditions fail.
+A verification condition is one formula for Z3 to prove. Those of base/conditions.py may assume that all earlier
+deliveries were in causal order, which is false here. A `Plan` takes the place of that assumption. It says for which
+messages a packet waits, such as "the earlier ones of its sender, and those that its sender had delivered".
+
+The proof is an induction up to the first delivery that breaks the plan. `_plan_conditions` show that there is none,
+since the guard of `receive` is false until the plan allows the delivery. All other conditions may then assume the plan.
+It is only a guess: with a wrong one, `_plan_conditions` fail.
 
 Terms:
 
 - A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
 - k.t is message number t of process k.
 - ME is the process that takes the step.
-- A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
+- A *copy* is a message on its way to one destination. That of a step is message NUMBER of SENDER, for TO.
 - Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
 - A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
 - *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
-- DEST(k, t, d) says that k.t is addressed to d. An `Action` is a method as formulas: a `guard`, and new values
-  (`cells`).
+- An `Action` is a method of the model as formulas: a `guard`, and the new values of the variables (`cells`).
+- DEST(k, t, d) says that k.t is addressed to d. LATEST(k, t, d) is the last of k's first t messages that goes to d.
 - STATE_VIEW and COPY_VIEW are what ME knows, and what the copy's sender knew. In them, `past.known(k)` counts the
   messages of k, `past.seen(k, d)` is the latest that d is known to have delivered, and `events(k)` counts k's events.
 - DEPENDS_ON and COPY_DEPENDS_ON are the numbers of the events on which the step and the copy's send depend.
-  DEPENDS(q, u, k, t) says that event u of q is, or depends on, the send of k.t.
+  DEPENDS(q, u, k, t) says that event u of q is, or depends on, the send of k.t. HIGHEST and HIGHEST_TO bound that t.
+- IN_FIFO_ORDER says that ME has delivered the earlier messages from SENDER. `missing(k, t)` says that ME has yet to
+  deliver k.t, and `has_delivered_up_to(n)` that none of the first n(k) messages of any third process k is missing.
 - A *conjunct* is one statement of the invariant. Its *holder* is each process (STATE), or each copy (CONTROL).
 - `at_step(action, assumed, goal, text)` is the condition that `goal` follows from `assumed` and the invariant.
   `instantiation_hints` are trivially true formulas that lead Z3 to the right instances of quantifiers.
@@ -84,9 +89,21 @@ def _is_accepted(receive: Action) -> Term:
     return smt.or_(*instances, smt.exists([DEPENDS_ON], receive.guard))
 
 
+def _with_related_symbols(symbols: frozenset[smt.Symbol]) -> frozenset[smt.Symbol]:
+    """Add to the functions of a query those that its proof may need. It gets the axioms that mention no others."""
+    # The `data` of a term such as known(ME) is its function.
+    symbols |= {LATEST, DEST, smt.PROCESS_COUNT.data}
+    symbols |= {view.past.known(ME).data for view in (STATE_VIEW, COPY_VIEW)}
+    if symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO}:
+        symbols |= {COPY_DEPENDS_ON.data, *(view.events(ME).data for view in (STATE_VIEW, COPY_VIEW))}
+    return symbols
+
+
 class WeakConditions(Theory):
-    """Generates the conditions for the properties `names`. The induction runs up to the first step that departs from
-    the plan, and the goals of every property show that there is no such step."""
+    """Generates the conditions that prove the properties `names` of an `algorithm`, under a `plan`.
+
+    The `goals` of a property are the conditions from which it follows. They always include those of the plan.
+    """
 
     assumes_causal_order = False
 
@@ -96,13 +113,14 @@ class WeakConditions(Theory):
         assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
         self.algorithm, self.plan = algorithm, plan
         send, receive = algorithm.send, algorithm.receive
+        # The axioms by the name of a step and the load, which is unicast, multicast or broadcast.
         self._axioms = cache(lambda step, load: [self._assume_fifo(x) for x in weak.weak_axioms(step, load)])
         self._at_delivery: tuple[Term, ...] = (IN_FIFO_ORDER,) if plan.in_order else ()
         """What the plan promises of every delivery."""
         if plan.waits:
             self._at_delivery += (weak.has_delivered_up_to(WAIT_RULES[plan.waits]),)
         if plan.waits and plan.in_order is FifoBy.CHANNEL and bounds.channel == "fifo":
-            self.lemmas = [FIFO_LEMMA]
+            self.lemmas = [FIFO_LEMMA]  # an argument on paper, which the report lists; see `_plan_conditions`
         self._ready = _is_accepted(receive)  # a copy that is not ready waits in its channel
         own_goals = self._property_conditions()
         self._shared_goals = [*self._plan_conditions(bounds.channel), *self._side_conditions(bounds.channel)]
@@ -125,21 +143,26 @@ class WeakConditions(Theory):
         accepts = at_step(receive, past_is_delivered, self._ready, WAITS_NO_LONGER)
         if not self.algorithm.semantic:
             return {"Delivery": [accepts], "NoNeedlessDelay": [accepts]}
-        # Under semantic order, a copy must wait exactly while a message on which it depends is missing.
+        waits, waits_no_longer = self._dependency_conditions(k, t)
+        return {"Delivery": [accepts], "CausalOrder": [waits], "NoNeedlessDelay": [waits_no_longer]}
+
+    def _dependency_conditions(self, k: Term, t: Term) -> tuple[Condition, Condition]:
+        """Return the conditions of semantic order: a copy waits if it depends on a missing k.t, and only then."""
+        receive = self.algorithm.receive
         dependency_is_missing = smt.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), weak.missing(k, t))
         too_early = (*self._at_delivery, dependency_is_missing, *instantiation_hints(receive.guard.symbols, k, t))
         text = "a copy waits for the messages on which it depends"
         waits = at_step(receive, too_early, smt.not_(receive.guard), text)
         dependencies_are_met = smt.not_(smt.exists([k, t], dependency_is_missing))
         text = "a copy waits only for messages on which it depends"
-        waits_no_longer = at_step(receive, (dependencies_are_met,), self._ready, text)
-        return {"Delivery": [accepts], "CausalOrder": [waits], "NoNeedlessDelay": [waits_no_longer]}
+        return waits, at_step(receive, (dependencies_are_met,), self._ready, text)
 
     def covers(self, problem: Problem) -> bool:
         """Return whether the model is direct."""
         return super().covers(problem) and has_direct_runs(problem)
 
     def _may_read(self, holder: str, symbol: smt.Symbol) -> bool:
+        """Return whether a conjunct may read this function: its holder's own, or one that no step changes."""
         if symbol in (COPY_DEPENDS_ON.data, weak.IS_BARRIER.data):
             return holder == CONTROL
         return symbol.role == holder or symbol in (*weak.view_symbols(holder), *weak.TIMELESS_SYMBOLS)
@@ -151,20 +174,26 @@ class WeakConditions(Theory):
     def _plan_conditions(self, channel: str) -> Iterator[Condition]:
         """Yield conditions which show that each delivery is in FIFO order and waits as the plan says.
 
-        The channel `fifo` offers the oldest copy that is ready. If a copy is ready exactly when the plan's messages are
-        delivered, the oldest copy of a channel is ready whenever a younger one is, so the channel keeps the order.
+        FIFO order can come about in three ways:
+
+        - The channel `fifo-delivery` offers a copy only after the earlier ones are delivered, so it may be assumed.
+        - The channel `fifo` offers the oldest copy that is ready. Suppose that a copy is ready exactly when the plan's
+          messages are delivered. Then the oldest copy is ready whenever a younger one is, and so none overtakes it.
+        - Otherwise the guard must refuse a copy that is out of order.
         """
         receive = self.algorithm.receive
         in_order, waits, _ = self.plan
         fifo = (IN_FIFO_ORDER,) if channel == "fifo-delivery" else ()
         blocked = smt.not_(receive.guard)
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
+        # First the messages of third processes: the guard is false while one that the plan names is missing.
         if waits:
             last_missing = []
-            if waits is WaitRule.AWAITED:
+            if waits is WaitRule.AWAITED:  # a model may record only the last of a chain of missing messages
                 last_missing = [weak.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)]
             too_early = (*fifo, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last_missing)
             yield at_step(receive, too_early, blocked, f"a copy waits for {waits}")
+        # Then the messages of the sender itself, in the second or the third way above.
         if waits and in_order is FifoBy.CHANNEL and channel == "fifo":
             yield at_step(receive, self._at_delivery, self._ready, f"a copy waits for {waits}, and for no others")
         elif in_order and not fifo:
@@ -192,9 +221,9 @@ class WeakConditions(Theory):
         is_copy = conjunct.holder == CONTROL
         formula = self._assume_fifo(smt.substitute(conjunct.formula, {SENDER: ME}))
         for action in [self.algorithm.send] if is_copy else self.algorithm.actions:
-            after = weak.views_after(action.name, self.plan.barriers) | {
-                cell.symbol: cell.value for cell in action.cells
-            }
+            # The goal is the conjunct with each view and each variable replaced by its value after the step.
+            after = weak.views_after(action.name, self.plan.barriers)
+            after |= {cell.symbol: cell.value for cell in action.cells}
             assumed = list(self._step_hypotheses(action))
             if is_copy:
                 assumed.append(DEST(ME, NUMBER, TO))
@@ -213,14 +242,11 @@ class WeakConditions(Theory):
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
         invariant = [self._assume_fifo(smt.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
         goal, *assumed = map(self._assume_fifo, (condition.goal, *condition.assumed))
-        # The query gets only the axioms whose functions all occur in it, or are closely related to those that do.
-        symbols = goal.symbols.union(*(x.symbols for x in (*invariant, *assumed)))
-        symbols |= {LATEST, DEST, smt.PROCESS_COUNT.data}
-        symbols |= {view.past.known(ME).data for view in (STATE_VIEW, COPY_VIEW)}
-        if symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO}:
-            symbols |= {COPY_DEPENDS_ON.data, *(view.events(ME).data for view in (STATE_VIEW, COPY_VIEW))}
+        symbols = _with_related_symbols(goal.symbols.union(*(x.symbols for x in (*invariant, *assumed))))
         hypotheses = [*(x for x in self._axioms(condition.step, self.load) if x.symbols <= symbols), *assumed]
-        if self.load == "broadcast" and CLOCK in goal.symbols:  # Z3 finds the messages of a nested past by `dest`
+        # For broadcasts, `specialise` replaces DEST and the like by arithmetic. But a goal about the past of an earlier
+        # message (CLOCK) needs DEST to trigger Z3's quantifiers. Then the definitions become hypotheses instead.
+        if self.load == "broadcast" and CLOCK in goal.symbols:
             used = ((x, value) for x, value in BROADCAST_DEFINITIONS.items() if x in symbols)
             hypotheses += [smt.forall(x.axes, smt.eq(x(*x.axes), value)) for x, value in used]
             return hypotheses, goal, invariant

@@ -8,7 +8,7 @@ causal order, the counters of a past do not tell what was delivered, so a separa
 Terms:
 
 - k.t is message number t of process k.
-- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- The *holder* of a past is a process (STATE), or a *copy* (CONTROL): a message on its way to one destination.
 - A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
 - A `SymTuple` is a symbolic record with a type tag. `facts_where(test)` is the symbolic set of all pairs ((k, t), d)
   that pass the test.
@@ -38,7 +38,10 @@ class Past:
 
 
 class Events:
-    """A placeholder for the untranslated parts of a past or a Sent, so that comparing them is rejected."""
+    """Stands for the events of a past, and for a send's dependency on one, which have no formulas.
+
+    A property that compares two whole pasts or sends meets this item, and so is rejected instead of mistranslated.
+    """
 
 
 def _symbolic_past(known: Function, delivered: Function) -> SymTuple:
@@ -49,7 +52,8 @@ def _symbolic_past(known: Function, delivered: Function) -> SymTuple:
 class WeakPastArgument(PastArgument):
     """Lets an evaluator use `past.sent`, `.delivered`, `.to(p)` and `.delivered_at(p)`, also of nested pasts.
 
-    The evaluator calls each `on_` method as a hook. `proceed` does what it would have done without the hook.
+    `to(p)` is the set of the ids of the messages sent to p, and `delivered_at(p)` that of those delivered there.
+    The symbolic evaluator calls each `on_` method as a hook. `proceed` does what it would have done without it.
     """
 
     def __init__(self, model: Model) -> None:
@@ -67,7 +71,7 @@ class WeakPastArgument(PastArgument):
         if not sym.is_a(owner, Past):
             return super().on_attribute(proceed, owner, name)
         counts, delivered, _ = owner.items
-        if name == "sent":
+        if name == "sent":  # the set of Sent(k.t, the past of k.t, ...) for all k, and t from 1 to the count of k
             k, t = smt.fresh(PROCESS), smt.fresh(INT)
             before = _symbolic_past(lambda q: CLOCK(k, t, q), lambda *at: DELIVERED_BEFORE(k, t, *at))
             sent = SymTuple(Sent, (symbolic_message(k, t), before, self._depends_on, smt.ZERO))
@@ -79,12 +83,12 @@ class WeakPastArgument(PastArgument):
     def on_call_method(
         self, proceed: Proceed[Value], value: Value, name: str, args: list[Value], keywords: dict[str, Value]
     ) -> Value:
-        """Evaluate `value.name(*args, **keywords)`."""
+        """Evaluate `value.name(*args, **keywords)`. For a past, that is `to(p)` or `delivered_at(p)`."""
         if not sym.is_a(value, Past) or keywords or len(args) != 1:
             return super().on_call_method(proceed, value, name, args, keywords)
         counts, pairs, _ = value.items
         if name == "to":
             pairs = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))
-        # The pairs are (message, destination), like the items of a dict.
+        # Keep the messages that are paired with the argument. A pair (message, destination) is read as (key, value).
         matches = sym.filter_branches(pairs, lambda fact: sym.equal(sym.value_of(fact), args[0]))
         return SymCollection(frozenset, tuple(b._replace(item=sym.key_of(b.item)) for b in matches))
