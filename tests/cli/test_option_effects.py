@@ -236,7 +236,11 @@ SLOW_MODES = [
     Mode("bench --runtime", unseen=NOT_REACHED, stops_at=BENCHMARKS),
     Mode("bench --audit spans", unseen=NOT_REACHED, stops_at=BENCHMARKS),
     Mode("growth rst", {"--from": "2"}, NOT_REACHED, BENCHMARKS),
-    Mode("tlc rst --sends 2 --write-spec spec", {"--write-spec": "other"}, NO_DIAGRAM | OTHER_TLC_COMMANDS),
+    Mode(
+        "tlc rst --sends 2 --write-spec spec",
+        {"--write-spec": "other"},
+        NO_DIAGRAM | OTHER_TLC_COMMANDS | {"--generate": "--write-spec implies it"},
+    ),
 ]
 JAVA_MODES = [
     Mode("tlc rst --sends 2", TLC_VALUES, NO_RESULT | OTHER_TLC_COMMANDS, TLC),
