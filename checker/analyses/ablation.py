@@ -1,15 +1,18 @@
 """Ablation: removes each labelled step of a model in turn, and model-checks the rest to see what the step is for.
 
-A *labelled step* consists of the statements that the model's source marks with one label. Steps can be redundant with
-each other: removing one is harmless, but removing all is not. `add_joint_purposes` finds these. `AblationReport` runs a
-whole ablation, and reports it as a table, as JSON and as trace files.
+A *labelled step* is the statements that comments in the model's source mark with one label, the step's name in the
+paper. If a model violates CausalOrder once the step with its wait condition is removed, the *purpose* of that step is
+safety (nothing is delivered too early or twice). Other purposes are liveness (everything is delivered in the end) and
+minimality (no needless information is kept).
 
-For example, if a model violates CausalOrder once its wait condition is removed, the *purpose* of that step is safety.
-The *baseline* is the search with all steps. `step_removal` says what removing a statement means.
+`AblationReport` does the work of `precede ablate`, in three stages:
 
-A search checks properties of several kinds: safety (nothing is delivered too early or twice), liveness (everything is
-delivered in the end) and minimality (no needless information is kept). `ModelCalls` is the wrapper through which a
-search calls a model. A property's result is `empty` if no run gave it anything to check.
+1. `Ablation.run_baseline` checks the model with all its steps. That search is the *baseline*.
+2. `Ablation.ablate_each` checks it without each step. `step_removal` says what removing a statement means.
+3. `add_joint_purposes` finds steps that stand in for each other: removing one is harmless, but removing all is not.
+
+`ModelCalls` is the wrapper through which a search calls a model. A property's result is `empty` if no run gave it
+anything to check, and its `witness` is its counterexample.
 """
 
 from __future__ import annotations
@@ -66,7 +69,7 @@ PURPOSES = {
 
 @dataclass(frozen=True)
 class ModelSource:
-    """The module in which the class of a model is defined."""
+    """The module in which the class of a model is defined, with its text as `source`."""
 
     name: str
     file: str
@@ -139,7 +142,7 @@ class Ablation:
         own = [cls for cls in type(self.model).__mro__ if cls.__module__ == type(self.model).__module__]
         self.steps = find_labelled_steps(self.module.source, self.module.file, find_label_owners(self.model))
         inherited = [cls for cls in type(self.model).__mro__ if cls not in own and cls is not Model]
-        by_module: dict[str, str] = {}  # one name for each file is enough to find the inherited labels
+        by_module: dict[str, str] = {}  # messages name only one class of each file
         for cls in inherited:
             if issubclass(cls, Model):
                 by_module.setdefault(cls.__module__, cls.__name__)
@@ -180,13 +183,13 @@ class Ablation:
     ) -> Iterator[AblationResult]:
         """Remove each step in turn, in source order. After Ctrl-C the remaining steps are reported as unknown."""
         # A step that the baseline never executed cannot change anything, so it needs no search.
-        fired = {count.label: count for count in baseline.labels or ()}
+        counts = {count.label: count for count in baseline.labels or ()}
         interrupted = is_interrupt(baseline.stopped)
         for step in self.steps:
             if interrupted:
                 yield AblationResult(step, None, note="not explored: interrupted", complete=False)
                 continue
-            if baseline.complete and step.label in fired and not fired[step.label].fired:
+            if baseline.complete and step.label in counts and not counts[step.label].fired:
                 same = tuple(p for p in baseline.properties if p.name in map(property_name, self.checked))
                 note = "never executed, with these readings and at this bound"
                 yield AblationResult(step, (), same, note, True, baseline.distinct_states)
@@ -198,23 +201,24 @@ class Ablation:
     def ablate(self, step: LabelledStep, on_progress: Callable[[str, Progress], None] | None = None) -> AblationResult:
         """Check the model without this step. Call `run_baseline` first."""
         ablated = remove_step(self.module.source, self.module.file, step)
-        remaining = "; ".join(ablated.obstacles)
+        kept_note = "; ".join(ablated.obstacles)
         if not ablated.removed:
-            return AblationResult(step, None, note=f"cannot be taken out mechanically: {remaining}")
-        remaining = f"; left as it is, {remaining}" if remaining else ""
-        report = None if on_progress is None else lambda progress: on_progress(step.label, progress)
+            return AblationResult(step, None, note=f"cannot be taken out mechanically: {kept_note}")
+        # Some statements of the step may have had to stay. Every note ends by saying so.
+        kept_note = f"; left as it is, {kept_note}" if kept_note else ""
+        show = None if on_progress is None else lambda progress: on_progress(step.label, progress)
         try:
             calls = self._load_ablated(ablated.code)
-            result = self._explore(calls, report, self.limits)
+            result = self._explore(calls, show, self.limits)
         except ModelError as error:
             # A variable without a value is an artefact of the removal, and says nothing about the algorithm.
             if isinstance(error.__cause__, UnboundLocalError):
                 reason = format_exception(error.__cause__)
-                return AblationResult(step, None, note=f"cannot be taken out mechanically: {reason}{remaining}")
-            return AblationResult(step, (PURPOSE_RUNNING,), note=f"{error}{remaining}")
+                return AblationResult(step, None, note=f"cannot be taken out mechanically: {reason}{kept_note}")
+            return AblationResult(step, (PURPOSE_RUNNING,), note=f"{error}{kept_note}")
         except PropertyError as error:
-            return AblationResult(step, None, note=f"{error}{remaining}", complete=False)
-        return self._find_purposes(step, calls, result, remaining, report)
+            return AblationResult(step, None, note=f"{error}{kept_note}", complete=False)
+        return self._find_purposes(step, calls, result, kept_note, show)
 
     def _find_purposes(
         self,
@@ -224,7 +228,11 @@ class Ablation:
         remaining: str,
         report: Callable[[Progress], None] | None,
     ) -> AblationResult:
-        """Tell from the search without a step what it is needed for. `remaining` is appended to each note."""
+        """Tell what a step is needed for, from the `result` of checking `calls`, the model without it.
+
+        `remaining` names the statements of the step that could not be removed, for the note; it is empty or begins
+        with "; ". `report` shows the progress of the further search that measures packets.
+        """
         if result.complete and not result.transitions:
             note = f"no message is ever sent{remaining}"
             return AblationResult(step, (PURPOSE_RUNNING,), note=note, distinct_states=1)
@@ -235,6 +243,7 @@ class Ablation:
             return AblationResult(step, (PURPOSE_RUNNING,), result.properties, f"{empty}{remaining}", calls=calls)
         undecided = any(p.verdict == Verdict.INCOMPLETE and not p.empty for p in result.properties)
         stopped = Stopped(f"incomplete: {result.stopped}", result.stop_reason or StopReason.OTHER) if undecided else ""
+        # Packets are measured only if the model still runs, safe and live. That search may be stopped too.
         size = None
         if self.size is not None and not undecided and RUN_CHANGING_PURPOSES.isdisjoint(purposes):
             size, unmeasured = self._measure_size(calls, report)
@@ -255,7 +264,7 @@ class Ablation:
     def _measure_size(
         self, calls: ModelCalls, on_progress: Callable[[Progress], None] | None
     ) -> tuple[MeanSize | None, str]:
-        """Return the mean packet size of an ablated model, or None and the reason."""
+        """Return the mean packet size of an ablated model and ""; or None and why it could not be measured."""
         try:
             size, stopped = measure_mean_size(calls, self.bounds, self.limits, on_progress)
         except ModelError as error:
@@ -282,7 +291,7 @@ class Ablation:
 
 
 def default_properties(calls: ModelCalls) -> tuple[str, ...]:
-    """Return the default properties: safety and Delivery, and also the others if the model claims them."""
+    """Return what an ablation checks by default: three basic properties, and four more if the model claims them."""
     claims = type(calls.model).claims
     more = tuple(p for p in ("NoNeedlessDelay", "Minimality", "TotalOrder", "SendProgress") if p in claims)
     return ("CausalOrder", "Integrity", "Delivery", *(p for p in more if p != "Minimality" or calls.has_facts()))
@@ -346,12 +355,14 @@ def add_joint_purposes(
         return completed
     steps = [found[i].step for i in dispensable]
     without_all = ablation.ablate(merge_steps(steps), on_progress)
+    # The joint search was stopped, so none of these steps is known to be harmless.
     if not without_all.complete:
         for i in dispensable:
             note = f"with {len(dispensable) - 1} others taken out too, not known: {without_all.note}"
             completed[i] = replace(found[i], note=_join_notes(found[i].note, note), complete=False)
     if not without_all.needed_for:
         return completed
+    # Something breaks without all of them. Put back one at a time, and see which purposes that restores.
     for i in dispensable if len(dispensable) <= MAX_JOINT_STEPS else ():
         result = found[i]
         others = [step for step in steps if step is not result.step]
@@ -436,6 +447,7 @@ class AblationReport(JobResult):
         baseline, model = self.baseline, self.ablation.model
         readings = f", readings {format_readings(baseline)}" if baseline.readings else ""
         verdicts = ", ".join(f"{p.name} {p.verdict}" for p in baseline.properties)
+        # The first size, and the first row under the headings, are those of the baseline.
         sizes = [size.text if size else "" for size in (self.ablation.size, *(item.size for item in self.removals))]
         rows = [("without", "needed for", "shortest counterexample", "global states", "mean packet", "statement")]
         rows.append(("nothing", "", "", f"{baseline.distinct_states:,}" if baseline.complete else "", sizes[0], ""))

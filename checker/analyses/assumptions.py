@@ -64,7 +64,11 @@ SWITCHES: dict[str, dict[str, Any]] = {
     "crash": {"crashes": 1},
     "crash+restart": {"crashes": 1, "restarts": 1},
 }
-"""The bounds that each switch sets. All others keep the model's defaults."""
+"""The fields of `Bounds` that each switch sets. All others keep the model's defaults.
+
+With "fifo", a packet that has to wait may be overtaken on its channel; with "fifo-delivery" it may not. A message to
+oneself goes through the "network", or is delivered "at-send".
+"""
 
 COLUMN_TITLES = ("unordered", "fifo", "fifo-del", "self-net", "at-send", "dup", "loss", "crash", "restart")
 """The heading of each switch, in their order."""
@@ -190,6 +194,7 @@ def _parse_cell(entry: Mapping[str, Any]) -> Cell:
 def build_cell_bounds(model: Model, switch: str, sends: int | None = None) -> Bounds:
     """Return the bounds of a cell. `sends` overrides the default for the model and the switch."""
     changed = SWITCHES[switch]
+    # Faults, and multicasts to oneself, give many more states. A model's `load` says whom its messages may address.
     is_cheap = "channel" in changed or (model.load == "unicast" and "self_addressed" in changed)
     default = SENDS if is_cheap else REDUCED_SENDS
     defaults: dict[str, Any] = {"dests": model.load, "channel": model.channel}
@@ -199,7 +204,8 @@ def build_cell_bounds(model: Model, switch: str, sends: int | None = None) -> Bo
 def compute_cells(
     spec: AnyModel, sends: int | None = None, on_progress: Callable[[str, Progress], None] | None = None
 ) -> Iterator[Cell]:
-    """Yield one model's cell for each switch. Raises KeyboardInterrupt on Ctrl-C, and the errors of `explore`."""
+    """Yield one model's cell for each switch. Raises KeyboardInterrupt on Ctrl-C, and the search's errors."""
+    # Some built-in models are checked with a particular *reading*: an interpretation of an ambiguous step of the paper.
     reading = find_default_reading(spec, ()) if isinstance(spec, str) else None
     loaded = load_model(spec, [reading.value] if reading else [])
     for switch in SWITCHES:
@@ -211,14 +217,14 @@ def compute_cells(
 
         try:
             result = _explore(loaded, bound, show)
-            # In a rendezvous a fault may find no packet to act on. If a search without the fault has just as many
-            # transitions, "holds" would say nothing about it.
+            # In a rendezvous a send and its receipt are one step, so a fault may find no packet to act on. If a search
+            # without the fault has just as many transitions, "holds" would say nothing about it.
             may_be_vacuous = (
                 bound.channel == "rendezvous" and (bound.duplicates or bound.losses) and result.verdict == Verdict.HOLDS
             )
             faultless = _explore(loaded, replace(bound, duplicates=0, losses=0), show) if may_be_vacuous else None
         except UsageError as error:  # the model has no self-addressed messages, or none that its send can deliver
-            if bound.self_addressed == SELF_ADDRESSING_MODES[0]:
+            if bound.self_addressed == SELF_ADDRESSING_MODES[0]:  # "forbidden": the error has another cause
                 raise
             yield Cell(loaded.name, switch, "not applicable", bound, note=str(error))
         except ModelError as error:  # a fault may lead a model out of its contract
@@ -253,6 +259,7 @@ def result_to_cell(model: str, switch: str, result: Result) -> Cell:
             return Cell(model, switch, "not applicable", bound, note=NOTHING_SENT)
         if result.verdict == Verdict.INCOMPLETE:
             return Cell(model, switch, "incomplete", bound, note=result.stopped or "")
+        # `sending` says whether a sender can be blocked for ever.
         if (sending := result.sending) is None:
             return Cell(model, switch, "holds", bound)
         return Cell(model, switch, "holds", bound, note="; ".join(sending.warnings), warning=sending.summary)
@@ -272,6 +279,7 @@ def format_assumptions(table: Table) -> list[Text]:
     for model in table.models:
         cells = table.get_row(model)
         verdicts = [_format_styled_cell(cells.get(switch)) for switch in SWITCHES]
+        # The switch "crash" leaves the channel alone, so its cell has the one that the model is made for.
         made_for = cells["crash"].bound.channel if "crash" in cells else ""
         rows.append([model, made_for, _format_sends(cells.values()), *verdicts])
     return [*format_table(rows), *_warnings(table), Text(), *(Text(f"  {line}") for line in LEGEND)]

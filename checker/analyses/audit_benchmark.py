@@ -1,5 +1,4 @@
-"""Times `precede audit` on Spark, for `precede bench --audit`. An audit finds messages that were delivered out of
-order.
+"""Times `precede audit`, which finds messages that were delivered out of order, on Spark (`precede bench --audit`).
 
 `audit_workloads` generates a log with known, *planted* violations, so each run can also be checked for finding exactly
 those. There are three cases:
@@ -56,7 +55,10 @@ Search = Callable[["SparkSession", Path], list[str]]
 
 @dataclass
 class AuditTiming:
-    """One run. `size` counts bytes of spans, or rows. Times are in seconds since 1970, and memory is resident bytes."""
+    """One run of `tool` on one log. `size` counts the bytes of a log of spans, or else the rows.
+
+    `start` is in seconds since 1970, the other times are durations in seconds, and memory is in resident bytes.
+    """
 
     tool: str
     size: int
@@ -97,7 +99,7 @@ def measure_audits(case: str, sizes: Sequence[int], master: str, progress: Calla
                     timings.append(timing)
                 log.unlink()
         _add_longest_tasks(timings, events)
-    return timings[len(searches) :]
+    return timings[len(searches) :]  # without the warm-up
 
 
 def _write_log(case: str, path: Path, size: int) -> set[str]:
@@ -125,7 +127,7 @@ def _audit_offsets(spark: SparkSession, log: Path) -> list[str]:
 
 
 def _query_offsets(spark: SparkSession, log: Path) -> list[str]:
-    """The peer: what an engineer would write to find the records whose offset is not above the one before."""
+    """The window query: what an engineer would write to find the records whose offset is not above the one before."""
     from pyspark.sql import Window
     from pyspark.sql import functions as F
 
@@ -164,7 +166,7 @@ def _sample(timing: AuditTiming, cpu_seconds: dict[int, float]) -> None:
         with suppress(psutil.Error), process.oneshot():
             times, memory = process.cpu_times(), process.memory_info().rss
             cpu_seconds[process.pid] = times.user + times.system
-            if own.pid in (process.pid, process.ppid()):
+            if own.pid in (process.pid, process.ppid()):  # this process, or its child: Spark's Java driver
                 driver_memory += memory
             elif "pyspark.daemon" in process.cmdline():
                 timing.worker_memory = max(timing.worker_memory, memory)

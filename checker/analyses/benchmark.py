@@ -85,6 +85,7 @@ class Timing:
     def from_child(cls, child: ChildResult) -> Timing:
         """Return the timing of a run of `precede check`."""
         result = child.output
+        # The default engine may count only the states of single processes, and no global states.
         states = result["distinct_states"] or result["local_states"]
         return cls(result["verdict"], states, round(child.seconds, 3), child.peak_memory_bytes, result["stopped"])
 
@@ -174,7 +175,7 @@ def _run_timed(command: Sequence[str], **options: Any) -> ChildResult:
 
 
 def measure_precede(model: str, bounds: Bounds, workers: int | None = None) -> Measurement:
-    """Measure the state engine, with `workers` workers (None: all cores)."""
+    """Measure `precede check --engine states`, with `workers` workers (None: all cores)."""
     smallest = run_child(build_check_command(model, BASELINE_BOUNDS))
     child = run_child(build_check_command(model, bounds, workers=workers))
     states, transitions, peak = child.output["distinct_states"], child.output["transitions"], child.peak_memory_bytes
@@ -219,9 +220,10 @@ def as_json(measurements: Sequence[Measurement], bounds: Bounds, timings: Sequen
 
 
 def table_rows(measurements: Sequence[Measurement], defaults: Sequence[Timing] = ()) -> list[list[str]]:
-    """Return the rows that `precede bench` prints, with the `defaults` of `measure_default_engine`.
+    """Return the table that `precede bench` prints: the headings, and a row for each model and tool.
 
-    `times TLC` is TLC's time divided by precede's.
+    `defaults` are results of `measure_default_engine`; each gets a row above precede's own for that model. For each
+    other tool (*peer*) there is a column such as "times TLC", with that tool's time divided by precede's.
     """
     seconds = {
         (measured.model, measured.tool.split()[0]): measured.seconds

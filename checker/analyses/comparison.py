@@ -1,16 +1,17 @@
 """Compares two algorithms over all runs that both allow: their deliveries, stored information and packet sizes.
 
-The engine explores their product (`product_model`); the two algorithms are the *sides* "a" and "b". A *fact* is a
-model's assertion that a message must still reach a destination. A *copy* is a packet to one destination. Sizes are
-measured in bytes, and in the abstract *units* of the algorithm's paper. A run is *joint* if both algorithms allow it.
+The two algorithms are the *sides* "a" and "b". They run in lockstep, as one *product* model in which each process
+state and each packet holds a `Pair` of values. Its runs are the *joint* runs, which both allow. Where one side delivers
+a packet that the other makes wait, the process enters the state `Diverged`.
+
+Four *measures* are compared. Three are of a *copy*, which is a message to one destination: its size in bytes, its size
+in the *units* of the algorithm's paper, and the *facts* that it carries, such as "process 3 must still get message
+1.2". The fourth is the facts in a process state.
 
 The comparison is an ordinary model check of the product. `Recorder` states each kind of difference as a property, such
 as "no more bytes in a", so that a counterexample is a shortest run in which side a has the larger packet. Two further
-properties always hold, and only count. Where one side delivers a packet that the other makes wait, the product enters
-the state `Diverged`.
-
-`ModelCalls` is the wrapper through which a search calls a model, and a *schedule* is the list of the events of a run.
-The *measures* that are compared are the facts, units and bytes of each copy, and the facts of each process state.
+properties always hold, and only count. `ModelCalls` is the wrapper through which a search calls a model, and a
+*schedule* is the list of the events of a run.
 """
 
 from __future__ import annotations
@@ -79,8 +80,10 @@ class MeasureComparison:
 
 @dataclass(frozen=True)
 class Comparison:
-    """The comparison of two algorithms at a bound. `copies` counts the distinct packets in joint runs; packets with
-    different causal pasts count separately."""
+    """The comparison of two algorithms at a bound. `copies` counts the distinct packets in joint runs.
+
+    Equal packets count separately if their *causal pasts*, the sends that have influenced them, differ.
+    """
 
     calls: ModelCalls
     """Calls of the combined model, for recording traces."""
@@ -143,7 +146,7 @@ def compare_models(
 
 
 def common_load(*models: LoadedModel) -> str:
-    """Return the widest kind of destination set that all models support. Raises UsageError if there is none."""
+    """Return the widest *load* (unicast, broadcast or multicast) that all models support, or raise UsageError."""
     made_for = {loaded.model.load: loaded.name for loaded in models}
     if {"unicast", "broadcast"} <= set(made_for):
         conflict = " and ".join(f"{made_for[load]} is made for {load}" for load in ("unicast", "broadcast"))
@@ -226,13 +229,13 @@ class Recorder:
         self.all_reachable = calls.bounds.channel in ("unordered", "fifo-arrival")
         """Whether every state and receipt that the engine tries occurs in a run, so that counts are exact."""
         self._cache: dict[tuple[str, int], tuple[Pair | None, object]] = {}
-        """The values of each measure by the address of an interned copy or state, which the entry keeps alive."""
+        """(measure, id of a copy or state) -> (both values, that object). Keeping the object keeps its id unique."""
 
     def build_properties(self) -> tuple[UserProperty, ...]:
         """Return two recording properties, which always hold, and one that fails for each kind of difference."""
         copies, states, steps = (frozenset({name}) for name in ("packet", "state", "after"))
         # A property has a name, what it is about, the parameters of its function, and that function.
-        # With `for_each_past`, it is called again for an equal value that has another causal history.
+        # With `for_each_past`, it is called again for an equal value that has another causal past.
         found = [
             UserProperty("every copy", "packet", copies, self._record_copy, for_each_past=True),
             UserProperty("every state", "state", states, self._record_state, for_each_past=True),
@@ -280,6 +283,8 @@ class Recorder:
         return lambda state: isinstance(state, Diverged) or not has_more(self.measure_both(STATE_FACTS, state), side)
 
     def _does_not_diverge(self, side: str) -> Callable[..., bool]:
+        """Return the property that `side` never delivers alone. It also counts the steps in which it does."""
+
         def check(after: Pair | Diverged) -> bool:
             diverged = isinstance(after, Diverged) and after.taken_by == side
             self.divergences[side] += diverged
@@ -326,20 +331,22 @@ class Recorder:
     def _explain_difference(self, measure: str, side: str, schedule: Schedule) -> str:
         """Describe the difference at the end of the run."""
         run = Run(self.calls, self.calls.bounds)
-        taken = [run.apply(event) for event in schedule][-1]
+        last_step = [run.apply(event) for event in schedule][-1]
         own, other = self._side_names(side)
         if measure == DELIVERIES:
-            assert taken.taken is not None and isinstance(taken.taken.packet, Packet)
-            return f"{own} delivers {_describe_copy(taken.taken.packet)}, {other} makes it wait"
-        subjects: list[Any] = [state for _, state in taken.states]
+            # `taken` is the packet in transit that the step has received.
+            assert last_step.taken is not None and isinstance(last_step.taken.packet, Packet)
+            return f"{own} delivers {_describe_copy(last_step.taken.packet)}, {other} makes it wait"
+        # The difference is in one of the new process states, or in one of the packets that the step transmits.
+        subjects: list[Any] = [state for _, state in last_step.states]
         if measure in PACKET_MEASURES:
-            subjects = [transit.packet for transit in taken.transmitted]
+            subjects = [transit.packet for transit in last_step.transmitted]
         subject = next(found for found in subjects if has_more(self.measure_both(measure, found), side))
         values = self.measure_both(measure, subject)
         assert values is not None
         more, less = own_and_other(values, side)
         if measure == STATE_FACTS:
-            process, _ = taken.states[0]
+            process, _ = last_step.states[0]
             where = f"process {process}"
         else:
             where = _describe_copy(subject)
@@ -395,8 +402,8 @@ def record_comparison(
 class ComparisonReport(JobResult):
     """The output of `precede compare`. `traces` has a shortest run for each (measure, side that has more).
 
-    `trace` is the first of them, in deliveries, else facts, else sizes, and `explanation` says what differs at its end.
-    They are None and empty if the models do not differ.
+    `trace` is the run to the most important difference (`Comparison.first_difference`), and `explanation` says what
+    differs at its end. They are None and empty if the models do not differ.
     """
 
     trace: Trace | None = None

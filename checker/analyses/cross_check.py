@@ -1,7 +1,9 @@
 """Cross-checks with TLC: precede explores a model, TLC checks its TLA+ specification, and the results are compared.
 
-The specification is that of tla/, one generated from the model, or the user's own. The comparison covers verdicts,
-counts and, on request, the sets of states. TLC's counterexample is replayed as a trace of the Python model.
+TLC is the model checker of TLA+. The specification comes with precede (in the folder tla/), is generated from the
+model, or is the user's own. The comparison covers verdicts, counts and, on request, the sets of states. TLC's
+counterexample is replayed in the Python model. In names, *ours* is precede's side. A `Problem` has the model (wrapped
+in `calls`), the bounds and the properties.
 
 Two independent descriptions of an algorithm that give the same states are good evidence that both are right.
 `cross_check_with_tlc` does the comparison, and `CrossCheck` is its result. `simulate_with_tlc` only lets TLC take
@@ -71,6 +73,7 @@ from precede.checker.tlc.cross_check.transitions import describe_precede_path, d
 from precede.checker.tlc.cross_check.unmatched_fields import UnmatchedFields
 
 _lock = threading.RLock()
+"""Guards `SPEC_MODULES`, the global table of the name of each model's TLA+ module."""
 
 
 class Specification(NamedTuple):
@@ -83,7 +86,7 @@ class Specification(NamedTuple):
 
     @contextmanager
     def active(self) -> Iterator[None]:
-        """Make these modules the model's specification. The table is global, so other threads wait meanwhile."""
+        """Enter these modules in `SPEC_MODULES` as the model's specification. Other threads wait meanwhile."""
         with _lock, use_specification(self.problem.calls.loaded, self.modules) if self.modules else nullcontext():
             yield
 
@@ -95,7 +98,10 @@ def is_bundled(model: object) -> bool:
 
 
 def generate_modules(problem: Problem) -> dict[str, str]:
-    """Translate a model to TLA+. Raises SpecificationError for unsupported Python, or UsageError."""
+    """Translate a model to TLA+, by way of the prover's Z3 formulas, and return the module's text by its name.
+
+    Raises SpecificationError for unsupported Python, or UsageError.
+    """
     from precede.checker.prover.solver_lock import exclusive_solver
     from precede.checker.prover.tla_codegen.modules import generate_module
     from precede.checker.prover.trusted.symexec.errors import Unsupported
@@ -115,6 +121,7 @@ def generate_modules(problem: Problem) -> dict[str, str]:
                 f"{loaded.name} has no TLA+ specification that precede can generate: {error.what}; use `precede check "
                 f"{loaded.name}`, or --spec FILE"
             ) from None
+        # `instead` is the advice with which the message ends.
         error.instead += "; or give a module of your own with --spec FILE"
         raise
 
@@ -133,6 +140,7 @@ def write_specification(problem: Problem, folder: Path) -> list[str]:
     """Write the active modules and a configuration, and return a report. Never overwrites a module that differs."""
     model = problem.calls.loaded.name
     name = SPEC_MODULES[model]
+    # The abstract specifications that the model's module claims to implement.
     refined = ("CausalMulticast", "SemanticMulticast") if problem.calls.model.semantic else ("CausalMulticast",)
     files = {folder / f"{module}.tla": read_module(module) for module in (*list_extended_modules(name), *refined)}
     try:
@@ -154,7 +162,7 @@ def write_specification(problem: Problem, folder: Path) -> list[str]:
 
 @dataclass(repr=False, eq=False)
 class CrossCheck(JobResult):
-    """The results of TLC and of precede, and how they compare. It is true if it `holds`."""
+    """The results of TLC and of precede, and how they compare. As a Boolean, it is `holds`."""
 
     specification: Specification
     text: list[Text | str]
@@ -173,7 +181,10 @@ class CrossCheck(JobResult):
 
     @cached_property
     def replay(self) -> tuple[Trace | None, str | None]:
-        """TLC's counterexample, and whether the Python model has its violation: `there`, `gone` or `not judged`."""
+        """TLC's counterexample as a trace of the Python model, and the outcome; (None, None) without one.
+
+        The outcome is "there" if the Python model has the violation too, "gone" if it does not, or "not judged".
+        """
         if self.tlc is None or not self.tlc.trace:
             return None, None
         tlc, calls, bounds = self.tlc, self.specification.problem.calls, self.specification.problem.bounds
@@ -202,6 +213,7 @@ class CrossCheck(JobResult):
     @property
     def _differences(self) -> list[str]:
         """The names of what differs."""
+        # Without a search by precede, the only possible difference is that the replay lacks TLC's violation.
         if self.precede is None:
             return ["verdict"] if self.replay[1] == "gone" else []
         rows = [row.what for row in self.comparison if row.equal is False]
@@ -332,6 +344,7 @@ class TlcRun:
         `judge`, it checks no invariant.
         """
         loaded = self.problem.calls.loaded
+        # A module of the user's is examined for anything that would weaken TLC's verdict.
         examine = (
             partial(examine_module, loaded.name, jar=select_jar(self.jar)) if self.specification.is_users else None
         )
@@ -357,13 +370,15 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
             found = f"TLC had found {tlc.distinct_states or 0:,} states"
             line = f"{tlc.verdict}: interrupted; {found}, and precede has not explored any"
             return CrossCheck(run.specification, [line], tlc)
+        # precede checks the same: the problem's properties, and its counterpart of each temporal formula.
         properties = tuple(dict.fromkeys([*problem.properties, *(PROPERTY_OF[name] for name in run.temporal)]))
         limits = Limits(seconds=run.time_limit)
         ours = model_check(replace(problem, properties=properties, search=STATE_SEARCH, limits=limits), run.on_progress)
         ours = replace(ours, notes=(*ours.notes, *problem.notes))
         sets, left_out = _compare_state_sets(run, ours, tlc, dump) if compares_states else (None, None)
-    # A marked module may merge states that Python tells apart, so the counts may differ without a disagreement.
+    # A generated module says in a comment if it may merge states that Python tells apart. Then the counts may differ.
     is_coarser = any(COARSER_MARKER in text for text in (run.specification.modules or {}).values())
+    # `align_vacuity` turns TLC's "holds" into "incomplete" if precede saw that the runs had nothing to check.
     tlc = replace(align_vacuity(ours, tlc), is_coarser=is_coarser)
     lines: list[Text | str] = [*format_comparison(ours, tlc, sets)]
     if is_coarser and ours.complete and tlc.complete and (ours.distinct_states or 0) > (tlc.distinct_states or 0):

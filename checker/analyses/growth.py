@@ -26,8 +26,10 @@ ENGINES = ("histories", "histories by symmetry", "states", "tlc")
 
 @dataclass(frozen=True)
 class GrowthRow:
-    """The measurement of one engine at one bound. `objects` counts local states for histories, else global states;
-    `steps` counts compatible pairs, or transitions. A stopped search has the counts so far.
+    """The measurement of one engine at one bound. A stopped search has the counts so far.
+
+    For the engine "histories", `objects` counts local states and `steps` pairs. For the others they count global states
+    and transitions.
 
     `verdict` is that of the check, "not applicable" if the engine does not support the problem, or "failed" if it gave
     no result; `exit_code` is then the check's, and not 0. `note` says why the engine did not explore the whole bound,
@@ -68,17 +70,19 @@ def measure_growth(
     stopped: set[str] = set()
     for sends in range(first, bounds.sends + 1):
         measured: dict[str, list[GrowthRow]] = {engine: [] for engine in engines}
-        for left in reversed(range(rounds)):
+        for rounds_left in reversed(range(rounds)):
             for engine in engines:
                 if engine in stopped:
                     continue
-                on_text(f"{engine}, {sends} sends" + (f", round {rounds - left} of {rounds}" if rounds > 1 else ""))
+                on_text(
+                    f"{engine}, {sends} sends" + (f", round {rounds - rounds_left} of {rounds}" if rounds > 1 else "")
+                )
                 row = _measure(model, readings, replace(bounds, sends=sends), engine, seconds)
                 measured[engine].append(row)
                 if not row.is_measured:
                     stopped.add(engine)
                     yield row
-                elif not left:
+                elif not rounds_left:
                     yield _combine_rounds(measured[engine])
 
 
@@ -122,8 +126,10 @@ def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: f
 
 
 def table_rows(rows: Sequence[GrowthRow]) -> list[list[str]]:
-    """Return the rows that `precede growth` prints. `growth` is the ratio of objects to those with one send less, and
-    `factor` is the speed-up over the explicit-state engine."""
+    """Return the table to print, with its headings.
+
+    The column "growth" divides the objects by those with one send less. "factor" is the speed-up over "states".
+    """
     objects = {(row.sends, row.engine): row.objects for row in rows}
     by_states = {row.sends: row.seconds for row in rows if row.engine == "states" and row.is_measured}
     lines = [["sends", "engine", "verdict", "objects", "growth", "steps", "time", "factor", "peak memory"]]

@@ -1,8 +1,8 @@
 """The product of two algorithms: one run drives both, and every packet carries the control information of both.
 
 A schedule is *joint* if both algorithms allow it: both send, and both accept each packet. If only one accepts a packet,
-the process takes a last step into a `Diverged` state, which records which one. The process then does nothing more. So
-any later step elsewhere could also happen without that step, and everything that is compared lies on joint schedules.
+the process takes a last step into a `Diverged` state, which records which one. That step transmits nothing, and the
+process then stops, so no other process is affected by it. All other states, and all packets, occur in joint schedules.
 
 `precede compare` checks this product like any other model. *Control information* is what an algorithm adds to a
 message, and a *copy* is a packet to one destination. `ModelCalls` wraps a model; its `send` and `receive` return a list

@@ -1,13 +1,14 @@
 """Measures and reports sender starvation: how long a process that wants to send must wait while others keep sending.
 
 A *silence* begins when a process wants to send a message, and ends when the first packet with that message leaves. If
-the model refuses the send, the process tries again after every step.
+the model refuses the send, the process tries again after every step. The *others* are all other processes.
 
 Asynchronous runs have no clock, so a silence is measured in rounds. A round ends when none of the packets that were in
 transit at its start can be received any more, and each process with a continuously enabled internal step has taken one.
 A run with infinitely many rounds is fair. The search goes round by round, through all schedules. It uses a small
-`TransitionSystem` of the processes and channels alone, without causal pasts or faults. An *internal* step is one that a
-process takes on its own, and a *joint* step is taken by all processes together.
+`TransitionSystem` of the processes and channels alone, which tracks no causality and has no faults. An *internal* step
+is one that a process takes on its own, and a *joint* step is taken by all processes together. A `Packet` carries a
+message, and a `Signal` is a control message.
 
 `_StarvationSearch` first lists every reachable state in which a wanted send does not leave at once. From these it
 explores one round, drops the runs in which the message leaves, and so gets the start states of the next round. The
@@ -111,6 +112,7 @@ class TransitionSystem:
         """
         self._state_indices: dict[object, int] = {}
         self._packet_indices: dict[object, int] = {}
+        # The cached calls of the model. `state` is an index in `self.states`, and `p` a process.
         self._on_send = cache(lambda state, message: self._intern_steps(calls.send(self.states[state], message)))
         self._on_packet = cache(self._receive_effects)
         self._internal_effects = cache(lambda p, state: self._intern_steps(calls.internal(p, self.states[state])))
@@ -125,6 +127,8 @@ class TransitionSystem:
         """Yield the transitions in which p sends to `dests`, ignoring the bound on sends."""
         number = current.sent[p - 1] + 1
         current = current._replace(sent=(*current.sent[: p - 1], number, *current.sent[p:]))
+        # Each alternative of the send, with the packets that must be received in the same step. `combine_receipts`
+        # numbers all ways to receive them; without a rendezvous there are none, and it only numbers the sends.
         sends = []
         for effect in self._on_send(current.states[p - 1], Message(p, number, dests)):
             send = Transition(SendEvent(p, dests), self._apply(current, p, effect), effect.messages)
@@ -138,6 +142,7 @@ class TransitionSystem:
         return sorted((t for t in packets if isinstance(self.packets[t.packet], Packet)), key=lambda t: t.to)
 
     def _receive_in_rendezvous(self, move: Transition, transit: InTransit) -> list[Transition]:
+        """Extend the send `move` by the receipt of one of its packets, in each way that the model allows."""
         effects = self._on_packet(move.after.states[transit.to - 1], transit.packet)
         return [move._replace(after=self._apply(move.after, transit.to, effect, transit)) for effect in effects]
 
@@ -175,7 +180,10 @@ class TransitionSystem:
                 yield from self.iter_sends(current, p, dests)
 
     def build_schedule(self, events: Iterable[SystemEvent], run: Run) -> Schedule:
-        """Execute the events in a fresh `run`, and return them as a schedule for a trace."""
+        """Translate the events into those of a trace, which name a packet by its place on its channel.
+
+        To find these places, the events are executed in `run`, which must be in the initial state.
+        """
         schedule: list[Event] = []
         for event in events:
             if isinstance(event, Receipt):
@@ -193,6 +201,7 @@ class TransitionSystem:
         network = [*current.network, *effect.packets]
         if taken is not None:
             network.remove(taken)
+        # Sorting makes equal networks equal tuples. With FIFO it is by channel only, which keeps the order within each.
         network.sort(key=(lambda transit: transit[:2]) if self._rule.startswith("fifo") else None)
         return SystemState((*current.states[: p - 1], effect.state, *current.states[p:]), current.sent, tuple(network))
 
@@ -227,6 +236,7 @@ class TransitionSystem:
 
 STATES_PER_REPORT = 512
 MAX_LATER_SENDS = 100
+"""The largest limit on the sends of the others during a silence."""
 
 
 @dataclass
@@ -259,8 +269,10 @@ class StarvationResult:
 
 
 class WaitingState(NamedTuple):
-    """A system state in which `message` has not left. `later` counts the others' sends in the silence.
-    `owing` has the processes that must still take an internal step in this round (0 for a joint step)."""
+    """A system state in which `message` has not left. `later` counts the others' sends since the silence began.
+
+    `owing` has the processes that must still take an internal step in this round; 0 stands for a joint step.
+    """
 
     system: SystemState
     message: Message
@@ -308,6 +320,8 @@ class _StarvationSearch:
 
     def run(self) -> None:
         """Explore rounds until every silence has ended, or until the start states of a round repeat."""
+        # `starts` maps each start state of the round to a run that reaches it. A state with the fewest `later` sends
+        # is the strongest example, since it counts for every larger limit too.
         starts, seen = dict(self.iter_silence_starts()), set()
         for number in count(1):
             if not starts:
@@ -318,19 +332,19 @@ class _StarvationSearch:
             seen.add(frozenset(starts))
             self.record_silence(min(starts, key=lambda state: state.later), starts, number)
             for state in starts:
-                if state.later <= self.later and self.is_round_over(state):  # at its start: nothing can happen
+                if state.later <= self.later and self.is_round_over(state):  # over before it begins: stuck
                     self.record_silence(state, starts, inf)
                     self.later = state.later - 1  # with this many sends or more, the answer is known: endless
             starts = self.explore_round({state: path for state, path in starts.items() if state.later <= self.later})
 
     def record_silence(self, state: WaitingState, paths: dict[WaitingState, EventList], rounds: float) -> None:
-        """Record a silence of length `rounds`, for all limits on later sends that allow reaching `state`."""
+        """Record that a silence lasts `rounds` in `state`, for every limit of at least `state.later` sends."""
         if rounds >= self.result.rounds[-1]:
             self.longest, self.result.is_stuck = (state.message, paths[state]), self.is_round_over(state)
         self.result.rounds[state.later :] = [max(rounds, known) for known in self.result.rounds[state.later :]]
 
     def iter_silence_starts(self) -> Iterator[tuple[WaitingState, EventList]]:
-        """Yield every reachable state, with every message that a process cannot transmit there at once."""
+        """Search the states breadth first; yield each in which a wanted message does not leave, with a run to it."""
         paths: dict[SystemState, EventList | None] = {self.system.initial_state(): None}
         queue = deque(paths)
         while queue:
@@ -380,7 +394,10 @@ class _StarvationSearch:
         return WaitingState(move.after, state.message, later, owing)
 
     def attempt_send(self, state: WaitingState, path: EventList) -> list[tuple[WaitingState, EventList]]:
-        """Send the message if that is still due and possible; return the outcomes in which no packet of it leaves."""
+        """Let the silent process try to send, and return the states in which the silence goes on, with their runs.
+
+        If the model refuses the send, or has accepted it earlier, that is `state` itself.
+        """
         p, number, dests = state.message
         sends = list(self.system.iter_sends(state.system, p, dests)) if state.system.sent[p - 1] < number else []
         if not sends:
@@ -418,6 +435,7 @@ class _StarvationSearch:
             events.appendleft(path.event)
             path = path.before
         self.result.begins = events.index(None)
+        # Make room for the wanted send and for the later sends of the others.
         bounds = replace(self.bounds, sends=self.bounds.sends + len(self.result.rounds))
         calls = ModelCalls(self.system.calls.loaded, bounds)
         schedule = self.system.build_schedule((event for event in events if event is not None), Run(calls, bounds))

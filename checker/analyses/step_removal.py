@@ -47,8 +47,9 @@ class AblatedModule:
 
 
 def find_labelled_steps(source: str, filename: str, owners: set[str]) -> tuple[LabelledStep, ...]:
-    """Return the labelled steps of the classes `owners` and of the module's functions, in source order."""
+    """Return the labelled steps in the classes named in `owners` and in the module's functions, in source order."""
     found: dict[str, list[LabelledStatement]] = {}
+    # `instrument` returns the compiled module, and its labels. A statement's `owner` is the name of its class.
     for s in sorted(instrument(source, filename)[1].statements, key=lambda s: s.line):
         if s.owner is None or s.owner in owners:
             found.setdefault(s.label, []).append(s)
@@ -124,7 +125,7 @@ def _build_replacement(node: ast.stmt, function: Function) -> ast.stmt:
 def _fix_branch(node: ast.If, function: Function) -> ast.If:
     """Return the `if` with a condition that always selects the same branch."""
     takes_body = proceeding_branch(node, function)  # the branch that does not wait; None if this is no wait condition
-    if takes_body is None:
+    if takes_body is None:  # take the body, unless it is only an early `return`
         takes_body = not (len(node.body) == 1 and isinstance(node.body[0], ast.Return) and not node.orelse)
     return ast.copy_location(ast.If(_force_condition(node.test, takes_body), node.body, node.orelse), node)
 
@@ -135,7 +136,7 @@ def _force_condition(test: ast.expr, outcome: bool) -> ast.expr:
 
 
 def _disable_wait(value: ast.expr | None) -> ast.expr | None:
-    """Make a conditional expression always give its step; return None unless it has a waiting branch."""
+    """Make an expression such as `None if late else step` always give the step; return None for any other kind."""
     if not isinstance(value, ast.IfExp) or (takes_body := proceeding_operand(value)) is None:
         return None
     body, other = _disable_wait(value.body) or value.body, _disable_wait(value.orelse) or value.orelse

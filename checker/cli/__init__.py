@@ -90,6 +90,7 @@ def _load_commands() -> dict[str, click.Command]:
 class _LazyCommands(GroupedCommands):
     """A group that imports its commands on first use, so that `precede check` does not wait for the others."""
 
+    # Click assigns an empty dict to `commands` in `__init__`; the setter ignores it.
     commands = property(lambda self: _load_commands(), lambda self, empty: None)  # type: ignore[assignment]
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
@@ -198,8 +199,9 @@ def _fail(message: str, code: int) -> int:
 
 
 def _suggest_claims_command(error: UnknownReading) -> str | None:
-    """Return a hint if the value of --reading is no interpretation that a model implements, but one that is only
-    discussed in the registry of the papers' claims. Else return None.
+    """Return a hint if `precede claims` knows the value of --reading, although no model does; else None.
+
+    A *reading* is an interpretation of an ambiguous step in a paper. The id KS-1 matches KS-1a, but not KS-10a.
     """
     from precede.checker.papers.loader import load_registry
 

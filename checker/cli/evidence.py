@@ -51,6 +51,7 @@ def build_task(row: RegistryRow, evidence: Evidence) -> Task:
 
     Raises ConfigurationError, naming the row, if the command line is invalid.
     """
+    # A bare `prove` names its claims only in `expect`, and `behaviour` has a second command line, `against`.
     key = evidence.run, evidence.against, tuple(evidence.expect) if evidence.engine == "prove" else ()
     try:
         if key not in _cached_tasks:
@@ -75,8 +76,10 @@ def _build_check(evidence: Evidence) -> Task:
 
 
 def _build_behaviour(evidence: Evidence) -> Task:
-    """Build the task that asks whether a reading changes the model's behaviour: against the line `against`, or else
-    against the default readings.
+    """Build the task that asks whether a reading changes the model's behaviour.
+
+    The arguments are those of `check`. The problem is compared with that of `evidence.against`, which has other
+    arguments of `check`, or else with the same problem under the default readings.
     """
     options = _parse_check(evidence.arguments)
     other = replace(options, readings=()) if evidence.against is None else _parse_check(evidence.against.split())
@@ -116,12 +119,14 @@ def _build_tlc(evidence: Evidence) -> Task:
 
 
 def _build_study(evidence: Evidence) -> Task:
+    """Build the task that repeats a paper's simulation. It gets the fraction of the paper's size, and the seeds."""
     from .commands.study import study
 
     name, *words = evidence.arguments
     command = study.commands.get(name)
     if command is None:
         raise click.UsageError(f"no study is called {name}")
+    # The parser requires --out, whose value is not used here.
     values = parse_values(command, [*words, "--out", "DIR"] if "--out" not in words else words)
     full = values["full"]
     return StudyTask(name, values["scale"] or (1.0 if full else 0.02), values["seeds"] or (5 if full else 3))

@@ -3,7 +3,8 @@
 A *kernel* is an inner loop, written in Python, that precede compiles to native code at its first call and then keeps on
 disk. It is compiled for the types of its arguments, so the way to compile it ahead of time is to call it. Most kernels
 are reached by the tiny commands in `COMMANDS`. The functions `exercise_...` reach those that only large jobs need, by
-calling the internals of an engine directly. No result is used, so the inputs need not mean anything.
+calling the internals of an engine directly. No result is used, so the inputs need not mean anything: only their types
+matter. ks, rst, null and the like are built-in algorithms.
 """
 
 from __future__ import annotations
@@ -62,7 +63,10 @@ SAMPLE_LOG = {
     "a crown of three": "a send m1 b, b send m2 c, c send m3 a, b deliver m1, c deliver m2, a deliver m3",
     "deliveries before sends": "b deliver m1, a send m1 b",
 }
-"""The executions of the log to audit, by name. Each event is "process kind message destination"."""
+"""The runs in the log that is audited, by name. "a send m1 c" means that process a sends the message m1 to c.
+
+Each has another defect, such as a *crown* (a cycle of crossing messages), to reach the kernel that examines it.
+"""
 
 NORMAL_EXIT_CODES = (0, 3, 11, 12, 13)
 """The exit codes of a command that ran to a result (see `errors`)."""
@@ -77,7 +81,7 @@ def list_workloads() -> Iterator[Callable[[], None]]:
     yield exercise_ordered_runs
     yield exercise_digest_hash
     yield exercise_page_touching
-    yield partial(run_command, "check null --sends 4 --engine states --property Delivery")  # with large levels
+    yield partial(run_command, "check null --sends 4 --engine states --property Delivery")  # a wide search
 
 
 def run_workloads(after: Callable[[], object]) -> None:
@@ -134,11 +138,11 @@ def exercise_reduction() -> None:
     for problem in (with_losses, with_crashes):
         explore(problem.calls, problem.bounds, problem.properties, keep="reduced")
     numbers = np.zeros(0, np.int64)
-    list_exits(numbers, numbers, numbers, np.zeros(0, np.uint8), numbers, numbers)  # only programs need it
+    list_exits(numbers, numbers, numbers, np.zeros(0, np.uint8), numbers, numbers)  # used only with --program
 
 
 def exercise_ordered_runs() -> None:
-    """Call the kernel that only the audit of a large execution on Spark needs."""
+    """Call the kernel by which an audit on Spark skips deliveries that timestamps have shown to be in order."""
     import pyarrow as pa
 
     from precede.checker.audit.handlers.ordered_runs import ORDERED_RUN
@@ -150,7 +154,10 @@ def exercise_ordered_runs() -> None:
 
 
 def exercise_symmetry_sampling() -> None:
-    """Call the kernels that a large search with symmetry needs when it switches to sampling."""
+    """Call the kernels with which a large search tests on a sample of states that a model treats all processes alike.
+
+    `Closure` is the search of the engine "histories". It runs on the smallest problem, and is then told to sample.
+    """
     from precede.checker.core.bounds import Bounds
     from precede.checker.core.limits import LimitMonitor, Limits
     from precede.checker.core.loading import load_model
@@ -170,7 +177,7 @@ def exercise_symmetry_sampling() -> None:
 
 
 def exercise_spark_tasks() -> None:
-    """Run a small `precede explore` through the workers' tasks, without starting Spark."""
+    """Run a small `precede explore` in this process, to call the kernels that Spark's workers would call."""
     from precede.checker.core.bounds import Bounds
     from precede.checker.core.limits import LimitMonitor, Limits
     from precede.checker.core.loading import load_model
@@ -189,7 +196,7 @@ def exercise_spark_tasks() -> None:
         with LimitMonitor(Limits(), None) as watch:
             run = SparkSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [], folder, {})
             run.restore(records)
-            # Stands in for Spark: it runs both halves of a shuffle in this process.
+            # Stands in for Spark. In a shuffle, `scatter` sends new states to partitions, and `gather` stores them.
             jobs: Any = SimpleNamespace(
                 broadcast=lambda value: SimpleNamespace(value=value),
                 cores=lambda: 1,
@@ -201,14 +208,14 @@ def exercise_spark_tasks() -> None:
 
 
 def exercise_digest_hash() -> None:
-    """Call the hash kernel with which simulations of Python models compute digests."""
+    """Call the hash kernel with which a simulation of a Python model computes checksums of its packets."""
     from precede.checker.simulation.random_streams import hash_triple
 
     hash_triple(1, 2, 3)
 
 
 def exercise_page_touching() -> None:
-    """Call the kernel that only large searches with three or more workers need."""
+    """Call the kernel that makes the system provide a table's memory early, in searches with three or more workers."""
     import numpy as np
 
     from precede.checker.search.explicit.storage.tables import touch_pages

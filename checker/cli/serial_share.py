@@ -4,8 +4,8 @@
 
 A check sends blocks of calls of the model to worker processes. The serial share is its time if those answered at once,
 divided by its time with one worker. A first run stores the workers' replies in files, and later runs read those files
-instead of asking a worker. So two cores show the time that is left with any number of cores. This module starts itself
-as the measured process, in which it patches the pool of workers. All times include start-up.
+instead of asking a worker. That imitates infinitely many workers, even on a machine with two cores. This module
+starts itself as the measured process, in which it patches the pool of workers. All times include start-up.
 """
 
 from __future__ import annotations
@@ -65,6 +65,7 @@ def _run_with_stored_replies(folder: Path) -> None:
         return reply
 
     def record_time(caller: ParallelCaller, kind: int, *_: Any) -> None:
+        # `_seconds_here` is the time of the calls in the main process, which decides when the workers start.
         caller._seconds_per_call[kind], caller._seconds_here = SECONDS_PER_CALL, 0.0
 
     _Worker.exchange, ParallelCaller._record_time = exchange, record_time  # type: ignore[method-assign, assignment]

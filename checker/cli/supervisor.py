@@ -5,8 +5,8 @@ So the command forks before it loads a user's file. The parent only waits and fo
 that the child reports through a pipe; a child that reports none did not finish.
 
 After Ctrl-C or the time limit, the parent pings the child. It kills a child that does not answer, because that child is
-stuck in native code, such as `max(itertools.repeat(0))`. As the last resort it must work when
-`support/signals.py` cannot, so it handles its own signals.
+stuck in native code, such as `max(itertools.repeat(0))`. A *ping* is the signal SIGUSR1, whose handler in the child
+writes to the pipe. The parent is the last resort when `support/signals.py` fails, so it handles its own signals.
 """
 
 from __future__ import annotations
@@ -74,6 +74,7 @@ def report_exit_code(code: int) -> None:
 
 
 def _send(message: bytes) -> None:
+    """Write to the parent, but only in the supervised child itself: workers that it forks inherit the pipe."""
     for process, writer in _status_pipes:
         if process == os.getpid():
             os.write(writer, message)
@@ -107,7 +108,7 @@ class Child:
         while True:
             left = LONG_WAIT if ping_at is None else max(0.0, ping_at - time.monotonic())
             arrived = signal.sigtimedwait((*FORWARDED_SIGNALS, signal.SIGCHLD), left)
-            if arrived is None:
+            if arrived is None:  # a ping is due; kill the child instead if it has not answered the last one
                 self.is_stuck = received_at_ping is not None and len(self.receive()) == received_at_ping
                 received_at_ping = len(self.receive())
                 os.kill(self.process, signal.SIGKILL if self.is_stuck else signal.SIGUSR1)
@@ -117,7 +118,7 @@ class Child:
                 if process:
                     return status
             else:
-                if arrived.si_code <= 0:  # a process sent it to this one; a terminal sends Ctrl-C to both
+                if arrived.si_code <= 0:  # sent by `kill`, to us alone; a terminal's Ctrl-C reaches the child too
                     os.kill(self.process, arrived.si_signo)
                 timeout = PING_TIMEOUT
                 ping_at = time.monotonic() + timeout

@@ -42,7 +42,10 @@ def read_aliases() -> dict[str, tuple[str, dict[str, str]]]:
 
 
 def resolve_name(module: str, fallback: Any, name: str) -> Any:
-    """Return what `module` used to call `name`, or else `fallback(name)`. Raises AttributeError if there is neither."""
+    """Look up an attribute that `module` no longer has: a renamed object, a moved submodule, or else `fallback(name)`.
+
+    `fallback` is the module's own `__getattr__`, or None. Raises AttributeError if nothing is found.
+    """
     if not name.startswith("_"):
         new_module, names = read_aliases().get(module, (module, {}))
         if name in names:
@@ -53,7 +56,7 @@ def resolve_name(module: str, fallback: Any, name: str) -> Any:
             return attrgetter(new_name)(import_module(home))
         child = f"{module}.{name}"
         is_moved = read_aliases().get(child, (child,))[0] != child
-        # A package may offer a function under the name of the submodule that defines it.
+        # If the package has a function with the name of the moved submodule, the function is meant.
         if is_moved and not callable(vars(import_module(new_module)).get(name)):
             return import_module(child)
     if fallback is None:
@@ -62,7 +65,11 @@ def resolve_name(module: str, fallback: Any, name: str) -> Any:
 
 
 class ModuleAlias(ModuleType):
-    """A moved module under its old path. Reads and assignments go to the new module."""
+    """A moved module under its old path. Reads and assignments go to the new module.
+
+    So a test that patches a name under the old path changes the real object. The attribute `__replaced__` keeps the
+    value that each patched name had before, for `__delattr__`.
+    """
 
     def __getattr__(self, name: str) -> Any:
         if name == "__path__":  # with the new package's folder, Python would load its modules a second time
@@ -87,6 +94,7 @@ class ModuleAlias(ModuleType):
         setattr(*self._locate(name), vars(self)["__replaced__"].pop(name))
 
     def _locate(self, name: str) -> tuple[ModuleType, str]:
+        """Return the module in which the old `name` is now, and its name there."""
         new_module, names = read_aliases()[self.__name__]
         home, _, new_name = names.get(name, name).rpartition(":")
         return import_module(PREFIX + home if home else new_module), new_name
@@ -104,7 +112,7 @@ class _RenamingLoader(SourceFileLoader):
 
 
 class AliasFinder:
-    """The finder for `sys.meta_path`, and the loader of moved modules."""
+    """The import hook. `find_spec` makes it a finder for `sys.meta_path`; the other methods load moved modules."""
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
         """Return how to load a module of the checker or the proofs; None for all others."""
@@ -115,6 +123,7 @@ class AliasFinder:
             if type(spec.loader) is SourceFileLoader:
                 spec.loader = _RenamingLoader(name, spec.origin)
             return spec
+        # No such file exists, so only the table can know the name.
         if name not in read_aliases():
             return None
         is_package = any(other.startswith(f"{name}.") for other in read_aliases())

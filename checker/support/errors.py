@@ -16,7 +16,7 @@ STUCK = 11
 """A message is undelivered, and nothing more can happen."""
 VIOLATED = 12
 UNFAIR_CYCLE = 13
-"""A run repeats a loop for ever without delivering a message."""
+"""A run repeats a loop for ever without delivering a message. Despite the name, the loop is a fair one."""
 DISAGREE = 1
 """Two results that were compared differ."""
 

@@ -44,14 +44,14 @@ def find_java() -> str:
 
 @dataclass(frozen=True)
 class Jar:
-    """A tla2tools.jar. `origin` says how it was found; `built` is a date such as 2020-01-30, or empty if unknown."""
+    """A tla2tools.jar. `origin` says how it was found, such as "--jar" or "the Toolbox"."""
 
     path: Path
     origin: str = ""
 
     @property
     def built(self) -> str:
-        """The day of the build."""
+        """The day of the build, such as 2020-01-30; empty if unknown. Such strings compare like their dates."""
         pattern = rb"^(?:Implementation-Version|Build-TimeStamp): .*?(\d{4}-\d\d-\d\d)"
         date = re.search(pattern, self._read("META-INF/MANIFEST.MF"), re.MULTILINE)
         return date[1].decode() if date else ""
@@ -64,7 +64,7 @@ class Jar:
 
     @property
     def is_old(self) -> bool:
-        """Whether it is the bundled TLC, or no newer."""
+        """Whether it is known to be no newer than the bundled TLC."""
         return "" < self.built <= BUNDLED_BUILD
 
     @property
@@ -78,6 +78,7 @@ class Jar:
         return not parser or keyword.encode() in parser
 
     def _read(self, entry: str) -> bytes:
+        """Return the first `MAX_ENTRY_BYTES` of a file in the jar; nothing if it cannot be read."""
         try:
             with zipfile.ZipFile(self.path) as archive, archive.open(entry) as file:
                 return file.read(MAX_ENTRY_BYTES)

@@ -29,6 +29,7 @@ def cpu_quota(root: Path = Path("/sys/fs/cgroup"), membership: Path = Path("/pro
     quotas = []
     with suppress(OSError, ValueError):
         for line in membership.read_text().splitlines():
+            # A line is "id:controllers:path". Version 2 has no controllers there, and quota and period in one file.
             _, controllers, path = line.split(":", 2)
             if controllers and "cpu" not in controllers.split(","):
                 continue
@@ -95,6 +96,7 @@ def reuse_freed_memory() -> None:
     if sys.platform == "linux":
         import ctypes
 
+        # The numbers of M_TRIM_THRESHOLD and M_MMAP_THRESHOLD in malloc.h.
         trim_threshold, mmap_threshold = -1, -3
         with suppress(AttributeError, OSError):
             set_option = ctypes.CDLL(None).mallopt
@@ -164,7 +166,7 @@ def die_with_parent(parent: int) -> None:
     """
     import ctypes
 
-    set_parent_death_signal = 1
+    set_parent_death_signal = 1  # PR_SET_PDEATHSIG; `prctl` returns 0 on success
     with suppress(OSError, AttributeError):
         if sys.platform == "linux" and not ctypes.CDLL(None).prctl(set_parent_death_signal, int(signal.SIGKILL)):
             if os.getppid() != parent:  # it has ended before the request

@@ -138,7 +138,7 @@ class ProcessPool:
         """The latest result of `memory`, and the time from which it is measured again."""
 
     def fork(self, count: int, prepare: Callable[[], Handler]) -> None:
-        """Fork `count` workers, each of which calls `prepare`. This process must have no other thread."""
+        """Fork `count` workers, each of which gets its handler from `prepare`. This process must have one thread."""
         try:
             with block_signals() as reset_signals:
                 for _ in range(count):
@@ -198,6 +198,7 @@ class ProcessPool:
             self.has_failed = True
 
     def _start_threads(self, setup: bytes) -> None:
+        """Start a thread for each worker. `setup` is the first message for a spawned one; empty for a forked one."""
         for worker in self._workers:
             thread = threading.Thread(target=self._feed, args=(worker, setup), name="precede-pool", daemon=True)
             thread.start()
@@ -232,6 +233,7 @@ class ProcessPool:
         return None
 
     def _take_task(self, worker: _Worker) -> Task | None:
+        """Take the first task whose group belongs to no other worker. The caller holds the lock."""
         for task in self._queue:
             if task.group is None or self._group_owners.setdefault(task.group, worker) is worker:
                 self._queue.remove(task)
@@ -249,6 +251,7 @@ class ProcessPool:
             self._has_tasks.notify_all()
 
     def _give_up_tasks(self) -> None:
+        """Mark all queued tasks as done, with an empty reply. The caller holds the lock."""
         while self._queue:
             self._queue.pop().done.set()
 
@@ -338,7 +341,10 @@ def _run_spawned() -> NoReturn:
 def _serve(
     reader: IO[bytes], replies: int, prepare: Callable[[IO[bytes], IO[bytes]], Handler], has_long_tasks: bool
 ) -> NoReturn:
-    """Answer requests until the pipe is closed. The process ends silently on any error."""
+    """In a worker: answer requests until `reader` is closed. The process ends silently on any error.
+
+    `replies` is the descriptor of the pipe for the answers. `prepare` gets both pipes, and returns the handler.
+    """
     try:
         writer = os.fdopen(replies, "wb")
         handler = prepare(reader, writer) if has_long_tasks else _tune_for_short_tasks(lambda: prepare(reader, writer))
@@ -353,7 +359,10 @@ _replaced_streams: list[object] = []
 
 
 def _tune_for_short_tasks(prepare: Callable[[], Handler]) -> Handler:
-    """Return the handler of `prepare`, which replies PRINTED instead of printing, and collects garbage only rarely."""
+    """Call `prepare`, and return its handler wrapped for many small requests.
+
+    Garbage is collected only rarely. What the handler prints goes to a file, and its reply is then PRINTED.
+    """
     output = TemporaryFile("w", errors="replace")  # noqa: SIM115 (it lasts as long as the process)
     os.dup2(output.fileno(), 1)
     os.dup2(output.fileno(), 2)

@@ -27,6 +27,7 @@ class _Schedule:
         self._ready: deque[Callable[[], object]] = deque()
         """The tasks of the current phase that no thread has taken yet."""
         self._running = 0
+        """The number of tasks that have been taken and have not ended."""
         self._changed = threading.Condition()
         self.has_begun = threading.Event()
         """Set once a thread has started to work."""
@@ -72,7 +73,7 @@ class ThreadPool:
         self._executor: ThreadPoolExecutor | None = None
 
     def run(self, phases: Sequence[Phase], threads: int, meanwhile: Callable[[], object] | None = None) -> None:
-        """Run the phases in order on at most `threads` threads. This thread calls `meanwhile`, and then joins them.
+        """Run the phases in order on at most `threads` threads. This thread calls `meanwhile`, then takes tasks too.
 
         If a task or `meanwhile` raises, the error is passed on when the running tasks have ended.
         """

@@ -81,6 +81,7 @@ def measure_throughput(name: str, processes: int, rounds: int) -> Throughput:
 def _plan_multicasts(model: Model, processes: int) -> dict[int, list[frozenset[int]]]:
     """Return for each sender the destinations of its messages, in order. A message has about processes / 2 of them."""
     draw, members = random.Random(1), range(1, processes + 1)
+    # The sends of one process. A model's `load` may restrict it to unicasts or to broadcasts.
     sends = DELIVERIES[processes] * 2 // processes**2
 
     def choose(sender: int) -> frozenset[int]:
@@ -99,6 +100,7 @@ class _Stopwatch:
         self.seconds = 0.0
 
     def attach(self, model: Model) -> Model:
+        """Replace the methods of this instance by ones that are timed, and return it."""
         vars(model).update({name: self._wrap(getattr(model, name)) for name in _MODEL_METHODS})
         return model
 
@@ -144,7 +146,11 @@ def measure_drains(name: str, rounds: int) -> list[Drain]:
 
 
 def _time_drain(name: str, size: int) -> float:
-    """Process 2 has seen a question of 1 and sends `size` answers to 3, which gets the question last."""
+    """Return the CPU seconds in which process 3 takes in and delivers a backlog of `size` messages.
+
+    Process 1 broadcasts a question, and 2 broadcasts `size` answers to it. 3 gets the question last, so all answers
+    wait for it. The frames of an output are pairs (destination, bytes).
+    """
     asker, answerer, listener = (Core(name, me=me, processes=3, limit=2 * size) for me in (1, 2, 3))
     asker.send(PAYLOAD)
     question = dict(asker.take_output().frames)

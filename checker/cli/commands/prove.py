@@ -75,6 +75,7 @@ def prove(
 
 
 def _is_model_name(name: str) -> bool:
+    """Tell a model from the id of a claim: it is FILE:CLASS, a file, or a built-in NAME or NAME@WRAPPER."""
     from precede.models.catalog import CATALOG
 
     return ":" in name or name.endswith(".py") or name.partition("@")[0] in CATALOG

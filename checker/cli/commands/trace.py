@@ -5,6 +5,10 @@ replicas of a CRDT library; or a `TlaTrace`, the run of any TLA+ specification. 
 *hints* --messages, --sender and --receiver can say which of them hold the messages. Each subcommand checks its
 arguments, calls the code in `output/`, `render/` or `api/`, and writes the file. They import that code late, so that
 the command line starts quickly.
+
+`takes_program` adds --program, whose running program then arrives as `model`. `reject_options(X, *names)` raises the
+error "--NAME needs X" if the user has typed one of the options `names`. A *reading* is an interpretation of an
+ambiguous step in a model's paper. ITF is the JSON trace format of the tools Apalache and Quint.
 """
 
 from __future__ import annotations
@@ -253,20 +257,21 @@ def export(file: Path, format: str | None, output: str, model: str | None, **hin
         reject_options("a format that draws messages: ITF holds only the states", *hints)
     if format is not None and format in FIGURE_ENDINGS.values():
         return _write_figure(trace, format, output)
+    # A trace of replicas needs no format: it becomes a test in the language of the replica.
     if format is None and not getattr(trace, "is_of_replicas", False):
         raise click.UsageError(f"Missing option '--to': -o {output} names no format. Choose from: {', '.join(FORMATS)}")
     if format in (None, "python", "javascript") and isinstance(trace, Trace) and trace.is_of_replicas:
         return _write_bug_test(trace, format, output, model)
     # The texts by file ending. Only TLA+ has a second one, the configuration.
-    (main, text), *others = export(trace, format or "python", name, model).items()
+    (main_suffix, text), *others = export(trace, format or "python", name, model).items()
     if output == STDOUT:
         click.echo(text, nl=False)
         return
-    if format == "tla" and Path(output).suffix != main:
+    if format == "tla" and Path(output).suffix != main_suffix:
         raise UsageError(f"-o {output}: the name of a TLA+ file ends in .tla")
     write_text(Path(output), text)
-    for suffix, more in others:
-        write_text(Path(output).with_suffix(suffix), more)
+    for suffix, other_text in others:
+        write_text(Path(output).with_suffix(suffix), other_text)
 
 
 def _write_bug_test(trace: Trace, language: str | None, output: str, model: str | None) -> None:
@@ -299,9 +304,10 @@ def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
     from precede.checker.output.interchange.trace_import import import_trace
 
     hints = {name: values.pop(name) for name in ("messages", "sender", "receiver")}
-    # It is called only for a file that does not describe its own model; the cache's counter tells whether it was.
+    # `import_trace` calls this only if the file does not describe its own model. `cache_info` tells whether it did.
     load_problem = cache(lambda: build_problem(model or "", **values))
     trace = _apply_hints(import_trace(file, model, load_problem), hints)
+    # Refuse bounds and readings that went unused. Their defaults are None, (), and "forbidden" for --self.
     if not isinstance(trace, Trace) and any(value not in (None, (), "forbidden") for value in values.values()):
         raise UsageError(f"{file}: bounds and readings describe a model; name it with --model, or leave them out")
     if isinstance(trace, Trace) and not load_problem.cache_info().misses:
@@ -351,7 +357,7 @@ def html(
         reject_options(needed, "model", "program", "beside", "max_states")
     second = None if beside is None else load_model(beside, readings, settings)
     # A page holds nearby states into which the reader can branch. The traces share the limits on states and bytes.
-    share = MAX_BRANCH_STATES // len(files) if max_states is None else max_states, MAX_DATA_BYTES // len(files)
+    limits = MAX_BRANCH_STATES // len(files) if max_states is None else max_states, MAX_DATA_BYTES // len(files)
     documents = []  # the data of the page for each trace; "called" is its title
     with ProgressLine() as progress:
         for file, trace in zip(files, traces, strict=True):
@@ -361,11 +367,12 @@ def html(
                     raise UsageError(f"{file} is a run of a TLA+ specification, which no model can follow")
                 documents.append(build_view(trace))
             elif second is None:
-                documents.append(build_view(trace, "", model, *share))
+                documents.append(build_view(trace, "", model, *limits))
             else:
-                documents.append(side_by_side(Side(display_name(trace), trace, model), rerun(trace, second), *share))
+                documents.append(side_by_side(Side(display_name(trace), trace, model), rerun(trace, second), *limits))
             if len(files) > 1:
                 documents[-1]["called"] = f"{file.stem}: {documents[-1]['called']}"
+    # "notExecuted" says why the user's model could not run the trace again. Only traces of replicas have "compared".
     for document in documents:
         if model is not None and document.get("notExecuted") and "compared" not in document:
             click.echo(f"note: the page shows only what the trace holds, because {document['notExecuted']}", err=True)
@@ -401,6 +408,7 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
     with ProgressLine() as progress:
         for number, exhibit in enumerate(exhibits, 1):
             progress.update(f"run {number} of {len(exhibits)}: {exhibit.name}")
+            # `ahead` limits the nearby states into which the reader can branch.
             document = build_view(exhibit.trace, ahead=MAX_BRANCH_STATES) | {"exhibit": exhibit.shows}
             write_text(output / exhibit.page, render_page([document], document["called"]))
     write_text(output / "index.html", render_gallery(exhibits, title))

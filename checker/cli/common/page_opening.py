@@ -84,5 +84,5 @@ def page_command(trace_file: str | None) -> list[str]:
 def _own_model() -> str | None:
     """Return the user's own model, as the current command names it; None for a built-in one."""
     values = click.get_current_context().params
-    names = [values.get("model"), *values.get("ids", ())]
+    names = [values.get("model"), *values.get("ids", ())]  # `precede prove` calls its arguments "ids"
     return next((name for name in names if isinstance(name, str) and ".py" in name), None)

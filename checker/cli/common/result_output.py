@@ -36,7 +36,7 @@ def run_job(
 ) -> Outcome:  # fmt: skip
     """Check that the output files can be written, and run a job with a progress line.
 
-    If the job fails, first `report` what the error has, such as the run to an exception of the model.
+    If the job fails with an error that carries a run, such as the steps to a model's exception, report that run first.
     """
     probe_targets(json_target, trace_target)
     try:

@@ -17,7 +17,7 @@ from ..common.declared_options import SectionOption
 from .summaries import select_common_options, summarize_description, summarize_option
 
 ARGUMENTS = "precede.arguments"
-"""The key of the whole command line in `Context.meta`."""
+"""The key under which `Context.meta` keeps the whole command line, for hints that repeat it with --open."""
 
 MAINTENANCE = "For maintainers"
 COMMAND_GROUPS = {
@@ -61,7 +61,7 @@ MAX_UNGROUPED = 15
 
 
 def improve_help(command: click.Command, name: str) -> None:
-    """Give the command `precede NAME`, and those below it, examples, groups of options, and the short page of `-h`."""
+    """Give the command `precede NAME`, and its subcommands, examples, headings for options, and the option `-h`."""
     short_help = click.Option(
         ["-h"],
         is_flag=True,
@@ -133,10 +133,14 @@ def _write_options(
     formatter: click.HelpFormatter,
     shorten: Callable[[str], str] = str,
 ) -> None:
-    """Write a section for each heading. The options without one, and all of a small command, are its own."""
+    """Write the options under their headings; `shorten` is applied to each help text.
+
+    An option without a heading, and every option of a small command, goes under "Options"; -h and --help go last.
+    """
     is_grouped = len(ctx.command.params) > MAX_UNGROUPED
     sections: dict[Section, list[tuple[str, str]]] = {section: [] for section in Section}
     for option in options:
+        # Click's record is the pair (flags, help text), or None for a hidden option.
         if record := option.get_help_record(ctx):
             fallback = Section.OUTPUT if option.opts in (["-h"], ["--help"]) else Section.OWN
             section = option.section if is_grouped and isinstance(option, SectionOption) else fallback

@@ -95,16 +95,19 @@ define internal void @body(ptr align 8 dereferenceable({frame_bytes}) %frame, pt
         frame += [word] if rank == 0 else [the data address of the array at `word`, *its shape]
     body(frame, results)
 
-`body` takes the frame for constant, so it must not be inlined, nor the (volatile) stores to the frame removed.
+The kernel's loads tell LLVM that the frame never changes, which is true only once it is filled. So `body` is a function
+of its own that is never inlined, and the stores that fill the frame are `volatile`, so that LLVM keeps them.
 """
 
 
 def compiled(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> CompiledKernel:
     """Compile a kernel for the types of `arguments`, and export it as the symbol `name`. Raises `Unsupported`."""
     module, builder = Module(), Builder()
+    # The function `body` reads each argument from the frame, calls the kernel, and stores what that returns.
     frame = Value(type_of(arguments), ("%frame",))
     result = module.call(builder, kernel, [builder.item(frame, constant(i)) for i in range(len(arguments))])
     results = _store_results(builder, split(result) if isinstance(result.type, Group) else [result])
+    # The entry point around it. An argument takes one word of the frame, and one more for each of its dimensions.
     ranks = list(_list_ranks(frame.type))
     words = sum(ranks) + len(ranks) + 1  # one spare word, so that the frame is never empty
     body = builder.body()
@@ -139,6 +142,7 @@ def _store_results(builder: Builder, values: list[Value]) -> list[str]:
         if not isinstance(value.type, Number) or place >= MAX_RESULTS:
             raise Unsupported(f"a result other than up to {MAX_RESULTS} numbers")
         names.append(RESULT_TYPES[value.type.kind])
+        # `%results` as an array of this value's type. An array's registers are its address and its length.
         words = Value(Array(FLOAT if value.type == FLOAT else INT, 1), ("%results", str(MAX_RESULTS)))
         builder.store(builder.view(words, constant(place)), value)
     builder.block.lines.append("ret void")

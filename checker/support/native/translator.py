@@ -1,6 +1,8 @@
 """Translates the source of kernels to LLVM functions, in one pass that also infers the types.
 
-It takes the part of Python that kernels use: numbers, arrays, tuples, `if`, `while`, `for`, and calls of kernels and of
+A *kernel* is a numeric Python function that precede compiles to native code.
+
+Kernels may use only a subset of Python: numbers, arrays, tuples, `if`, `while`, `for`, and calls of kernels and of
 a few built-in functions. Anything else raises `Unsupported`. A function is translated once for each combination of
 argument types. Each assignment may give a variable a new type, and where paths meet, the types are unified. A variable
 can be read only where every path has assigned it. Globals are constants. A `range` with step 0, or the assignment of an
@@ -12,11 +14,11 @@ a table from each Python variable to the registers with its present value. A pat
 starts a block where they meet, in which `x` is a new float register. A *phi* instruction sets it according to the
 block from which control came.
 
-This subset is frozen: it does not grow (docs/internals/kernels.md says why).
+The instructions for single operations come from the base class `Builder`. A `Value` is a type with the registers that
+hold it; the types are `Number`, `Array`, `Record` (a tuple that Python has passed) and `Group` (a tuple that a kernel
+has built).
 
-A *kernel* is a numeric Python function that precede compiles to native code. The instructions for single operations
-come from the base class `Builder`. A `Value` is a type with the registers that hold it; the types are `Number`,
-`Array`, `Record` (a tuple that Python has passed) and `Group` (a tuple that a kernel has built).
+The subset of Python is frozen: it does not grow (docs/internals/kernels.md says why).
 """
 
 from __future__ import annotations
@@ -328,7 +330,7 @@ class _Translator(Builder):
         body: Callable[[], list[Edge]],
         counter: str = "",
     ) -> bool:
-        """Translate a loop, and again with wider types until its variables end an iteration as they began it.
+        """Translate a loop. If an iteration widens a variable's type, say from int to float, start again with that.
 
         `test` and `body` emit the two parts of the loop `node`. `counter` names a hidden variable that `body` changes.
         Return whether the loop can be left.
@@ -342,6 +344,7 @@ class _Translator(Builder):
             carried = {name: self.new_value(type) for name, type in types.items() if name in assigned}
             start = Edge(self.new_block(), {name: entry.variables[name] for name in types} | carried)
             self.join([start])
+            # The paths on which the test enters the body, and those that leave; `repeating` return to the head.
             staying, leaving = test()
             repeating = (body() if self.join(staying) else []) + self.exits[ast.Continue]
             wider = _unify_variables([start, *repeating])
@@ -424,7 +427,7 @@ class _Translator(Builder):
     def resolve(self, node: ast.expr) -> Any:
         """Return the Python object that a global name, or an attribute of `numpy` or `math`, stands for; else None.
 
-        Only values that the kernel's digest covers may be used, or outdated code would be taken from the cache.
+        Globals come from the snapshot that the kernel's cache key was computed from, so that code and key agree.
         """
         if isinstance(node, ast.Attribute) and ((module := self.resolve(node.value)) is np or module is math):
             return getattr(module, node.attr, None)
@@ -549,7 +552,7 @@ class _Translator(Builder):
         match arguments:
             case [value] if isinstance(function, type) and issubclass(function, np.generic | bool | float):
                 return self.convert(value, number_type(function))
-            case [value] if function is int and value.type in (BOOL, INT, FLOAT):  # Numba's stays unsigned
+            case [value] if function is int and value.type in (BOOL, INT, FLOAT):  # Numba keeps uint64 unsigned
                 return self.convert(value, INT)
             case [value] if function is len:
                 return self.length(value)
