@@ -402,8 +402,8 @@ def record_comparison(
 class ComparisonReport(JobResult):
     """The output of `precede compare`. `traces` has a shortest run for each (measure, side that has more).
 
-    `trace` is the run to the most important difference (`Comparison.first_difference`), and `explanation` says what
-    differs at its end. They are None and empty if the models do not differ.
+    `trace` is the run to the most important difference (deliveries before facts before sizes), and `explanation` says
+    what differs at its end. They are None and empty if the models do not differ.
     """
 
     trace: Trace | None = None
