@@ -225,6 +225,18 @@ class Spinning(BSS):
                 sorted(T)
 
 
+def test_a_slow_property_of_pasts_is_not_taken_for_a_step_that_hangs(monkeypatch):
+    def is_slow(past):
+        while past.sent:
+            pass
+        return True
+
+    monkeypatch.setattr(stuck_calls, "POLL_SECONDS", 0.01)
+    monkeypatch.setattr(long_runs, "CALL_GRACE_SECONDS", 0)
+    found = run_long_on("bss", effort=0.01, properties=[is_slow])
+    assert {run.stopped for run in found.runs} == {"time budget"} and not found.has_stuck_call
+
+
 def test_a_call_that_never_returns_cuts_its_run_short(monkeypatch):
     monkeypatch.setattr(stuck_calls, "POLL_SECONDS", 0.01)
     monkeypatch.setattr(long_runs, "CALL_GRACE_SECONDS", 0)

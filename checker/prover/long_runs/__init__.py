@@ -119,7 +119,8 @@ def _execute(
     def poll_call(seconds: float) -> None:
         """Break off one call of the user's code that has taken too many `seconds`."""
         if seconds > 3 * expected_seconds + CALL_GRACE_SECONDS:
-            raise _OverBudget(STUCK_CALL)
+            # A property can take minutes on a long causal past. That does not suggest that a step of the model hangs.
+            raise _OverBudget(OUT_OF_TIME if run.monitor.is_checking_pasts else STUCK_CALL)
 
     run = Simulator(calls, workload.processes, properties, poll, meter)
     try:

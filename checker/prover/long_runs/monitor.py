@@ -120,6 +120,7 @@ class Monitor:
         self._built_in = {item for item in properties if isinstance(item, str)}
         self._checked_every_step = [item for item in properties if not isinstance(item, str) and not reads_past(item)]
         self._sampled = list(filter(reads_past, properties))
+        self.is_checking_pasts = False  # whether the sampled properties are being evaluated right now
         self._next_sample = 0.0  # the meter's total from which on the sampled properties are checked again
         self.evaluated = dict.fromkeys(map(property_name, properties), 0)
         """For each property, how many deliveries, waits, states or copies could have violated it."""
@@ -243,10 +244,11 @@ class Monitor:
         """Check the properties that read the past, and put off the next check so that they get a third of the work."""
         if not self._sampled:
             return
-        before = self._meter.total
+        before, self.is_checking_pasts = self._meter.total, True
         with trace_with(None), self._meter.charge("pasts", [step], interval=PAST_MEASURING_INTERVAL):
             for item in self._sampled:
                 self._check(item, p, step)
+        self.is_checking_pasts = False
         self._next_sample = before + 3 * (self._meter.total - before)
 
     def check_delivery(self, loop: int | None = None) -> None:
