@@ -100,9 +100,9 @@ def is_generated(kind: type, name: str) -> bool:
     owner = next(base for base in kind.__mro__ if name in vars(base))
     member = vars(owner)[name]
     function = member.__func__ if type(member) in (staticmethod, classmethod) else member
-    # attrs: `__repr__` and `__eq__` are compared with freshly generated ones. Others are recognised by their origin.
     if is_written_by_attrs(function):
         return is_attrs_method(owner, name)
+    # `Protocol` gives its subclasses an `__init__` and a `__subclasshook__`.
     is_of_protocol = function is object.__init__ or find_module(function) == "typing"
     if is_of_protocol and name in ("__init__", "__subclasshook__") and hasattr(owner, "_is_protocol"):
         return True
@@ -118,6 +118,7 @@ def find_formatters(kind: type) -> list[Any]:
 def _is_standard_formatter(kind: type, name: str, member: Any) -> bool:
     """Return whether this `__repr__` or `__str__` is that of a built-in base or of `enum`, or is generated."""
     bases = (base for base in kind.__mro__ if is_written_in_c(base) or find_module(base) == "enum")
+    # `__str__` may be a base's `__repr__`. The default `kind` only serves as a value that the member cannot be.
     is_inherited = any(member is vars(base).get(x, kind) for base in bases for x in (name, "__repr__"))
     is_original = type(member) is WrapperDescriptorType or find_module(member) == "enum"
     return (is_inherited and is_original) or is_generated(kind, name)
@@ -243,21 +244,34 @@ def is_record(kind: Any) -> bool:
     if kind in copyreg.dispatch_table:
         raise Unsupported(f"copyreg has a function that copies {kind.__name__}", "do not register it")
     _check_names(kind)
-    # Each special method must be one that the evaluator executes, or one that a library has generated.
+    _check_special_methods(kind, allowed)
+    if allowed:  # the fields of a named tuple have been checked above
+        _check_field_access(kind)
+    return True
+
+
+def _check_special_methods(kind: type, allowed: set[str]) -> None:
+    """Raise Unsupported unless each special method is `allowed`, and so is executed, or a library has generated it.
+
+    `allowed` is empty for a named tuple, whose `_replace` and `_make` count as special methods too.
+    """
     for base in (base for base in kind.__mro__ if base not in (tuple, object, *_INTERFACE_BASES)):
         for name, member in vars(base).items():
             is_allowed = name in allowed and (isinstance(member, FunctionType) or name == "__hash__")
             is_special = _is_special(name) or (name in ("_replace", "_make") and not allowed)
             if is_special and not is_allowed and not is_generated(base, name):
                 raise Unsupported(f"{kind.__name__} defines {name}", _special_method_advice(name, member))
-    # Reading or setting a field must run no code. The fields of a named tuple have been checked above.
-    for name in field_names(kind) if allowed else ():
+
+
+def _check_field_access(kind: type) -> None:
+    """Raise Unsupported unless each field is stored in `__dict__` or in its own slot, so that using it runs no code."""
+    for name in field_names(kind):
         member = inspect.getattr_static(kind, name, None)
         if is_descriptor(member) and not (type(member) is MemberDescriptorType and member.__name__ == name):
             raise Unsupported(f"the field {name} of {kind.__name__} is a descriptor", "make it a plain attribute")
+        # `__dictoffset__` is 0 if the objects have no `__dict__`.
         if member is None and not kind.__dictoffset__:
             raise Unsupported(f"{kind.__name__} has no slot for {name}", "add it to __slots__")
-    return True
 
 
 def require_ordinary_fields(owner: str, names: Iterable[str]) -> None:
@@ -274,8 +288,10 @@ def _check_names(kind: Any) -> None:
     for base, name in product(kind.__mro__, sorted(_METADATA - {"__annotate__", "__annotate_func__"})):
         if is_descriptor(member := vars(base).get(name)) and type(member) is not GetSetDescriptorType:
             raise Unsupported(f"{kind.__name__} computes its {name}", "remove that definition")
+    # A method that was generated for a base class reads the fields of that class.
     for name in (name for base in kind.__mro__ for name in _declared_fields(base) if name not in names):
         raise Unsupported(f"{kind.__name__} hides the field {name} of a base class", "keep it as a field")
+    # `copy` asks `copyreg._slotnames` which slots to copy. These must be the slots that the class really has.
     members = (one for base in kind.__mro__ for one in vars(base).values())
     slots = {one.__name__ for one in members if type(one) is MemberDescriptorType}
     copied = vars(copyreg)["_slotnames"](kind)
@@ -323,6 +339,7 @@ def _has_plain_attrs_constructor(kind: Any) -> bool:
     plain_bases = [vars(base) for base in kind.__mro__ if "__attrs_attrs__" not in vars(base)]
     has_slot = any(is_descriptor(base.get(name)) for base in plain_bases for name in _declared_fields(kind))
     is_hidden = has_slot and "__dict__" in code.co_names
+    # The constructor calls `__attrs_post_init__` only if the class had it when it was decorated.
     return not is_hidden and hasattr(kind, "__attrs_post_init__") == ("__attrs_post_init__" in code.co_names)
 
 
@@ -372,10 +389,12 @@ def is_plain_enum(kind: Any) -> bool:
     own = [name for name, member in vars(kind).items() if not _is_inherited(kind, name, member)]
     if any(name in own and name not in kind.__members__ for name in ("name", "value", "_name_", "_value_")):
         return False
+    # `enum` shows a value by this function: the `__repr__` of int or str if that is a base class, and else None.
     if vars(kind).get("_value_repr_") is not next((x.__repr__ for x in (int, str) if issubclass(kind, x)), None):
         return False
     if not kind.__name__.isprintable() or not all(map(_is_plain_member, kind.__members__.values())):
         return False
+    # These special methods run only while the members are created.
     return all(name in ("__new__", "__new_member__", "__init__") for name in filter(_is_special, own))
 
 

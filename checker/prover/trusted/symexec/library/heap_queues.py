@@ -68,6 +68,7 @@ def least_item(evaluator: Evaluator, value: SymCollection) -> Value:
     """
     evaluator.raise_unless(sym.to_bool(value), IndexError)
     evaluator.require(sym.to_bool(value), "there is a first item")
+    # For each item, the formula "another item has its priority".
     ties = map_items(evaluator, value, lambda item: sym.has_several(_same_priority(value, item)))
     evaluator.require(smt.not_(sym.any_item(ties, sym.to_bool)), NO_TIES)
     # `evaluator.choices` lets fresh variables stand for the least item, which is easier for Z3. It exists only in a
@@ -110,4 +111,4 @@ def _require_heap(items: Value) -> Value:
     if not sym.is_a(items, list) or (any(sym.branches(items)) and not getattr(items, "is_heap", False)):
         what = f"heapq is applied to {sym.describe(items)} that may not be a heap"
         raise Unsupported(what, f"change it only with heappush and heappop; or, if it is a buffer, {BUFFER_LOOP}")
-    return replace(items)
+    return replace(items)  # the same contents, without the identity of the object

@@ -183,24 +183,37 @@ def _classify(evaluator: Evaluator, node: ast.For, effects: _LoopEffects) -> tup
     A slot is left out if its object is a part of another value that is carried.
     """
     variables, targets = evaluator.scope.variables, assigned_names([node.target])
-    # The candidates are all that the body assigns or changes, and that can be read. LOST marks a slot that has become
-    # unreadable because an alias was changed.
+    # The candidates are all that the body assigns or changes, and that can be read: an unreadable one holds an error.
+    # LOST marks a slot that has become unreadable because an alias was changed.
     names = [*rebound_names(evaluator, node), *(slot for slot, how in effects.written.items() if LOST not in how)]
     initial = {n: evaluator.read(n) for n in names if not isinstance(variables.get(n, Unsupported("")), Unsupported)}
     appended = {
         n: x for n, x in initial.items() if _is_accumulator(evaluator, n, x, node, effects.written.get(n, set()))
     }
+    # The others are loop-carried, apart from the target of the `for` and the values that have no shape.
     carried = {n: x for n, x in initial.items() if n not in (*appended, *targets)}
     effects.shapes |= {n: _widen_shape(None, x) for n, x in carried.items() if n not in effects.shapes}
     carried = {n: x for n, x in carried.items() if effects.shapes[n]}
-    # The loop gives these values new objects. The slots of the objects that are now inside them are left out.
+    inside = _find_inner_slots(evaluator, effects, initial, appended, carried)
+    appended = {n: x for n, x in appended.items() if n not in inside}
+    carried = {n: x for n, x in carried.items() if n not in inside}
+    return appended, carried
+
+
+def _find_inner_slots(
+    evaluator: Evaluator, effects: _LoopEffects, initial: Variables, appended: Variables, carried: Variables
+) -> set[str]:
+    """Return the slots among `initial` whose objects lie inside another value that the loop changes.
+
+    If a loop rebinds `s` and appends to `s.log`, the list is described as a part of `s`, and needs no summary of its
+    own. Also add the aliases within the remaining values to `effects.sharing`.
+    """
+    # These values get new objects. `known` has the objects that are in them now; FALSE skips the test for aliases.
     renewed = carried | {n: x for n, x in appended.items() if n not in evaluator.heap.sites}
     known = Sharing(effects.sharing.ancestors).widen(renewed, smt.FALSE)
     inside = {n for n in initial if n in evaluator.heap.sites and known.covers(evaluator.heap.sites[n])}
     effects.sharing = effects.sharing.widen({n: x for n, x in renewed.items() if n not in inside}, evaluator.path)
-    appended = {n: x for n, x in appended.items() if n not in inside}
-    carried = {n: x for n, x in carried.items() if n not in inside}
-    return appended, carried
+    return inside
 
 
 def _is_accumulator(evaluator: Evaluator, name: str, value: Value, node: ast.For, methods: set[str]) -> bool:
@@ -273,6 +286,7 @@ def _apply_summary(evaluator: Evaluator, loop: _Loop, body: _Round) -> Flow:
         advice = f"choose the item with a comprehension, and handle it outside the loop; for a buffer, {BUFFER_LOOP}"
         raise Unsupported("the result depends on where the loop stops", advice)
     added = {name: evaluator.read(name) for name in body.appended}
+    # An object that is collected must not also stay in a loop-carried value, where a later iteration could change it.
     for site in find_sites(*added.values()):
         if site.serial in body.own_sites or (site.serial >= loop.first_site and body.sharing.covers(site)):
             raise Unsupported("the loop both keeps and collects one object", COPY_ADVICE)
@@ -285,9 +299,31 @@ def _apply_summary(evaluator: Evaluator, loop: _Loop, body: _Round) -> Flow:
     scope.variables = loop.variables | body.unreadable
     exits = [_summarise_returns(evaluator, body.returns, test, summary, loop.first_site)] if body.returns else []
     for name in body.carried:
+        # `summary.at_end` replaces the unknown functions of the start of an iteration by their final values.
         if name in summary.summarised:
             renew(evaluator, name, sym.map_terms(body.start[name], summary.at_end), body.sharing)
-    # Each accumulator gets what one iteration adds, for all items of the loop.
+    _extend_accumulators(evaluator, loop, body, summary, test, added, at_end)
+    # Enclosing loops see one change of each slot by each method, in place of those of the rounds.
+    writes = (Write(slot, evaluator.path, how) for slot, ways in loop.effects.written.items() for how in ways or [""])
+    evaluator.heap.writes[loop.first_write :] = writes
+    return Flow(smt.not_(smt.or_(*(one.test for one in exits))), exits)
+
+
+def _extend_accumulators(
+    evaluator: Evaluator,
+    loop: _Loop,
+    body: _Round,
+    summary: LoopSummary,
+    test: Term,
+    added: Variables,
+    at_end: Variables,
+) -> None:
+    """Give each accumulator its old items, followed by those that all iterations add.
+
+    `added` has what one iteration adds, and `at_end` all variables and slots after it. `test` selects the loop's items.
+    If an iteration of `for k in S` adds `[f(k)]` to `out`, then `out` becomes `out + [f(k) for k in S]`.
+    """
+    scope = evaluator.scope
     for name, old in body.appended.items():
         if not sym.is_a(added[name], old.kind):
             raise Unsupported(f"the loop changes the type of {name}", "keep it as it is at first")
@@ -296,15 +332,12 @@ def _apply_summary(evaluator: Evaluator, loop: _Loop, body: _Round) -> Flow:
                 scope.variables[slot] = sym.map_terms(at_end[slot], summary.in_iteration)
         each = body.iteration._replace(test=test, item=sym.map_terms(added[name], summary.in_iteration))
         renew(evaluator, name, _add_items(evaluator, old, flatten(replace(loop.items, branches=(each,)))), body.sharing)
-    # Enclosing loops see one change of each slot by each method, in place of those of the rounds.
-    writes = (Write(slot, evaluator.path, how) for slot, ways in loop.effects.written.items() for how in ways or [""])
-    evaluator.heap.writes[loop.first_write :] = writes
-    return Flow(smt.not_(smt.or_(*(one.test for one in exits))), exits)
 
 
 def _build_summary(evaluator: Evaluator, loop: _Loop, body: _Round) -> LoopSummary:
     """Summarise the loop-carried variables, and restate the obligations of the body for every iteration."""
     effects, prefix = loop.effects, loop.prefix
+    # `last` has the cells after one iteration, and `first` those before the loop.
     with evaluator.assuming(smt.and_(body.iteration.test, body.falls_through)):
         last = {n: _to_cells(evaluator, n, body.after[n], effects, prefix) for n in body.carried}
     first = [cell for n, value in body.carried.items() for cell in _to_cells(evaluator, n, value, effects, prefix)]
@@ -359,8 +392,8 @@ def _summarise_returns(
 def _keeps_items(items: SymCollection, summary: LoopSummary, methods: list[set[str]]) -> bool:
     """Return whether a loop that changes its source by these methods still goes through the same positions or keys.
 
-    That holds for a list with one item for each process (`vector`), for items that mention no loop-carried function,
-    and if the loop only assigns to existing keys.
+    That holds for a list with one item for each process (`vector`), for items that mention no loop-carried function
+    (those in `summary.first`), and if the loop only assigns to existing keys.
     """
     symbols = {symbol for term in sym.terms_of(items) for symbol in term.symbols}
     if items.vector or not any(methods) or symbols.isdisjoint(summary.first):

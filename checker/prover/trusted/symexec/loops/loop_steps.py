@@ -20,15 +20,19 @@ In the example, the probes of `clock` and `buffer` come back in the two fields o
 The step for an iteration reads both from the state, writes their new values there, and delivers the message that it
 appends to `out`. An *obligation* is a side condition that the proof must show; `evaluator.require` records one.
 
-Objects and tuples are treated field by field. Each innermost field is a *part*, and `at` is always the path of a part:
-the name of its variable, then field indexes. `call` is one path through the method (a `MethodPath`), and `call.carried`
-has the variables that its loop changes. A *slot* is a hidden variable with the contents of a mutable object.
+Names in this file:
 
-A *shape* is an inferred type, and `protocol.state` is that of the state. An unknown value of a shape consists of
-uninterpreted SMT functions, whose names begin with a prefix that tells where the value comes from: STATE, PRE_STATE,
-VARIABLE_PREFIX (a probe), RESULT_PREFIX (a list of results), CONTROL or SIGNAL (the received packet). `to_cells` gives
-the definitions under which those functions equal a given value, and passes the conditions for that to a callback. ME is
-the process that takes the step, and a `Branch` is a comprehension `item for bound if test`.
+- A *part* is a variable, or an innermost field of it if it is an object or a tuple. `at` is always the path of a part:
+  ("s", 1) is `s[1]`. `recast(value, other)` converts a part to the class of another, such as a list to a tuple.
+- `call` is one path through the method (a `MethodPath`), and `call.carried` has the variables that its loop changes.
+  These include *slots*: hidden variables with the contents of mutable objects.
+- A *shape* is an inferred type, and `protocol.state` is that of the state. To *widen* it is to cover more values.
+- An unknown value of a shape consists of uninterpreted SMT functions (*symbols*). The prefix of their names tells where
+  it comes from: STATE, PRE_STATE, VARIABLE_PREFIX (a probe), RESULT_PREFIX (a list of results), CONTROL or SIGNAL (the
+  received packet). `to_cells` defines those functions by a given value, and passes its obligations to a callback.
+- A symbolic collection is a union of `Branch`es, each a comprehension `item for bound if test`. It is a `vector` if it
+  has one item for each process, and `padded` if it has one more in front.
+- ME is the process that takes the step.
 """
 
 from __future__ import annotations
@@ -76,6 +80,8 @@ OTHER_ENTRIES_STAY = "the other entries that the inner loop will handle stay as 
 STATE_ADVICE = f"let the loop use only what the method stores in the state afterwards; for example, {BUFFER_LOOP}"
 _MAX_WIDENINGS = 8
 """How often a loop is translated with wider shapes, before a variable is taken to nest ever deeper."""
+_MethodRunner = Callable[[Callable[[MethodPath, Loop], None]], MethodPath]
+"""Executes the method along one path, with the given function in place of its loop."""
 
 
 class _Widened(Exception):
@@ -94,7 +100,8 @@ class LoopTranslator:
         self.handler = Handler(ITERATION, None, location)
         """The result: it gets one move for each path through the loop's body."""
         self.evaluator = create_evaluator(protocol, location)
-        """Collects the obligations of all iterations, and their `choices`: variables for the first items of queues."""
+        """Collects the obligations of all iterations. Where one reads `queue[0]`, fresh SMT variables stand for that
+        item, and `evaluator.choices` keeps the formula that defines them."""
         self.evaluator.choices = HeadChoices([ME])
         self.state = shapes.arbitrary_value(protocol.state, STATE)
         """The arbitrary state before an iteration."""
@@ -111,24 +118,24 @@ class LoopTranslator:
         self.homes: dict[PartPath, PartPath] = {}
         """For each part with a home, the path of that field in the state."""
         self.constants: dict[PartPath, Value] = {}
-        """The parts that the loop only reads. `_find_homes` keeps those that the state stores, as their fields."""
+        """The parts that the loop only reads. `_find_homes` keeps only those that the state stores, and replaces the
+        value of each by that field of `state`."""
         self.iterations: list[BufferIteration] = []
         """One executed iteration for each path through the body."""
         self.fills_set = False
         """Whether an iteration adds to a set that was assumed to be always empty."""
 
-    def translate(self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]) -> tuple[Handler, Evaluator]:
+    def translate(self, call: _MethodRunner) -> tuple[Handler, Evaluator]:
         """Return a handler whose moves are the iterations, and the evaluator that has their obligations.
 
-        `call(at_loop)` executes the method along this path, with the function `at_loop` in place of the loop. Raises
-        Unsupported, or ChangesMore if the caller must translate the method again.
+        Raises Unsupported, or ChangesMore if the caller must translate the method again.
         """
         for _ in range(_MAX_WIDENINGS):
             with suppress(_Widened):
                 return self._translate(call)
         raise Unsupported("a value grows deeper in each iteration of the loop", STORABLE_ADVICE)
 
-    def _translate(self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]) -> tuple[Handler, Evaluator]:
+    def _translate(self, call: _MethodRunner) -> tuple[Handler, Evaluator]:
         """Translate the loop once with the current shapes: find the homes, then build a move for each iteration."""
         self.homes, self.evaluator.choices = {}, HeadChoices([ME])
         self._find_homes(_only_move(call(self._insert_probes)).state)
@@ -137,10 +144,8 @@ class LoopTranslator:
             last = call(self._execute_iterations)
             result = _only_move(last)
             widen_shapes(self.protocol, [result])
-        except Unsupported:  # a supposed list of results may be a queue of the state that was always empty so far
-            self.result_lists = {at: replace(one, branches=()) for at, one in self.result_lists.items()}
-            with suppress(Unsupported):
-                widen_shapes(self.protocol, call(self._execute_iterations).moves)
+        except Unsupported:
+            self._widen_state_without_results(call)
             if shape == self.protocol.state:
                 raise
         if shape != self.protocol.state:
@@ -150,10 +155,21 @@ class LoopTranslator:
         count = len(self.iterations)
         packets, delivered = (self.results.by_iteration(one, count) for one in (result.packets, result.delivered))
         self.handler.moves = list(map(self._build_move, self.iterations, packets, delivered))
+        # The first item of a queue must be defined by the state alone.
         for choice in self.evaluator.choices.made.values() if self.evaluator.choices else ():
             if _abstract_outer_values(choice.formula) is not choice.formula:
                 raise Unsupported("the loop reads a value that is not in the state", STATE_ADVICE)
         return self.handler, self.evaluator
+
+    def _widen_state_without_results(self, call: _MethodRunner) -> None:
+        """Run the method with empty lists of results, only to widen the shape of the state.
+
+        A queue of the state that was always empty so far is mistaken for a list of results, which makes the translation
+        fail. This run shows what the loop puts into it, so that the next translation recognises the queue.
+        """
+        self.result_lists = {at: replace(one, branches=()) for at, one in self.result_lists.items()}
+        with suppress(Unsupported):
+            widen_shapes(self.protocol, call(self._execute_iterations).moves)
 
     def _require_only_state_matters(self, call: MethodPath, final_state: Value) -> None:
         """Raise Unsupported if the outcome of the call depends on something of the loop that the steps do not keep."""
@@ -204,15 +220,8 @@ class LoopTranslator:
 
     def _insert_probes(self, call: MethodPath, node: Loop) -> None:
         """In place of the loop, give each changed part a probe, and note the lists that collect results."""
-        carried, sites = call.carried.parts, call.evaluator.heap.sites
-        # All that the loop does not change. PROCESS_CONSTANTS, such as the process's own number, need no home.
-        self.constants = {
-            at: x
-            for name, value in call.evaluator.scope.variables.items()
-            if name not in (*call.carried.names, *call.carried.inside) and not (name in sites and sites[name].indexes)
-            for at, x in split_parts(call.evaluator.resolve(value), (name,), in_objects=False)
-            if x not in PROCESS_CONSTANTS
-        }
+        carried = call.carried.parts
+        self.constants = _unchanged_parts(call)
         # A sequence that does not come from the state is taken for a list of results.
         for at, part in carried.items():
             is_stored = isinstance(part, SymCollection) and (
@@ -254,17 +263,8 @@ class LoopTranslator:
         scope, initial = call.evaluator.scope, call.carried.parts
         before, carried = dict(scope.variables), call.carried
 
-        # Sort the variables. The `lasting` ones have a home or collect results. An iteration may also read single
-        # numbers, Booleans and empty sets. The others are `dead`: it must assign them before it reads them.
-        lasting = {str(at[0]) for at in (*self.homes, *self.result_lists)}
-        scalars = {at: x for at, x in initial.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
-        tested = mentioned_names(node.test) if isinstance(node, ast.While) else ()
-        # A flag is a Boolean such as `progress` in `while progress:`. It has its initial value until the loop ends.
-        flags: dict[PartPath, smt.Term] = {
-            at: x for at, x in scalars.items() if x in (smt.TRUE, smt.FALSE) and at[0] in set(tested) - lasting
-        }
-        live = {*lasting, *(str(at[0]) for at, x in initial.items() if at in scalars or _is_empty_set(x))}
-        dead = [name for name in carried.names if name not in live]
+        lasting, live, flags = self._classify_variables(initial, node)
+        dead = [name for name in carried.names if name not in live]  # to be assigned before they are read
         for iterator in call.evaluator.iterators:
             iterator.spent = True  # each iteration would read it from its beginning
         # A variable whose value is an error raises that error when the code reads it.
@@ -312,6 +312,24 @@ class LoopTranslator:
         scope.variables = before
         call.carried.set_parts(self.probes | self._abstract_results(initial) | unreadable)
 
+    def _classify_variables(
+        self, initial: dict[PartPath, Value], node: Loop
+    ) -> tuple[set[str], set[str], dict[PartPath, smt.Term]]:
+        """Return three groups of the variables that the loop changes, given their parts before it:
+
+        - `lasting`: those that have a home or collect results.
+        - `live`: those that an iteration may read: the lasting ones, single numbers and Booleans, and empty sets.
+        - `flags`: Booleans such as `progress` in `while progress:`, with the value that they have until the loop ends.
+        """
+        lasting = {str(at[0]) for at in (*self.homes, *self.result_lists)}
+        scalars = {at: x for at, x in initial.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
+        tested = mentioned_names(node.test) if isinstance(node, ast.While) else ()
+        flags: dict[PartPath, smt.Term] = {
+            at: x for at, x in scalars.items() if x in (smt.TRUE, smt.FALSE) and at[0] in set(tested) - lasting
+        }
+        live = {*lasting, *(str(at[0]) for at, x in initial.items() if at in scalars or _is_empty_set(x))}
+        return lasting, live, flags
+
     def _record_results(
         self, iteration: BufferIteration, carried: Carried, names: list[str], start: dict[PartPath, Value]
     ) -> None:
@@ -341,8 +359,9 @@ class LoopTranslator:
     def _abstract_results(self, first: dict[PartPath, Value]) -> dict[PartPath, Value]:
         """Return the values of the result lists after the loop, given the values `first` of all parts before it.
 
-        If the paths through the body append A and B, a list becomes its first items followed by A, B, A, B. With each
-        path there twice, `ResultLists.by_iteration` notices code after the loop that reorders or groups the items.
+        If the paths through the body append A and B, a list becomes its first items followed by A, B, A, B, where
+        each letter stands for the items of any number of iterations. If the code after the loop reorders or groups the
+        items, say into A, A, B, B, `ResultLists.by_iteration` notices it. With only A, B it could not.
         """
         found: dict[PartPath, Value] = {}
         for at, start in self.result_lists.items():
@@ -350,7 +369,14 @@ class LoopTranslator:
             appended = [self.results.abstract(b, i) for i, branches in enumerate(added * 2) for b in branches]
             items = (*sym.branches(first[at]), *appended) if appended else ()
             found[at] = SymCollection(start.kind, items, ordered=True) if appended else first[at]
-        # A part that is neither a result list nor probed must stay as it is, unless it is a set that was empty.
+        self._check_remaining_parts(first, found)
+        return found
+
+    def _check_remaining_parts(self, first: dict[PartPath, Value], found: dict[PartPath, Value]) -> None:
+        """Raise Unsupported if an iteration changes a part that has no probe and is no list of results.
+
+        A set that was empty is the exception: its new value is added to `found`, and `fills_set` is noted.
+        """
         for iteration, (at, part) in product(self.iterations, first.items()):
             value: Value = iteration.results.get(at, part)
             if at not in self.result_lists and at not in self.probes and value != part:
@@ -358,7 +384,6 @@ class LoopTranslator:
                     raise Unsupported(f"the loop changes the type of {at[0]}", "keep it as it is at first")
                 if any(sym.branches(value)):
                     found[at], self.fills_set = value, True
-        return found
 
     def _build_move(self, iteration: BufferIteration, packets: SymCollection, delivered: SymCollection) -> Move:
         """Convert one path through the loop body, with the packets and messages that it adds, to a move."""
@@ -400,6 +425,22 @@ class LoopTranslator:
             iteration.evaluator.require(stays, OTHER_ENTRIES_STAY)
 
 
+def _unchanged_parts(call: MethodPath) -> dict[PartPath, Value]:
+    """Return the parts of the variables and slots that the loop does not change.
+
+    Left out are the slots within a changed value (`inside`), those that stand for many objects, such as all rows of a
+    matrix (`indexes`), and the PROCESS_CONSTANTS, such as the process's own number, which need no home.
+    """
+    sites = call.evaluator.heap.sites
+    return {
+        at: x
+        for name, value in call.evaluator.scope.variables.items()
+        if name not in (*call.carried.names, *call.carried.inside) and not (name in sites and sites[name].indexes)
+        for at, x in split_parts(call.evaluator.resolve(value), (name,), in_objects=False)
+        if x not in PROCESS_CONSTANTS
+    }
+
+
 def _end_if_flag_changed(iteration: BufferIteration, test: ast.expr, flags: dict[PartPath, smt.Term]) -> None:
     """Fork on whether the flags still have these initial values. If not, the loop's `test` must be proved false."""
     if not iteration.fork(smt.and_(*(smt.eq(iteration.results[at], x) for at, x in flags.items()))):
@@ -429,6 +470,7 @@ def _holds_original(state: Value, entry: Value) -> smt.Term:
     entries = SymCollection(object, tuple(b for b in found if sym.is_a(b.item, entry.kind)))
 
     def may_be_copy(item: Value) -> smt.Term:
+        # Two formulas: one implies that the item equals the entry, and the other follows from that.
         surely, possibly = bound_equality(item, entry)
         return smt.and_(possibly, smt.not_(surely))
 
@@ -454,9 +496,10 @@ def _only_move(call: MethodPath) -> Move:
 
 
 def _is_stored_as(value: Value, field: Value) -> bool:
-    """Return whether a field of the state has this value. Two readings of a dict of sets differ in their variables."""
+    """Return whether a field of the state has this value."""
     if value == field:
         return True
+    # Two values of the same dict of sets may name their bound variables differently, so ask the solver.
     if sym.is_a(value, dict) and sym.is_a(field, dict) and symbols_in(value) == symbols_in(field):
         with suppress(Unsupported):
             return _has_same_contents(field, value)

@@ -88,9 +88,10 @@ def recast(value: Value, prototype: Value) -> Value:
     if not isinstance(value, SymCollection) or not isinstance(prototype, SymCollection):
         return value
     # The result has the flags of the prototype, but a known order only if the value has one too.
-    ordered, distinct = value.ordered and prototype.ordered, value.distinct or value.kind not in sym.SETS
+    ordered = value.ordered and prototype.ordered
     found = tuple(b if ordered else b._replace(ahead=None) for b in value.branches)
-    distinct = distinct and len(found) == 1
+    # A single branch repeats no entry, unless it belongs to a set whose variables may give the same item twice.
+    distinct = (value.distinct or value.kind not in sym.SETS) and len(found) == 1
     same = SymCollection(prototype.kind, found, distinct=distinct, ordered=ordered, ascending=prototype.ascending)
     same = replace(same, is_heap=prototype.is_heap)
     return sym.with_default(same, prototype.default)

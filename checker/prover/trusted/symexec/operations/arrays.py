@@ -7,8 +7,9 @@ is stored as *branches*, each a comprehension `item for p if test`, where the te
     V[mask]         the items V(p) for which mask(p) holds
     V[mask] = 0     the contents of V become `0 if mask(p) else V(p)`
 
-`map_array` applies a function to each number of an array, and `elementwise` to those of several, with broadcasting. A
-`Span` is a slice within an index, and WHOLE is `:`.
+`map_array` applies a function to each number of an array, and `elementwise` to those of several, with broadcasting.
+`array_indexes(V)` is `np.arange(len(V))`, and `item_sort` the SMT sort of the numbers. A `Span` is a slice within an
+index, and WHOLE is `:`. The last branch has the items for the processes, so `M.branches[-1].item` is a typical row.
 
 A mutable value has `origins`, which name its *site*: the identity under which the evaluator keeps its current contents.
 `forget_origins` thus makes a copy. Each row of a matrix is an object of its own, so `M[i]` is the row itself, and
@@ -99,6 +100,7 @@ def select_items(evaluator: Evaluator, array: SymCollection, mask: Value) -> Sym
         raise Unsupported("a mask has two dimensions", "use np.where")
     found = []
     for i, branch in enumerate(forget_origins(array).branches):
+        # `item_like` gives the Boolean of the mask at the position of this branch's item.
         found.append(branch._replace(test=smt.and_(branch.test, item_like(evaluator, mask, array, i, branch))))
     return SymCollection(np.ndarray, tuple(found))
 
@@ -210,13 +212,13 @@ def _with_items(evaluator: Evaluator, array: SymCollection, key: Value, value: V
         positions = evaluator.item(indexes, key)
     if array_dimensions(value) > (0 if sym.is_a(key, list, range) else array_dimensions(positions)):
         raise Unsupported("an array is assigned to single items of another", "assign a number to each item")
-    # One position; a number for several positions; a whole array; or an array for some positions.
-    if isinstance(positions, Term):
+    if isinstance(positions, Term):  # V[i] = x
         return elementwise(evaluator, lambda i, old: smt.ite(smt.eq(i, positions), value, old), indexes, array)
-    if isinstance(value, Term):
+    if isinstance(value, Term):  # V[mask] = x
         return elementwise(evaluator, lambda i, old: smt.ite(sym.contains(positions, i), value, old), indexes, array)
-    if positions is indexes:
+    if positions is indexes:  # V[:] = W
         return elementwise(evaluator, lambda _, new: new, array, value)
+    # V[mask] = W[mask]: pair each position with its new value, and look each index up as in a dict.
     pairs = elementwise(evaluator, sym.tuple_of, positions, value)
     return elementwise(evaluator, lambda i, old: get_or_default(pairs, i, old), indexes, array)
 

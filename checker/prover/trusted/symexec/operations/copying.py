@@ -31,8 +31,8 @@ def shallow_copy(evaluator: Evaluator, value: Value, /) -> Value:
         # NumPy copies the rows of a matrix too.
         return map_array(value, lambda x: x)
     _require_copyable(evaluator.translation, value)
-    # Merely reading a key adds a value, such as an empty list, that the formulas do not record. The copy would share
-    # it.
+    # Reading a missing key of a defaultdict stores a new value, such as an empty list, which the formulas do not
+    # record. The copy would share that list with the original.
     if is_defaultdict(value) and sym.is_mutable(default_value(value.default)):
         raise Unsupported("a shallow copy of a defaultdict shares its values", "use copy.deepcopy")
     return sym.with_origins(value, ())
@@ -44,12 +44,13 @@ def deep_copy(evaluator: Evaluator, value: Value, /) -> Value:
         return shallow_copy(evaluator, value)
     for part in components(value):
         _require_copyable(evaluator.translation, part)
-    # `deepcopy` is recursive, so a field that the formulas leave out must not nest deeper with each step.
+    # The formulas leave out *untracked* fields, such as statistics. If one nested deeper with each step, `deepcopy`
+    # would in the end raise RecursionError.
     require_shallow(evaluator.translation, value)
     _, line = evaluator.location
     name = f"the copy from line {line}"
-    # `widen` finds the parts that may be one object, as in `[row] * n`. They are marked as shared in the copy, so that
-    # changing them is refused. `overlaps=False` says that the copy shares nothing with the original.
+    # `track` gives the objects of the copy new sites. `widen` finds the parts that may be one object, as in
+    # `[row] * n`, so that changing them is refused. `overlaps=False` says that nothing is shared with the original.
     return evaluator.track(forget_origins(value), Sharing().widen({name: value}, evaluator.path, overlaps=False), name)
 
 

@@ -79,28 +79,33 @@ def to_dict(evaluator: Evaluator, value: Value) -> SymCollection:
     if isinstance(value, sym.Maybe):
         return to_dict(evaluator, evaluator.unwrap(value))
     found = evaluator.members(value)
+    # Python would take an object with `keys` for a mapping, and not for a sequence of pairs.
     if hasattr(found.kind, "keys"):
         what = f"{sym.describe(found)} has the attribute keys, and is made into a dict"
         raise Unsupported(what, "pass a plain tuple")
     pairs = tuple(_key_and_value(evaluator, branch) for branch in sym.unordered_branches(found))
     if isinstance(found, SymCollection):
-        # `{flag: f(flag) for flag in ...}`: the key is the only variable, so no key repeats. The values may then be of
-        # a type that `deduplicate` cannot handle, such as the results of a model's method.
-        if len(pairs) == 1 and pairs[0].bound == pairs[0].item.items[:1] and pairs[0].bound[0].sort == smt.BOOL:
-            # There is a value for False and one for True, and these may be steps.
-            return SymCollection(dict, pairs, distinct=True)
-        # Two pairs with one key must usually be equal, since it is not known which comes last. That is not needed if
-        # the pairs are sorted by a numeric key and then by one more variable, as in `dict(sorted(pairs))`. Python then
-        # keeps the pair with the greatest value of that variable, and so does `deduplicate`.
-        keys = [b._replace(bound=b.bound[:-1], item=sym.key_of(b.item)) for b in pairs]
-        numeric = all(isinstance(x, Term) for b in keys for x in leaves(b.item))
-        last_wins = numeric and found.by_variables and begins_with_variables(keys)
-        return deduplicate(SymCollection(dict, pairs), (lambda *_: None) if last_wins else evaluator.require)
+        return _dict_of_unknown_size(evaluator, found, pairs)
     # A known number of pairs: add them one by one, so that the last one with a key wins.
     result = SymCollection(dict, ())
     for one in pairs:
         result = merge_dicts(evaluator, result, SymCollection(dict, (one,)))
     return result
+
+
+def _dict_of_unknown_size(evaluator: Evaluator, source: SymCollection, pairs: tuple[Branch, ...]) -> SymCollection:
+    """Return the dict with these branches of pairs, which come from `source`, so that each key occurs once."""
+    # In `{flag: f(flag) for flag in ...}`, the key is the only variable, a Boolean, so no key repeats. The values may
+    # then be of a type that `deduplicate` cannot handle, such as the results of a model's method.
+    if len(pairs) == 1 and pairs[0].bound == pairs[0].item.items[:1] and pairs[0].bound[0].sort == smt.BOOL:
+        return SymCollection(dict, pairs, distinct=True)
+    # Python keeps the last pair with each key. Usually the order is unknown, so they must all be equal. It is known
+    # if the pairs are in the order of their bound variables (`by_variables`), of which all but the last make up a
+    # numeric key, as in `dict(sorted(pairs))`. Both Python and `deduplicate` then keep the greatest last variable.
+    keys = [b._replace(bound=b.bound[:-1], item=sym.key_of(b.item)) for b in pairs]
+    numeric = all(isinstance(x, Term) for b in keys for x in leaves(b.item))
+    last_wins = numeric and source.by_variables and begins_with_variables(keys)
+    return deduplicate(SymCollection(dict, pairs), (lambda *_: None) if last_wins else evaluator.require)
 
 
 def _key_and_value(evaluator: Evaluator, branch: Branch) -> Branch:
@@ -131,7 +136,8 @@ def with_all_keys(evaluator: Evaluator, value: Value, is_kept: bool = False) -> 
     the set of keys matters, as in `len(d)`, the result has an unknown set of further keys, each with the default value.
     A proof then covers whichever keys were really read.
 
-    `is_kept` says that the caller stores the result as the defaultdict's new contents.
+    `is_kept` says that the caller stores the result as the defaultdict's new contents. A mutable default is then marked
+    as a constant, which no code may change. Otherwise it is as `missing_item` gives it.
     """
     if isinstance(value, SymTuple) and is_dict_record(value.kind):
         pairs = map(sym.tuple_of, field_names(value.kind), value.items)
@@ -150,7 +156,8 @@ def with_all_keys(evaluator: Evaluator, value: Value, is_kept: bool = False) -> 
     default = as_constant(default_value(value.default)) if is_kept else missing_item(evaluator, value)
     entries = SymCollection(dict, (*value.branches, Branch(extra.bound, test, sym.tuple_of(extra.item, default))))
     found = sym.with_default(deduplicate(entries, evaluator.require), value.default)
-    # Remember the result under the identity of this dict and its aliases, in case that a loop now goes through it.
+    # Remember the result under the identity of this dict and its aliases (its `ancestors`). If a loop now goes through
+    # the dict, `_item_or_default` requires that the body reads only these keys.
     evaluator.all_keys |= dict.fromkeys(find_ancestors(value), found)
     return found
 

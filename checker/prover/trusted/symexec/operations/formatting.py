@@ -74,8 +74,10 @@ def _format_collection(evaluator: Evaluator, items: SymCollection) -> None:
         what = f"formatting {sym.describe(items)} may run code of the model"
         raise Unsupported(what, "format a plain list or dict with its items")
     if has_hidden_numbers(items):
+        # Their values are unknown, so use the bound that `magnitudes` keeps for all such numbers.
         require_within(evaluator, magnitudes.stored_at(magnitudes.KEYS), magnitudes.text_limit())
-    # The keys that reading has added to a defaultdict have the classes of its other keys, but any contents.
+    # Reading `d[k]` adds k to a defaultdict, which the formulas do not record. Such keys have the classes of the other
+    # keys. If formatting those may run code of the model, `with_all_keys` adds arbitrary ones, to check them too.
     keys = map(sym.key_of, sym.direct_parts(items)) if is_defaultdict(items) else ()
     if not all(is_printable(part) for key in keys for part in components(key)):
         items = with_all_keys(evaluator, items)
@@ -174,6 +176,7 @@ def _format_string(evaluator: Evaluator, template: str, args: list[Value], keywo
     known_arguments = [arg for arg in args if not isinstance(arg, StarArgument)]
     try:
         fields = [one for _, *one in string.Formatter().parse(template) if one[0] is not None]
+        # A plain field is `{}`, `{0}` or `{name}`: it has no attribute, index or specification.
         is_plain = all(re.fullmatch(r"\w*", name or "") and not specification for name, specification, _ in fields)
         if is_plain:
             template.format(*[""] * len(known_arguments), **dict.fromkeys(keywords, ""))
@@ -207,7 +210,7 @@ def format_with_percent(evaluator: Evaluator, template: str, operand: Value) -> 
     if isinstance(operand, sym.Untracked) and operand.kind in (object, tuple):  # a tuple gives one value for each item
         raise operand.error()
     is_compound = isinstance(operand, SymTuple | SymCollection | sym.Maybe | Slice)
-    values = None  # their number is unknown
+    values = None  # the values for the conversions: the items of a tuple, or else the operand; None if that is unknown
     if isinstance(operand, SymTuple) and issubclass(operand.kind, tuple):
         values = operand.items
     elif not is_compound or sym.is_a(operand, list, *sym.SETS):

@@ -9,7 +9,8 @@ the least item is described by a formula when the code asks for it:
 
 The flags say what is known about the order: `vector` (one item for each process, in their order), `ordered` (the order
 of insertion, given by each branch's predicate `ahead`), `ascending` (by value) and `by_variables` (by the bound
-variables, like a `range`). A `SymTuple` has a known length. The argument `op` is always "min" or "max".
+variables, like a `range`). A `SymTuple` has a known length. `sym.to_bool(items)` is the formula "there is an item",
+and `key_of` and `value_of` give the two parts of a pair. The argument `op` is always "min" or "max".
 
 Where Python could raise an error, or where a tie would make the result depend on an unknown order, `evaluator.require`
 records a side condition that the proof must establish.
@@ -64,6 +65,7 @@ def sort_items(
     is_forward = sym.to_int(reverse) is smt.ZERO
     # If the keys begin with the bound variables, as `(p, clock[p]) for p` does, the result is in their order.
     by_variables = is_forward and begins_with_variables(list(sym.branches(keys)))
+    # The items ascend if there are none, if they are their own keys, or if they too begin with the variables.
     ascending = not branches or (key is None and is_forward) or (by_variables and begins_with_variables(branches))
     return SymCollection(list, branches, ascending=ascending, by_variables=by_variables)
 
@@ -74,20 +76,22 @@ def find_min_or_max(
     """Evaluate `min` or `max` (the `op`): pairwise for a known length, else as the extreme item of a collection."""
     if not args or (len(args) > 1 and default is not MISSING):
         raise Unsupported(f"{op} gets no argument, or several and a default", "pass one collection")
-    # `min(1, len(xs))`, in either order, only asks whether there is an item.
+    # `min(1, len(xs))`, in either order, only asks whether there is an item. `collection_by_size` has the terms that
+    # `len` has returned.
     if op == "min" and len(args) == 2 and key is None:
         for one, size in (args, args[::-1]):
             if one is smt.ONE and isinstance(size, Term) and size in evaluator.collection_by_size:
                 return simplify_size(evaluator, size, smt.ZERO)
     items = evaluator.members(args[0]) if len(args) == 1 else sym.tuple_of(*args)
+    # A known number of items: compare them one by one.
     if isinstance(items, SymTuple) and items.items:
         if len(items.items) == 1:
             sort_keys(evaluator, items, key)  # Python computes the key of a single item too
         return reduce(partial(_best_of_two, evaluator, op, key), map(evaluator.unwrap, items.items))
     if default is MISSING:
         evaluator.require(sym.to_bool(items), f"{op} has at least one item")
-    # Plain integers have a closed term. Processes go through `best_item` like all other items, so that the result is
-    # still known to be a process.
+    # The best of plain integers is a single term. Other items go through `evaluator.best_item` (see `find_best_item`).
+    # So do the numbers of processes, so that the result is still known to be a process.
     is_process = sym.is_process_set(items) and sym.to_bool(items) is not smt.FALSE
     if key is None and not is_process and all(is_integer(b.item) for b in sym.branches(items)):
         best = _best_number(op, list(sym.branches(items)))

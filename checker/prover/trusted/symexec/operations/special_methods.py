@@ -34,6 +34,9 @@ from .dicts import is_counter
 from .implicit_calls import call_bool_method, call_implicitly, call_operator, require_within
 from .sorting import MISSING
 
+_REFLECTED: dict[Any, Any] = {ast.Lt: ast.Gt, ast.LtE: ast.GtE, ast.Gt: ast.Lt, ast.GtE: ast.LtE}
+"""For each ordering operator, the one that asks the same with the operands swapped."""
+
 
 def subscript(evaluator: Evaluator, container: Value, index: Value) -> Value:
     """Evaluate `container[index]`, also by a record's own method."""
@@ -67,33 +70,41 @@ def truth_of(evaluator: Evaluator, value: Value) -> Term:
 
 def compare_operands(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Value) -> Term:
     """Evaluate `a op b`, also by the comparison methods of a record."""
-    reflected: dict[Any, Any] = {ast.Lt: ast.Gt, ast.LtE: ast.GtE, ast.Gt: ast.Lt, ast.GtE: ast.LtE}
     if (
         op in (ast.In, ast.NotIn)
         and (has := call_special(evaluator, evaluator.unwrap(b), "__contains__", a)) is not MISSING
     ):
         return sym.to_bool(has) if op is ast.In else smt.not_(sym.to_bool(has))
-    if op in reflected:
+    if op in _REFLECTED:
         a, b = evaluator.unwrap(a), evaluator.unwrap(b)
     if op in (ast.LtE, ast.GtE) and is_counter(a) and is_counter(b):
         return sym.to_bool(evaluator.call(_counts_at_most, [a, b] if op is ast.LtE else [b, a], {}))
-    # For two records of one class, Python tries `a.__lt__(b)` and then the reflected `b.__gt__(a)`. It derives `!=`
-    # from `__eq__`.
     if isinstance(a, SymTuple) and sym.is_a(b, a.kind):
-        if op is ast.NotEq and user_method(a.kind, "__eq__"):
-            return smt.not_(compare_operands(evaluator, ast.Eq, a, b))
-        for which, operands in ((op, [a, b]), (reflected.get(op), [b, a])):
-            if method := user_method(a.kind, COMPARISONS.get(which, "")):
-                result = call_implicitly(evaluator, method, operands, method.__name__)
-                if not isinstance(result, Term) or result.sort != smt.BOOL:
-                    raise Unsupported(f"{method.__name__} returns {sym.describe(result)}", "return True or False")
-                return result
-            # Only the method of `object` passes the question on. A generated one answers it, also if it is inherited.
-            if which in reflected and getattr(a.kind, COMPARISONS[which]) is not getattr(object, COMPARISONS[which]):
-                if declares_fields(a.kind) and not has_generated_order(a.kind):
-                    what = f"{a.kind.__name__} has a generated {COMPARISONS[which]}, but no order=True of its own"
-                    raise Unsupported(what, "give the class order=True, or define all its comparisons yourself")
-                break
+        return _compare_records(evaluator, op, a, b)
+    return evaluator.compare(op, a, b)
+
+
+def _compare_records(evaluator: Evaluator, op: type[ast.cmpop], a: SymTuple, b: Value) -> Term:
+    """Evaluate `a op b` for two records of one class.
+
+    Python derives `!=` from `__eq__`. For `a < b`, it tries `a.__lt__(b)` and then the reflected `b.__gt__(a)`. If
+    neither is written by the user, the built-in comparison applies.
+    """
+    if op is ast.NotEq and user_method(a.kind, "__eq__"):
+        return smt.not_(compare_operands(evaluator, ast.Eq, a, b))
+    for which, operands in ((op, [a, b]), (_REFLECTED.get(op), [b, a])):
+        if method := user_method(a.kind, COMPARISONS.get(which, "")):
+            result = call_implicitly(evaluator, method, operands, method.__name__)
+            if not isinstance(result, Term) or result.sort != smt.BOOL:
+                raise Unsupported(f"{method.__name__} returns {sym.describe(result)}", "return True or False")
+            return result
+        # Python goes on to the reflected method only if this one is that of `object`. A method that `dataclass` or
+        # attrs has generated gives an answer, even if it was generated for a base class with fewer fields.
+        if which in _REFLECTED and getattr(a.kind, COMPARISONS[which]) is not getattr(object, COMPARISONS[which]):
+            if declares_fields(a.kind) and not has_generated_order(a.kind):
+                what = f"{a.kind.__name__} has a generated {COMPARISONS[which]}, but no order=True of its own"
+                raise Unsupported(what, "give the class order=True, or define all its comparisons yourself")
+            break
     return evaluator.compare(op, a, b)
 
 

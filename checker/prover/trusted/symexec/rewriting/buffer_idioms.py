@@ -99,6 +99,7 @@ def _rewrite_loop(loop: ast.stmt, before: Block, function: ast.FunctionDef) -> B
         # `while` too, so that the queue has the same kind of value at the start of every iteration.
         case ast.While(_, body, []) if rotations := [x for x in body if getattr(x, "forgets_order", False)]:
             return [*rotations, loop]
+        # `while counter < len(Q)`: a rotating search, or a search by index.
         case ast.While(test, body, []):
             if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And) and len(test.values) == 2:
                 nonempty, test = test.values  # as in `while Q and skipped < len(Q)`
@@ -185,29 +186,24 @@ def _rewrite_recursion(function: ast.FunctionDef) -> Block:
     _require(not has_yield and not has_other_parameters and set(names).isdisjoint(_names(function, ast.Store)))
     # The names of two new variables.
     found, results = "whether an entry was found", "the results so far"
-    items: list[ast.expr]
     match body:
         case [ast.For(_, _, [ast.If(_, taken, [])], []) as loop, *last] if len(last) < 2:
             ends_with = ast.unparse(last[0]) if last else "return"
         case _:
             raise _NoMatch
-    # `taken` handles a ready entry. It must end with the recursive call, in one of three forms.
-    match taken:
-        case [*steps, ast.Expr(call), ast.Return(None) | ast.Break()] if ends_with == "return":
-            items = []
-        case [*steps, ast.Return(ast.Call() as call)] if ends_with.startswith("return"):
-            items = []
-        case [*steps, ast.Return(ast.BinOp(ast.List(items), ast.Add(), call) | ast.List([*items, ast.Starred(call)]))]:
-            _require(ends_with == "return []")
-            last = [ast.Return(ast.Name(results, ast.Load()))]
-        case _:
-            raise _NoMatch
+    steps, call, items = _split_recursive_call(taken, ends_with)
+    if items is not None:
+        last = [ast.Return(ast.Name(results, ast.Load()))]
+
+    # The call must pass the parameters unchanged, and nothing before it may leave the iteration.
     as_method = f"{''.join(names[:1])}.{function.name}({', '.join(names[1:])})"
     _require(ast.unparse(call) in (as_method, f"{function.name}({', '.join(names)})"))
     _require(not any(isinstance(x, ast.Return | ast.Break | ast.Continue) for x in _walk(steps)))
+
+    # Replace the call by `found = True; break`, and repeat the `for` loop until it finds no entry.
     (choice,) = loop.body
     assert isinstance(call, ast.Call) and isinstance(choice, ast.If)
-    collect = ast.AugAssign(ast.Name(results, ast.Store()), ast.Add(), ast.List(items, ast.Load()))
+    collect = ast.AugAssign(ast.Name(results, ast.Store()), ast.Add(), ast.List(items or [], ast.Load()))
     # The name of the function could also mean another one, such as an override in a subclass. This check refuses that.
     is_itself = _intrinsic("require_current_function", call.func, ast.unparse(call) == as_method)
     choice.body = [*steps, *([collect] if items else []), is_itself, _assign(found, ast.Constant(True)), ast.Break()]
@@ -216,6 +212,27 @@ def _rewrite_recursion(function: ast.FunctionDef) -> Block:
         ast.While(ast.Constant(True), [_assign(found, ast.Constant(False)), loop, ends], []), loop
     )
     return [_assign(results, ast.List([], ast.Load())), repeat, *last]
+
+
+def _split_recursive_call(taken: Block, ends_with: str) -> tuple[Block, ast.expr, list[ast.expr] | None]:
+    """Split the block that handles a ready entry into its first statements, its final call, and the items it returns.
+
+    `ends_with` is the text of the statement after the loop. The block must end in one of these ways:
+
+        drain(Q); return              no items (None); `break` may stand for `return`
+        return drain(Q)               no items (None)
+        return [a, b] + drain(Q)      the items a, b; also written `[a, b, *drain(Q)]`
+    """
+    items: list[ast.expr]
+    match taken:
+        case [*steps, ast.Expr(call), ast.Return(None) | ast.Break()] if ends_with == "return":
+            return steps, call, None
+        case [*steps, ast.Return(ast.Call() as call)] if ends_with.startswith("return"):
+            return steps, call, None
+        case [*steps, ast.Return(ast.BinOp(ast.List(items), ast.Add(), call) | ast.List([*items, ast.Starred(call)]))]:
+            _require(ends_with == "return []")
+            return steps, call, items
+    raise _NoMatch
 
 
 def _rewrite_search(queue: ast.expr, counter: str, body: Block) -> Block:
@@ -229,13 +246,14 @@ def _rewrite_search(queue: ast.expr, counter: str, body: Block) -> Block:
         no mark (only if rotating)                    drops it, for example as a duplicate
     """
     _require(not _has_exit(body))
-    # Statements are recognised by their text. `skip` has the marks of a leaf that skips its entry, `hide` the
-    # statements that hide the queue while the original has popped the entry, and `rest` the body without that pop.
+    # Statements are recognised by their text. `skip` has the marks of a leaf that skips its entry.
     step, reset = f"{counter} += 1", f"{counter} = 0"
     try:
+        # A rotating search. `rest` is its body without the pop. `hide` hides the queue while the entry would be out.
         entry, rest = _split_popped(queue, body)
         rotates, skip, hide = True, [step, f"{ast.unparse(queue)}.append({entry})"], _hide(queue)
     except _NoMatch:
+        # A search by index. `rest` is its body with a new variable in place of `queue[counter]`.
         entry, rotates, skip, hide = f"the entry at {counter}", False, [step], []
         rest = _without_index(queue, counter, entry, body)
     # `found` names a new variable, and `drops` collects the leaves that drop their entry.
@@ -245,6 +263,7 @@ def _rewrite_search(queue: ast.expr, counter: str, body: Block) -> Block:
         return ast.unparse(node) in (*skip, reset)
 
     def leaf(block: Block) -> Block:
+        """Return the leaf without its marks. Unless it skips the entry, it ends with `found = True; break`."""
         others, marks = [x for x in block if not is_mark(x)], sorted(map(ast.unparse, filter(is_mark, block)))
         if not rotates:  # the index must be used before it changes
             _require(entry not in _names(ast.Module(list(dropwhile(lambda x: not is_mark(x), block)), [])))
@@ -261,11 +280,13 @@ def _rewrite_search(queue: ast.expr, counter: str, body: Block) -> Block:
         return [*hide, *others, *taken, *leave]
 
     tree = _map_leaves(rest, is_mark, leaf, hide)
-    # Rewrite again, now also forbidding changes of objects while the queue is hidden.
+    # If a leaf drops its entry, no object may change either while the queue is hidden. Rewrite again to check that.
     if drops:
         hide = _hide(queue, is_read_only=True)
         tree = _map_leaves(rest, is_mark, leaf, hide)
     _require(counter not in _names(ast.Module(tree, [])))
+
+    # while True: found = False; for entry in list(queue): tree; if not found: break
     search = ast.For(ast.Name(entry, ast.Store()), _call(list, queue), [*tree, _show()], [])
     search.is_search = True  # type: ignore[attr-defined]
     ends = ast.If(ast.Name(found, ast.Load()), [], [ast.Break()])

@@ -103,31 +103,16 @@ def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.opera
             return
         insert_default(evaluator, evaluator.resolve(owner), key)
         owner = evaluator.resolve(owner)
-        # In `counts[k] += 1`, a missing key of a Counter or a defaultdict has the default number.
-        is_counted = sym.is_a(owner, dict) and owner.default and isinstance(owner.default.value, Term)
-        old = (
-            evaluator.call_method(owner, "get", [key, owner.default.value], {})
-            if is_counted
-            else subscript(evaluator, owner, key)
-        )
+        old = _read_item(evaluator, owner, key)
     elif isinstance(target, ast.Attribute):
         old = evaluator.attribute(owner := evaluator.unwrap(evaluate_target(evaluator, target.value)), target.attr)
     else:
         old = evaluate_target(evaluator, target)
 
-    # Then apply the operator: in place, by the class's own method such as `__iadd__`, or as `old op operand`.
+    # Then apply the operator.
     operand = evaluator.evaluate(source)
     old = evaluator.resolve(evaluator.unwrap(old))
-    # It is not known whether these change in place: an iterator, a slice, or a collection whose class varies.
-    if isinstance(old, sym.Transient) or sym.is_a(old, sym.Mixed):
-        raise Unsupported(f"{sym.describe(old)} is changed in place", "write the whole value in one expression")
-    if in_place := sym.is_a(old, *sym.MUTABLE_COLLECTIONS) or isinstance(old, sym.Unreadable):
-        change_by_operator(evaluator, old, op, operand)
-        new = evaluator.resolve(old)
-    elif isinstance(old, sym.SymTuple) and (method := user_method(old.kind, IN_PLACE_OPERATORS.get(op, ""))):
-        new = evaluator.resolve(evaluator.track(evaluator.call(method, [old, operand], {})))
-    else:
-        new = evaluator.track(evaluator.binary(op, old, operand))
+    new, in_place = _apply_operator(evaluator, op, old, operand)
 
     # Python now assigns the result to the target, even after a change in place.
     if isinstance(target, ast.Name):
@@ -135,8 +120,9 @@ def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.opera
             evaluator.bind(target.id, new)
         return
     owner = evaluator.resolve(owner)
+    # Skip that store if the target still holds the same object (has the same origins), since it changes nothing.
     if in_place and sym.is_mutable(owner) and not user_method(owner.kind, "__getitem__"):
-        with suppress(Unsupported):  # storing the same object again changes nothing
+        with suppress(Unsupported):
             now = (
                 evaluator.attribute(owner, target.attr)
                 if isinstance(target, ast.Attribute)
@@ -148,6 +134,35 @@ def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.opera
         set_attribute(evaluator, owner, target.attr, new)
     else:
         set_subscript(evaluator, owner, key, new)
+
+
+def _read_item(evaluator: Evaluator, owner: Value, key: Value) -> Value:
+    """Return the old value of `owner[key]` in an augmented assignment."""
+    # In `counts[k] += 1`, a missing key of a Counter or a defaultdict has the default number.
+    is_counted = sym.is_a(owner, dict) and owner.default and isinstance(owner.default.value, Term)
+    return (
+        evaluator.call_method(owner, "get", [key, owner.default.value], {})
+        if is_counted
+        else subscript(evaluator, owner, key)
+    )
+
+
+def _apply_operator(evaluator: Evaluator, op: type[ast.operator], old: Value, operand: Value) -> tuple[Value, bool]:
+    """Return the result of `old op= operand`, and whether it is a built-in collection that was changed in place.
+
+    Any other value uses its class's own method, such as `__iadd__`, or else `old op operand`.
+    """
+    # It is not known whether these change in place: an iterator, a slice, or a collection whose class varies.
+    if isinstance(old, sym.Transient) or sym.is_a(old, sym.Mixed):
+        raise Unsupported(f"{sym.describe(old)} is changed in place", "write the whole value in one expression")
+    if in_place := sym.is_a(old, *sym.MUTABLE_COLLECTIONS) or isinstance(old, sym.Unreadable):
+        change_by_operator(evaluator, old, op, operand)
+        new = evaluator.resolve(old)
+    elif isinstance(old, sym.SymTuple) and (method := user_method(old.kind, IN_PLACE_OPERATORS.get(op, ""))):
+        new = evaluator.resolve(evaluator.track(evaluator.call(method, [old, operand], {})))
+    else:
+        new = evaluator.track(evaluator.binary(op, old, operand))
+    return new, in_place
 
 
 def execute_delete(evaluator: Evaluator, target: ast.Name | ast.Subscript) -> None:

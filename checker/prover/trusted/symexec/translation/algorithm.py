@@ -125,6 +125,7 @@ def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:
             try:
                 with locate_errors(action.location):
                     _execute_method(evaluator, model, action, (state_shape, control_shape), sharing)
+                    # A direct model may store no queue, that is, no sequence of varying length.
                     state_shape = widen_without_queues(state_shape, action.state, PROCESS_CONSTANTS)
                     control_shape = (
                         widen_without_queues(control_shape, action.control) if name == "send" else control_shape
@@ -143,19 +144,23 @@ def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:
         raise Unsupported("the state grows deeper with each step", STORABLE_ADVICE).at(action.location)
     if errors:
         raise first_with_others(errors)
-    # The shapes are final, so the stored values can be encoded as functions.
     for action, evaluator in actions:
-        with locate_errors(action.location), evaluator.assuming(action.guard):
-            action.cells = list(to_cells(state_shape, action.state, STATE, evaluator.require))
-            if action.name == "send":
-                with evaluator.assuming(DEST(ME, NUMBER, TO)):
-                    action.cells += to_cells(control_shape, action.control, CONTROL, evaluator.require)
-        action.obligations = evaluator.obligations
+        _encode_action(evaluator, action, state_shape, control_shape)
     start, send, receive, *optional = (action for action, _ in actions)
     internal = next((one for one in optional if one.guard is not smt.FALSE), None)
     return SymbolicAlgorithm(
         state_shape, control_shape, start, send, receive, internal, model.semantic, sharing, translation
     )
+
+
+def _encode_action(evaluator: Evaluator, action: Action, state_shape: Shape, control_shape: Shape) -> None:
+    """Encode what an action stores and transmits as cells of the final shapes, and give it its obligations."""
+    with locate_errors(action.location), evaluator.assuming(action.guard):
+        action.cells = list(to_cells(state_shape, action.state, STATE, evaluator.require))
+        if action.name == "send":
+            with evaluator.assuming(DEST(ME, NUMBER, TO)):
+                action.cells += to_cells(control_shape, action.control, CONTROL, evaluator.require)
+    action.obligations = evaluator.obligations
 
 
 def _execute_method(
@@ -177,6 +182,7 @@ def _execute_method(
     if action.name != "internal":
         arguments.append(argument)
     result = evaluator.call(method, track_inputs(evaluator, arguments, sharing), {})
+    # An `internal` that returns no Step is never enabled.
     if action.name == "internal" and result in (None, SymTuple(tuple, ()), SymTuple(list, ())):
         action.guard, action.state = smt.FALSE, shapes.arbitrary_value(state, STATE)
         return
@@ -201,7 +207,10 @@ def _execute_method(
 
 
 def _extract_single_step(evaluator: Evaluator, result: Value, semantic: bool) -> tuple[Term, SymTuple]:
-    """Merge the alternatives that a method returns into one guard and one Step. They must exclude each other."""
+    """Merge the alternatives that a method returns into one guard and one Step. They must exclude each other.
+
+    A method returns None, one Step, or several *alternatives*. `has_result` is the formula "it does not return None".
+    """
     has_result, result = sym.split_optional(result)
     steps: list[Branch] = []
     if result is not None:
@@ -246,6 +255,7 @@ def _extract_control(evaluator: Evaluator, packets: Value, message: SymTuple) ->
     For `[Packet(me, d, message, sent[d - 1]) for d in message.dests]`, solving "d is TO" for d gives `sent(TO)`. That
     each destination gets exactly one copy, and nobody else gets any, becomes a proof obligation.
     """
+    # `cases` has a pair per branch: the condition that it has the copy to TO, and that copy's control information.
     text, cases = "send transmits one copy of the message to each destination", list[tuple[Term, Value]]()
     for bound, test, item, _ in sym.branches(packets):
         if not sym.is_a(item, Packet):

@@ -69,8 +69,8 @@ def _require_small_numbers(translation: Translation) -> None:
     if use := translation.magnitudes.find_excess():
         if not use.fields:
             raise too_large_error(use)
-        # The number is untracked, and so has only a coarse bound. Track the fields that may grow quickly, or else its
-        # own.
+        # The number comes from the untracked `use.fields`, whose size has only a coarse bound. Try again with the
+        # `multiplied` fields tracked, since those may grow quickly. If they already are, track `use.fields`.
         raise FieldIsUsed(bookkeeping.multiplied - bookkeeping.used or use.fields)
 
 
@@ -89,8 +89,8 @@ def untrack_initial(translation: Translation, state: Value, path: str) -> Value:
         if isinstance(value, SymTuple) and (names := field_names(value.kind)):
             items = tuple(visit(item, f"{at}.{name}") for name, item in zip(names, value.items, strict=True))
             if any(isinstance(part, Untracked) for part in items):
-                # Note the classes that have untracked fields: storing their objects in such fields may nest without
-                # bound.
+                # `hosts` are the classes with untracked fields. A step such as `state.log.append(copy(state))` puts
+                # one of their objects into such a field, which may then nest deeper each time.
                 known.hosts.add(value.kind)
             return sym.with_origins(SymTuple(value.kind, items), value.origins)
         if at == path or at in known.used or at in shared or (kind := _initial_kind(value)) is None:

@@ -56,25 +56,27 @@ def _ignore_obligation(condition: Term, text: str) -> None:
 
 @dataclass(frozen=True, eq=False)
 class Decoder:
-    """Field number `index` of the state has a value for each sender; it has this `path` and `shape`.
-
-    `receive` replaces the sender's value by `value`, which the expression `node` computes from the old one and from
-    the copy's control information alone. No other step changes the field.
-    """
+    """How `receive` computes the new value that it stores for the sender, from the old one and the copy alone."""
 
     index: int
+    """The position of the state's field that has a value for each sender. Only `receive` changes that field."""
     path: str
+    """The prefix of the names of the field's SMT functions, such as "state.last_from"."""
     shape: Vector
+    """The shape of the field."""
     control: Shape
     """The shape of the control information on a copy."""
     node: ast.expr
+    """The expression in `receive` that computes the new value."""
     value: Value
+    """Its symbolic value, over the functions of the field and of the control information."""
 
     def decode_symbolically(self, before: Value, packet: sym.SymTuple) -> Value:
         """Compute the new value from a symbolic old value and a symbolic copy."""
         sender, to, message, control = packet.items
         names = {SENDER: smt.process_of(sender), ME: smt.process_of(to), NUMBER: sym.field_of(message, "number")}
         # `value` speaks of the field and of the control information. Define their functions by the given values.
+        # Only the sender's item of the field is read, so `before` can stand for all its items.
         given = (self.shape, sym.vector(tuple, lambda _: before), self.path), (self.control, control, CONTROL)
         definitions = {
             cell.symbol: cell.value
@@ -253,12 +255,13 @@ def add_decoded_values(
 
 
 def _per_sender_fields(protocol: SymbolicProtocol) -> Iterator[tuple[int, str, Vector]]:
-    """Yield the state fields that have a collection for each process and that only `receive` changes."""
+    """Yield (index, path, shape) for each field that has a collection per process, and that only `receive` changes."""
     others = [move for h in protocol.handlers if h.name not in ("start", "receive") for move in h.moves]
     is_tuple = isinstance(protocol.state, Fields) and sym.is_sequence(shapes.arbitrary_value(protocol.state, STATE))
     for index, (path, shape) in enumerate(protocol.state.with_paths(STATE) if is_tuple else ()):
         if isinstance(shape, Vector) and isinstance(shape.item, Vector | Entries):
             cells = [c for move in others for c in move.cells if _is_under(c.symbol, path)]
+            # In those steps, each function must be defined as itself, for all its arguments (`axes`).
             if all(is_valid(smt.implies(c.present, smt.eq(c.value, c.symbol(*c.symbol.axes)))) for c in cells):
                 yield index, path, shape
 
@@ -299,12 +302,17 @@ def _find_decoders(model: Model, load: str) -> Iterator[Decoder]:
         old, p = shapes.arbitrary_value(shape, path), smt.fresh(smt.PROCESS)
         for node, value in computed.items():
             if _is_decoded(value, path, shape):
-                # Each move must store the value as the sender's item, and keep those of the other processes p.
+                # The value must become the sender's item, and the item of every other process p must stay.
                 new = sym.merge(smt.eq(p, SENDER), value, old.at(p))
-                moves, from_self = protocol.handler("receive").moves, smt.eq(SENDER, ME)
-                stores = ((move.guard, sym.equal(move.state.items[index].at(p), new)) for move in moves)
-                if all(is_valid(smt.implies(guard, smt.or_(from_self, is_stored))) for guard, is_stored in stores):
+                if _always_stores(protocol, index, p, new):
                     yield Decoder(index, path, shape, protocol.control, node, value)
+
+
+def _always_stores(protocol: SymbolicProtocol, index: int, p: Term, new: Value) -> bool:
+    """Return whether each `receive` from another process leaves `new` as the item for p in field number `index`."""
+    moves, from_self = protocol.handler("receive").moves, smt.eq(SENDER, ME)
+    stores = ((move.guard, sym.equal(move.state.items[index].at(p), new)) for move in moves)
+    return all(is_valid(smt.implies(guard, smt.or_(from_self, is_stored))) for guard, is_stored in stores)
 
 
 def _is_decoded(value: Value, path: str, shape: Vector) -> bool:
@@ -318,8 +326,12 @@ def _is_decoded(value: Value, path: str, shape: Vector) -> bool:
     symbols = frozenset().union(*(term.symbols for term in sym.terms_of(value)))
     from_state, from_copy = ({s for s in symbols if _is_under(s, holder)} for holder in (path, CONTROL))
     return (
+        # It reads both the field and the copy,
         bool(from_state and from_copy)
+        # no other function, except those that number the processes,
         and symbols <= from_state | from_copy | {RANK, smt.PROCESS_OF, smt.PROCESS_COUNT.data, smt.FIRST_PROCESS.data}
+        # no variable, except those that identify the copy and its own items,
         and all(cell.value.free.keys() <= {ME, SENDER, NUMBER, *cell.symbol.axes} for cell in cells)
+        # and of the field only the sender's item.
         and all(read.args[0] is SENDER for cell in cells for read in smt.find_applications(cell.value, from_state))
     )

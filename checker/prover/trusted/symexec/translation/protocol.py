@@ -140,15 +140,23 @@ def _build_transmission(evaluator: Evaluator, protocol: SymbolicProtocol, branch
                 branch = branch._replace(test=smt.and_(branch.test, smt.eq(author, origin)))
             cells = list(to_cells(protocol.control, control, CONTROL, evaluator.require))
             return Transmission(branch, to, cells, number, origin)
-        for one in messages_in(control):
-            evaluator.require(sym.equal(one, with_original_messages(one)), "a message in a signal is unchanged")
-        kind = protocol.register_signal(control)
-        cells = list(to_cells(protocol.signals[kind], control, SIGNAL, evaluator.require))
-        # The proof identifies a signal by its numbers, the `keys` that it would have as an entry of a set. The
-        # functions without arguments must be exactly these. A set whose entries have no numbers would add one.
-        if sum(not cell.symbol.takes for cell in cells) != len(shapes.Entries(set, protocol.signals[kind]).keys()):
-            raise Unsupported("a signal has a set whose entries have no numbers", "use a tuple, or truth values")
-        return Transmission(branch, to, cells, kind=kind)
+        return _build_signal(evaluator, protocol, branch, to, control)
+
+
+def _build_signal(
+    evaluator: Evaluator, protocol: SymbolicProtocol, branch: Branch, to: smt.Term, control: sym.Value
+) -> Transmission:
+    """Convert a branch of signals to the process `to`, with the contents `control`, to a Transmission."""
+    for one in messages_in(control):
+        evaluator.require(sym.equal(one, with_original_messages(one)), "a message in a signal is unchanged")
+    kind = protocol.register_signal(control)  # signals of one layout have one kind, an index into `protocol.signals`
+    cells = list(to_cells(protocol.signals[kind], control, SIGNAL, evaluator.require))
+    # The proof tells signals apart by their numbers, such as the 3 in ("ack", 3). These are the `keys` that the signal
+    # would have as an entry of a set. Each must be one SMT function without arguments, and there may be no other such
+    # function. A set in the signal whose entries have no numbers would add one.
+    if sum(not cell.symbol.takes for cell in cells) != len(shapes.Entries(set, protocol.signals[kind]).keys()):
+        raise Unsupported("a signal has a set whose entries have no numbers", "use a tuple, or truth values")
+    return Transmission(branch, to, cells, kind=kind)
 
 
 def _build_delivery(evaluator: Evaluator, branch: Branch) -> Branch:

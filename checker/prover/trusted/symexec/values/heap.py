@@ -65,11 +65,13 @@ class Site:
     indexes: tuple[Term, ...] = ()
     """The variables of the enclosing loops and comprehensions, which tell the objects apart."""
     is_shared: bool = False
+    """Whether an object may have a reference that is not tracked, so that changing it is refused."""
     is_view: bool = False
     """Whether the objects only show the contents of another one, as `d.keys()` does."""
     has_twins: bool = False
     """Whether other objects have the same origins, as `array[:]` has those of its array."""
     ancestors: frozenset[Site] = frozenset()
+    """This site, and the earlier ones whose objects it may have taken over."""
     record: type | None = None
     """The class of the objects if they have a slot for each field; None for collections."""
     initial: Variables = field(default_factory=dict)
@@ -170,8 +172,9 @@ class Sharing:
     shared: frozenset[str] = frozenset()
 
     def widen(self, values: Mapping[str, Value], given: Term = smt.TRUE, overlaps: bool = True) -> Sharing:
-        """Return a summary that also covers these named values, which exist together whenever the formula `given`
-        holds.
+        """Return a summary that also covers these named values. They exist together when the formula `given` holds.
+
+        For `{"M": [row] * n}`, the place "M[...]" becomes shared, and gets the ancestors of `row`.
 
         With `overlaps=False`, ancestors are not recorded. That is for values that are copied, and so overlap nothing.
         """
@@ -268,7 +271,8 @@ class Heap:
         value = self.track_parts(value, memory, place, indexes, sharing)
         origins = sym.origins_of(value)
         # Nothing is left to do if all its origins have sites, or if it is immutable.
-        if all(one.site for one in origins) if origins else not sym.is_mutable(value):
+        is_tracked = all(one.site for one in origins) if origins else not sym.is_mutable(value)
+        if is_tracked:
             return value
         site = self.create_site(value, memory, place, indexes, sharing)
         origins = origins or (Origin(smt.TRUE, None, None),)
@@ -358,6 +362,7 @@ class Heap:
         for test, site, indexes in origins:
             # "" stands for an object without slots, such as a constant. Its change is refused below.
             slot = [*site.initial, ""][part] if site and site.initial else ""
+            # The old contents must not hold a hidden queue (see `hidden`).
             if self.hidden and any(not self.hidden.isdisjoint(x.initial) for x in find_sites(memory.get(slot))):
                 raise Unsupported("the queue is replaced while the loop rotates it", BUFFER_LOOP)
             if site is CONSTANT:

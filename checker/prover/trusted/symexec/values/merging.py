@@ -16,6 +16,7 @@ indexes): if the test holds, it is the object with these loop indexes among thos
 from __future__ import annotations
 
 from collections import deque
+from typing import Any
 
 from precede.models import Packet, Signal
 from ...smt import terms as smt
@@ -59,6 +60,7 @@ def merge(test: Term, a: Value, b: Value) -> Value:
         is_known = all(map(origins_of, (a, b)))
         return Unreadable(unreadable.error, _merge_origins(test, a, b) if is_known else ())
     found = _merge_contents(test, a, b)
+    # Only collections and objects have origins or a default to merge. In a Maybe, the inner value has them.
     if isinstance(found, Maybe) or not (isinstance(found, SymCollection) or origins_of(a) or origins_of(b)):
         return found
     # A Counter and a plain dict treat a missing key differently, so one value cannot stand for both.
@@ -77,13 +79,14 @@ def merge_cases(cases: list[tuple[Term, Value]]) -> Value:
 
 
 def _merge_origins(test: Term, a: Value, b: Value) -> tuple[Origin, ...]:
-    """Return the origins of `a if test else b`, with one case for each site."""
-    # A value without origins is a new object. A site that only one side has gets the test FALSE on the other.
-    of_a, of_b = (
-        {if_true.site: if_true for if_true in origins_of(value) or [Origin(TRUE, None, None)]} for value in (a, b)
-    )
+    """Return the origins of `a if test else b`, with one case for each site.
+
+    For `M[i] if test else M[j]`, that is the site of the rows of M, with the index `ite(test, i, j)`.
+    """
+    of_a, of_b = _origins_by_site(a), _origins_by_site(b)
     found = []
     for site in of_a | of_b:
+        # A site that only one side has gets the test FALSE on the other.
         if_true, if_false = (
             cases[site] if site in cases else (of_a | of_b)[site]._replace(test=FALSE) for cases in (of_a, of_b)
         )
@@ -93,6 +96,11 @@ def _merge_origins(test: Term, a: Value, b: Value) -> tuple[Origin, ...]:
         )
         found.append(Origin(smt.ite(test, if_true.test, if_false.test), site, indexes if is_known else None))
     return tuple(found)
+
+
+def _origins_by_site(value: Value) -> dict[Any, Origin]:
+    """Return the origins of a value by their sites. A value without origins is a new object, whose site is None."""
+    return {origin.site: origin for origin in origins_of(value) or [Origin(TRUE, None, None)]}
 
 
 def _merge_contents(test: Term, a: Value, b: Value) -> Value:
@@ -108,7 +116,7 @@ def _merge_contents(test: Term, a: Value, b: Value) -> Value:
     if all(type(x) in (str, FormattedString) for x in (a, b)):
         return FormattedString()
     # An Untracked is a value that the formulas leave out, such as a statistics counter. Merged with another number, it
-    # gives an untracked number.
+    # gives an untracked number that depends on the `fields` of both. `note_stored` keeps a bound on its size.
     counts = [x.fields for x in (a, b) if isinstance(x, Untracked) and x.kind is int]
     if counts and len(counts) + sum(isinstance(x, Term) for x in (a, b)) == 2:
         active_translation().magnitudes.note_stored(magnitudes.UNTRACKED, a, b)

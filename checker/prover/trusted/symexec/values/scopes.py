@@ -55,8 +55,8 @@ class Scope:
     """The number of iterators that existed when the scope began. Only later ones can read its variables."""
     is_comprehension: bool = False
     test_path: Term | None = None
-    """While the test of an `if` or a `while` is evaluated, the condition under which that statement is reached. `:=` is
-    accepted only under this same condition, that is, where Python certainly evaluates it."""
+    """The condition under which the current test of an `if` or a `while`, or the current assignment, is reached. `:=`
+    is accepted only under this same condition, that is, where Python certainly evaluates it."""
 
     @property
     def memory(self) -> dict[str, Value]:
@@ -101,8 +101,8 @@ class Closure(Transient):
     def reads_only_parameters(self) -> bool:
         """Return whether the function gives the same result at any later time, as the factory of a defaultdict must.
 
-        It may read only globals, and those parameters of the enclosing function that are numbers and are never
-        assigned.
+        It may read only globals, and those parameters of the enclosing function that are numbers or Booleans and are
+        never assigned.
         """
         scope, names = self.scope, set(mentioned_names(self.node))
         assigned = assigned_names(ast.iter_child_nodes(find_definition(scope.function)))
