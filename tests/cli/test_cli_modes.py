@@ -127,7 +127,7 @@ def test_every_short_help_fits_one_screen_and_points_to_the_long_one(columns, ca
     for name in (*list_command_names(), "tlc --all", "tlc --which"):
         code, text = run_and_capture(f"{name} -h", capsys)[:2]
         lines = text.splitlines()
-        assert code == 0 and len(lines) <= 40 and max(map(len, lines)) <= columns, text
+        assert code == 0 and len(lines) <= 30 and max(map(len, lines)) <= columns, text
         assert lines[-1].startswith(f"`{' '.join(['precede', *name.split()])} --help`")
         if name in COMMON_OPTIONS:
             shown = re.findall(r"^  (?:-\w, )?(--[a-z-]+)", text, re.MULTILINE)

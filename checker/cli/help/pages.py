@@ -7,14 +7,20 @@ headings. `GroupedCommands` lists the commands of `precede` by purpose.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Collection, Iterable
 from functools import partial
 
 import click
 
 from precede.checker.support.options import Section
 from ..common.declared_options import SectionOption
-from .summaries import select_common_options, summarize_description, summarize_option
+from .summaries import (
+    SPECIALIZED_COMMANDS,
+    select_common_options,
+    summarize_command,
+    summarize_description,
+    summarize_option,
+)
 
 ARGUMENTS = "precede.arguments"
 """The key under which `Context.meta` keeps the whole command line, for hints that repeat it with --open."""
@@ -94,11 +100,13 @@ def _show_summary(name: str, ctx: click.Context, parameter: click.Parameter, is_
     with formatter.indentation():
         formatter.write_text(summarize_description(command))
     if isinstance(command, GroupedCommands):
-        _write_commands([title for title in COMMAND_GROUPS if title != MAINTENANCE], formatter)
+        _write_commands([title for title in COMMAND_GROUPS if title != MAINTENANCE], formatter, SPECIALIZED_COMMANDS)
     elif isinstance(command, click.Group):
-        command.format_commands(ctx, formatter)
+        shown = sorted(word for word, below in command.commands.items() if not below.hidden)
+        with formatter.section("Commands"):
+            formatter.write_dl([(word, summarize_command(command.commands[word])) for word in shown])
     else:
-        _write_options(select_common_options(command, name), ctx, formatter, summarize_option)
+        _write_options(select_common_options(command, name), ctx, formatter, is_summary=True)
     everything = "commands" if isinstance(command, click.Group) else "options"
     words = " ".join(["precede", *name.split(), "--help"])
     click.echo(f"{formatter.getvalue()}\n`{words}` has the full description and all {everything}.")
@@ -131,9 +139,9 @@ def _write_options(
     options: Iterable[click.Option],
     ctx: click.Context,
     formatter: click.HelpFormatter,
-    shorten: Callable[[str], str] = str,
+    is_summary: bool = False,
 ) -> None:
-    """Write the options under their headings; `shorten` is applied to each help text.
+    """Write the options under their headings. A summary has shorter texts, and only "Options" and "Output".
 
     An option without a heading, and every option of a small command, goes under "Options"; -h and --help go last.
     """
@@ -144,18 +152,22 @@ def _write_options(
         if record := option.get_help_record(ctx):
             fallback = Section.OUTPUT if option.opts in (["-h"], ["--help"]) else Section.OWN
             section = option.section if is_grouped and isinstance(option, SectionOption) else fallback
-            sections[section].append((record[0], shorten(record[1])))
+            if is_summary and section != Section.OUTPUT:
+                section = Section.OWN
+            flags, text = record
+            sections[section].append((flags, summarize_option(text) if is_summary else text))
     for title, records in sections.items():
         if records:
             with formatter.section(title):
                 formatter.write_dl(records, col_max=24)
 
 
-def _write_commands(titles: Iterable[str], formatter: click.HelpFormatter) -> None:
+def _write_commands(titles: Iterable[str], formatter: click.HelpFormatter, without: Collection[str] = ()) -> None:
     width = max(len(name) for commands in COMMAND_GROUPS.values() for name in commands)
     for title in titles:
         with formatter.section(title):
-            formatter.write_dl([(name.ljust(width), sentence) for name, sentence in COMMAND_GROUPS[title].items()])
+            commands = COMMAND_GROUPS[title].items()
+            formatter.write_dl([(name.ljust(width), sentence) for name, sentence in commands if name not in without])
 
 
 class GroupedCommands(click.Group):

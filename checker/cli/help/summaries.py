@@ -1,4 +1,4 @@
-"""The page of `COMMAND -h`, which fits one screen: examples, the purpose, and the options that most people need."""
+"""The page of `COMMAND -h`, which fits 30 lines of 80 columns: examples, the purpose, and the most needed options."""
 
 from __future__ import annotations
 
@@ -7,25 +7,29 @@ import re
 
 import click
 
-_SYSTEM = "--set --processes --sends --dests --channel --duplicate --lose --crash"
-_CHECK = f"{_SYSTEM} --property --program --time-limit --trace --open --json"
+_CHECK = "--processes --sends --dests --channel --lose --crash --property --program --time-limit --trace --open --json"
 COMMON_OPTIONS = {
     **dict.fromkeys(("check", "bounded", "seek", "sizes"), _CHECK),
     "tlc": "--config --constant --invariant --property --processes --sends --time-limit --trace --open --json",
-    "step": f"{_SYSTEM} --program --open",
+    "step": "--set --processes --sends --dests --channel --duplicate --lose --crash --program --open",
     "explore": "--property --processes --sends --dests --channel --master --time-limit --out --trace --json",
     "ablate": "--property --set --processes --sends --dests --channel --time-limit --trace-dir --json",
     "assumptions": "--sends --check --program --replica --operations --json",
     "compare": "--processes --sends --dests --channel --reading-a --reading-b --time-limit --trace --html --json",
     "prove": "--property --set --hint --dests --channel --crash --time-limit --trace --open --json",
     "run": "--processes --questions --delay --set --time-limit --out --open --json",
-    "audit": "--key --sequence --follow --model --send --deliver --field --html --out --json",
+    "audit": "--key --sequence --follow --send --deliver --field --html --json",
     "bench": "--case --against --baseline --processes --sends --rounds --time-limit --json",
+    "trace export": "--to --output --model",
+    "trace html": "--output --open --model --program --beside --max-states",
     "trace import": "--output --model --messages --processes --sends",
     "study simulate": "--processes --load --delay --interval --runs --seed --set --program --json",
     "study compare": "--processes --delay --seeds --load --header --out --json",
 }
 """The flags that `-h` shows, for each command that has too many for one screen. The other commands show all."""
+
+SPECIALIZED_COMMANDS = ("compare", "ablate", "assumptions", "explore", "query", "minimal")
+"""The commands that `precede -h` leaves to `precede --help`, besides those for maintainers."""
 
 MAX_DEFAULT_LENGTH = 30
 """`-h` leaves out a default that takes more characters than this to explain."""
@@ -46,8 +50,13 @@ def summarize_description(command: click.Command) -> str:
     return "\n\n".join([first, *tables[:1]])
 
 
+def summarize_command(command: click.Command) -> str:
+    """Return what a group's page says of one of its commands: the first sentence, without what follows a colon."""
+    return command.get_short_help_str(limit=200).partition(": ")[0].removesuffix(".") + "."
+
+
 def summarize_option(text: str) -> str:
     """Return the first sentence of an option's help, and its default if that is short."""
     description, _, default = text.partition("  [")
-    sentence = re.split(r"(?<=[^.]\.) (?=[A-Z])", description)[0]
+    sentence = re.split(r"(?<=[^.]\.) (?=[A-Z])", description)[0].replace("; may be repeated", "")
     return f"{sentence}  [{default}" if 0 < len(default) <= MAX_DEFAULT_LENGTH else sentence
