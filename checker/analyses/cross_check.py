@@ -42,7 +42,7 @@ from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits, iter_full_states
 from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, EnvironmentProblem, PrecedeError, UsageError
 from precede.checker.support.files import write_text
-from precede.checker.support.formats import TLC
+from precede.checker.support.formats import TLC, WRITTEN_SPEC
 from precede.checker.support.java import select_jar
 from precede.checker.support.progress import join_with_and
 from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
@@ -136,8 +136,28 @@ def _compare_with_python(problem: Problem) -> None:
     sample_protocol(loaded, translate_protocol(loaded.model, load), bounds, lambda text: None, COMPARED_RUNS)
 
 
+class WrittenFiles(NamedTuple):
+    """What --write-spec has written: the model's module, its configuration, and all files, these two included."""
+
+    spec: Path
+    config: Path
+    files: list[Path]
+
+    def lines(self) -> list[str]:
+        """Return the report for people."""
+        return [
+            f"wrote {self.spec}, its configuration, and the modules that it extends",
+            f"TLC checks it with: precede tlc {shlex.quote(str(self.spec))}",
+        ]
+
+
 def write_specification(problem: Problem, folder: Path) -> list[str]:
-    """Write the active modules and a configuration, and return a report. Never overwrites a module that differs."""
+    """Do `write_spec_files`, and return its report."""
+    return write_spec_files(problem, folder).lines()
+
+
+def write_spec_files(problem: Problem, folder: Path) -> WrittenFiles:
+    """Write the active modules and a configuration. Never overwrites a module that differs."""
     model = problem.calls.loaded.name
     name = SPEC_MODULES[model]
     # The abstract specifications that the model's module claims to implement.
@@ -154,10 +174,7 @@ def write_specification(problem: Problem, folder: Path) -> list[str]:
     files[folder / f"{name}.cfg"] = format_configuration(model, {}, problem.bounds, invariants) + NO_DEADLOCK_CHECK
     for file, text in files.items():
         write_text(file, text)
-    return [
-        f"wrote {folder / name}.tla, its configuration, and the modules that it extends",
-        f"TLC checks it with: precede tlc {shlex.quote(str(folder / name))}.tla",
-    ]
+    return WrittenFiles(folder / f"{name}.tla", folder / f"{name}.cfg", list(files))
 
 
 @dataclass(repr=False, eq=False)
@@ -178,6 +195,8 @@ class CrossCheck(JobResult):
     """Why the sets of states were not compared, although that was requested."""
     reports_replay: bool = False
     """Whether the JSON says if the Python model has TLC's violation too."""
+    written: WrittenFiles | None = None
+    """The files, if the specification was only written."""
 
     @cached_property
     def replay(self) -> tuple[Trace | None, str | None]:
@@ -279,9 +298,17 @@ class CrossCheck(JobResult):
         return [*arrange_report(self.text[0], [Text(verdict, STYLES["violated"])], run), *self.text[1:]]
 
     def as_json(self) -> dict[str, Any]:
-        """Return the JSON object of `precede tlc`. Raises UsageError if the specification was only written."""
-        if self.tlc is None:
-            raise UsageError("--write-spec runs nothing, so there is no result for --json")
+        """Return the JSON object of `precede tlc`; if the specification was only written, one that names its files."""
+        if self.written is not None:
+            return WRITTEN_SPEC.document(
+                verdict=str(self.verdict),
+                exit_code=self.exit_code,
+                model=self.specification.problem.calls.loaded.name,
+                spec=str(self.written.spec),
+                config=str(self.written.config),
+                files=[str(file) for file in self.written.files],
+            )
+        assert self.tlc is not None
         sets, outcome = self.state_sets, None
         with suppress(PrecedeError):  # `trace` raises it: the Python model cannot take TLC's steps
             outcome = self.replay[1] if self.reports_replay else None

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.problem_options import AnyModel, ProblemOptions, Property
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.options import FilePath, Section, build_options, option, option_like, validate
 from precede.checker.support.progress import STARTING, ProgressLine, text_callback
 from .jobs import library_call
@@ -70,6 +71,7 @@ def run_ablation(options: AblateOptions, progress: ProgressLine | None = None) -
     return AblationReport(problem, bool(options.properties), limits, folder, show)
 
 
+@explain_arguments
 def ablate(
     model: AnyModel,
     *,

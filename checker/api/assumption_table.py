@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem_options import AnyModel, Property
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.options import (
@@ -186,6 +187,7 @@ def _collect_cells(options: AssumptionsOptions, stored: Table, progress: Progres
     return table, False
 
 
+@explain_arguments
 def assumptions(
     models: AnyModel | Path | Iterable[AnyModel | Path] = (),
     *,

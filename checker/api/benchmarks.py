@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Literal, get_args
 from precede.checker.core.bounds import Bounds, Channel, Dests
 from precede.checker.core.problem import DEFAULT_PROCESSES
 from precede.checker.core.problem_options import ProblemOptions
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.options import (
     Duration,
@@ -268,6 +269,7 @@ def _select_spin_models(
     return measured, notes
 
 
+@explain_arguments
 def bench(
     models: str | Path | Iterable[str | Path] = (),
     *,

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.hooks import problem_parsers
 from precede.checker.support.options import (
@@ -92,6 +93,7 @@ def save_claim_conditions(proofs: ClaimProofs, folder: str | Path) -> int:
         return proofs.save_conditions(Path(folder))
 
 
+@explain_arguments
 def prove_claims(
     ids: Iterable[str] | str = (),
     *,

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.problem import Problem
 from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.hooks import page_renderers
 from precede.checker.support.options import Section, build_options, option, option_like, validate
@@ -115,6 +116,7 @@ def save_difference(report: ComparisonReport, options: CompareOptions) -> None:
         write_text(Path(options.html), page_renderers[-1](report))  # the viewer, a higher layer, is a callback
 
 
+@explain_arguments
 def compare(
     a: AnyModel,
     b: AnyModel,

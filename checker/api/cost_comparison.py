@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from precede.checker.core.problem_options import AnyModel
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import (
     Integer,
@@ -109,6 +110,7 @@ def _parse_numbers(flag: str, text: str, parse: Callable[[str], Any], example: s
     return values
 
 
+@explain_arguments
 def study_compare(
     names: AnyModel | Path | Iterable[AnyModel | Path],
     *,

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.options import (
     Section,
     build_options,
@@ -98,6 +99,7 @@ def run_exploration(options: ExploreOptions, progress: ProgressLine | None = Non
     return CheckOutcome(problem, replace(result, notes=(*result.notes, *problem.notes, *notes)))
 
 
+@explain_arguments
 def explore(
     model: AnyModel,
     *,

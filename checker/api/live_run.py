@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem_options import AnyModel, ProblemOptions
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, ModelError, UsageError
 from precede.checker.support.options import (
     SEED,
@@ -239,6 +240,7 @@ class LiveRunResult(JobResult):
         }
 
 
+@explain_arguments
 def run(
     model: AnyModel | Path,
     *,

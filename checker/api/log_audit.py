@@ -27,6 +27,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from precede.checker.core.problem_options import AnyModel, ProblemOptions
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.hooks import page_renderers
@@ -186,7 +187,7 @@ class AuditOptions(SparkOptions):
             raise UsageError("--parser names the fields by its groups; leave out --field and --format")
         if not (self.follow or self.logs):
             raise UsageError("name a LOG: a file, a folder, or - for standard input")
-        for name in ("out", "html", "json", "model", "master", "spark", "order") if self.follow else ():
+        for name in ("out", "html", "model", "master", "spark", "order") if self.follow else ():
             if getattr(self, name) and not (name == "order" and (self.key or self.sequence)):
                 raise UsageError(f"--{name} needs the whole log; leave out --follow or --{name}")
         self._refuse_unused_options()
@@ -360,6 +361,8 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
             on_line(lines[-1])
 
     log = options.logs[0] if options.logs else "-"
+    if options.json and "-" not in (log, options.json) and Path(options.json).resolve() == Path(log).resolve():
+        raise UsageError("--json would overwrite the log; name another file")
     name, chunks = ("stdin", stream_stdin()) if log == "-" else (log, stream_file(Path(log)))
     if options.sequence:
         reading, rules = options.build_read_options(), options.build_sequence_rules()
@@ -368,6 +371,7 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
     return AuditResult(exit_code, None, lines)
 
 
+@explain_arguments
 def audit(
     logs: str | Path | Iterable[str | Path] | PandasFrame | SparkFrame = (),
     *,

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from precede.checker.core.bounds import Dests
 from precede.checker.core.problem import DEFAULT_PROCESSES, Problem
 from precede.checker.core.problem_options import ProblemOptions, build_problem
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.options import (
     SEED,
     Integer,
@@ -85,6 +86,7 @@ def run_minimality_check(options: MinimalityOptions, progress: ProgressLine | No
     )  # fmt: skip
 
 
+@explain_arguments
 def minimal(
     model: str | type[Model] | Model = MinimalityOptions.model,
     *,

@@ -44,6 +44,7 @@ from precede.checker.core.problem_options import (
     watch_inherited_steps,
 )
 from precede.checker.programs.model import as_program
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.support.options import (
     SEED,
@@ -519,6 +520,7 @@ _RUNNERS = {
 }
 
 
+@explain_arguments
 def check(
     model: str | type[Model] | Model | None = None,
     *,

@@ -13,6 +13,7 @@ from dataclasses import MISSING, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, get_args
 
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import (
     Integer,
@@ -92,6 +93,7 @@ def run_study(
     return StudyReport(out, settings.base_only), len(points), ran
 
 
+@explain_arguments
 def study(
     name: StudyName,
     *,
@@ -115,6 +117,7 @@ def study(
     return report
 
 
+@explain_arguments
 def study_claims(directory: str | Path) -> StudyReport:
     """Read the results of the study in a folder, as `precede study claims` does. Raises a `PrecedeError`."""
     from precede.checker.simulation.study.report import StudyReport

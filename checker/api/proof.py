@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import DESTS, Channel, Dests
 from precede.checker.core.problem_options import ProblemOptions, Property, build_problem
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import (
     Integer,
@@ -150,6 +151,7 @@ class Theorem(Checked):
     holds = proved
 
 
+@explain_arguments
 def prove(
     model: str | type[Model] | Model,
     *,

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from precede.checker.programs import Program
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.options import (
     Duration,
     build_options,
@@ -72,6 +73,7 @@ def run_shrink(options: ShrinkOptions, progress: ProgressLine | None = None) -> 
     )  # fmt: skip
 
 
+@explain_arguments
 def shrink(
     file: str | Path | Trace,
     *,

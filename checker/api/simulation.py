@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from precede.checker.core.problem_options import AnyModel, ProblemOptions
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import (
     Integer,
@@ -106,6 +107,7 @@ def run_simulation(options: SimulateOptions, progress: ProgressLine | None = Non
     return SimulationResult(loaded, workload, options.engine, options.runs, metrics, seeds)
 
 
+@explain_arguments
 def simulate(
     model: AnyModel | None = None,
     *,

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, get_args
 
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.options import (
@@ -97,6 +98,7 @@ def _compute(options: QueryOptions, limit: int | None, progress: ProgressLine | 
         return queries.collect_table(frame if limit is None else frame.limit(limit))
 
 
+@explain_arguments
 def query(
     folder: str | Path,
     sql: str,

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.job_result import JobResult
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import Integer, build_options, join_with_commas, option, validate
 from precede.checker.support.progress import ProgressLine, text_callback
@@ -72,6 +73,7 @@ def run_throughput(options: ThroughputOptions, progress: ProgressLine | None = N
     return ThroughputReport(measure_throughput(names, sizes, options.deliveries, text_callback(progress)))
 
 
+@explain_arguments
 def study_throughput(
     *,
     processes: int | Iterable[int] | str = ThroughputOptions.processes,

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, TypedDict, Unpack, overload
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import (
     SEED,
@@ -271,8 +272,8 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
         require_expressible(loaded.name, loaded.readings, problem.bounds, loaded.settings)
         require_specification(loaded.name, problem.properties)
         if options.write_spec is not None:
-            written = cross_check.write_specification(problem, Path(options.write_spec))
-            return cross_check.CrossCheck(specification, [*written])
+            written = cross_check.write_spec_files(problem, Path(options.write_spec))
+            return cross_check.CrossCheck(specification, [*written.lines()], written=written)
         formulas = list_temporal_formulas(loaded.name) if options.temporal else ()
         if options.symmetry:
             require_symmetry(loaded.name, loaded.readings, problem.bounds, loaded.settings, formulas)
@@ -322,6 +323,7 @@ def tlc(
 ) -> SpecResult: ...  # fmt: skip
 
 
+@explain_arguments
 def tlc(  # type: ignore[misc]  # mypy does not match Unpack with the keywords below
     model: AnyModel | Path,
     *,

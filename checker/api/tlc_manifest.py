@@ -12,6 +12,7 @@ from typing import Any
 
 from precede.checker.core.job_result import JobResult
 from precede.checker.render.report import format_table
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import DISAGREE, HOLDS
 from precede.checker.support.java import find_jar, find_java
 from precede.checker.support.options import Duration, FilePath, require_allowed, several
@@ -68,6 +69,7 @@ class ManifestReport(JobResult):
         return manifest_runs.runs_json(self.outcomes)
 
 
+@explain_arguments
 def tlc_all(
     wanted: Iterable[str] | str = (), *, time_limit: float | None = None, jar: str | Path | None = None
 ) -> ManifestReport:

@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import Duration, require_allowed
 from precede.checker.support.progress import ProgressLine
@@ -85,6 +86,7 @@ def run_validation(
     return validate_trace(calls, trace.bounds, trace.schedule, time_limit=time_limit, on_progress=progress)
 
 
+@explain_arguments
 def replay(
     file: str | Path | Trace,
     *,
@@ -101,6 +103,7 @@ def replay(
         return run_replay(file, subject)
 
 
+@explain_arguments
 def validate(file: str | Path | Trace, *, time_limit: float | None = None) -> ValidationResult:
     """Let TLC check a trace of a built-in model. The verdict is `agree` if the TLA+ specification allows every step.
 

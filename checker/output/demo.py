@@ -29,6 +29,7 @@ from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.search.dispatch import check_problem
 from precede.checker.search.outcome import CheckOutcome
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import DISAGREE, HOLDS, EnvironmentProblem
 from precede.checker.support.files import write_text
 from precede.checker.support.formats import DEMO
@@ -84,6 +85,7 @@ class DemoResult(JobResult):
         return self.document
 
 
+@explain_arguments
 def demo(*, into: str | Path = ".") -> DemoResult:
     """Check three algorithms, show a bug in a broken one, and confirm a result with TLC if Java is installed.
 

@@ -20,6 +20,7 @@ from precede.checker.api.jobs import library_call
 from precede.checker.api.output_files import probe_folder
 from precede.checker.core.job_result import JobResult
 from precede.checker.render.report import format_table
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, PrecedeError
 from precede.checker.support.hooks import evidence_parsers
 from precede.checker.support.options import build_options, several
@@ -148,6 +149,7 @@ def _write_witnesses(report: ClaimsReport, folder: Path) -> None:
         raise
 
 
+@explain_arguments
 def claims(
     ids: Iterable[str] | str = (),
     *,

@@ -25,8 +25,8 @@ from precede.checker.core.trace.parser import parse_trace
 from precede.checker.core.trace.values import printable
 from precede.checker.render import chart_of, draw_text
 from precede.checker.render.report import fit_lines, format_table, output_width
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
-from precede.checker.support.formats.audit import AUDIT
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
+from precede.checker.support.formats.audit import AUDIT, FOLLOWED_AUDIT
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict
 from ..execution_audit import AuditOutcome
@@ -506,7 +506,11 @@ class AuditResult(JobResult):
         return format_report(self.details, self._verbose) if self.details else self._followed
 
     def as_json(self) -> dict[str, Any]:
-        """Return the JSON object of `precede audit`. Raises UsageError after `follow`."""
+        """Return the JSON object of `precede audit`; after `follow`, a short one with the verdict and the lines."""
         if self.details is None:
-            raise UsageError("an audit with follow has no JSON, since that needs the whole log")
+            verdict, lines = str(self.verdict), list(self._followed)
+            answer = lines[-1] if lines else ""
+            return FOLLOWED_AUDIT.document(
+                verdict=verdict, outcome=verdict, exit_code=self.exit_code, answer=answer, lines=lines
+            )
         return build_json_report(self.details)

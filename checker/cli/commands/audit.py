@@ -14,7 +14,7 @@ import click
 from precede.checker.api.log_audit import LOG_FORMATS, AuditOptions, run_audit
 from precede.checker.support.progress import ProgressLine
 from ..common.declared_options import declared_option, declared_options
-from ..common.options import ascii_option, console_for, json_option, probe_targets
+from ..common.options import STDOUT, ascii_option, console_for, json_option, probe_targets, write_json
 from ..common.result_output import report
 
 EPILOG = """\b
@@ -76,9 +76,11 @@ def audit(json_target: str | None, **values: Any) -> int:
     the run is synchronous, and the control information that KS, RST, SES and Jang et al. would have carried.
     """
     options = AuditOptions(json=json_target, **values)
-    if options.follow:
-        return run_audit(options, on_line=click.echo).exit_code
     probe_targets(json_target)
+    if options.follow:
+        result = run_audit(options, on_line=None if json_target == STDOUT else click.echo)
+        write_json(json_target, result.as_json())
+        return result.exit_code
     with ProgressLine() as progress:
         result = run_audit(options, progress)
     report(result, None, json_target)

@@ -19,7 +19,7 @@ from precede.checker.api.tlc_check import (
     run_spec_check,
     select_options,
 )
-from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.progress import ProgressLine
 from ..common.declared_options import apply_options, declared_option, declared_options
 from ..common.options import (
@@ -85,8 +85,6 @@ def tlc(model: str, trace_target: str | None, json_target: str | None, **values:
     options = select_options(model, {"trace": trace_target, **values})
     if isinstance(options, SpecOptions):
         return run_and_report(run_spec_check, options, trace_target, json_target)
-    if options.write_spec is not None and json_target:
-        raise UsageError("--write-spec runs nothing, so there is no result for --json")
     return run_and_report(run_cross_check, options, trace_target, json_target)
 
 

@@ -11,6 +11,7 @@ import json
 from pathlib import Path
 from typing import Any
 
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import detect_encoding, read_bytes, write_text
 from precede.checker.support.formats.tlc import TLA_TRACE
@@ -127,6 +128,7 @@ def serialize_trace(trace: Trace) -> str:
     return _format_json(trace_to_json(trace), 0) + "\n"
 
 
+@explain_arguments
 def read_trace(path: Path | str) -> Trace:
     """Read the trace of a model, of this format version or an older one.
 

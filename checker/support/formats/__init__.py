@@ -11,7 +11,7 @@ the version. Traces of older versions can still be read.
 from __future__ import annotations
 
 from .analyses import ABLATION, ASSUMPTIONS, AUDIT_BENCH, BENCH, COMPARE, GROWTH, SIZES
-from .audit import AUDIT, SEQUENCE_AUDIT
+from .audit import AUDIT, FOLLOWED_AUDIT, SEQUENCE_AUDIT
 from .common import BOUNDS_FIELDS as BOUNDS_FIELDS  # earlier releases offered these groups of fields here
 from .common import REPLICA_BOUNDS_FIELDS as REPLICA_BOUNDS_FIELDS
 from .common import SENDING_FIELDS as SENDING_FIELDS
@@ -28,7 +28,7 @@ from .runtime import LIVE_RUN, RUNTIME_BENCH
 from .spark_exploration import EXPLORATION, LEVEL, QUERY
 from .starvation import SILENCE
 from .study import SIMULATION, STUDY, STUDY_CLAIMS, STUDY_COMPARISON, THROUGHPUT
-from .tlc import RUNS, TLA_TRACE, TLC, TLC_SPEC, VALIDATION
+from .tlc import RUNS, TLA_TRACE, TLC, TLC_SPEC, VALIDATION, WRITTEN_SPEC
 from .traces import REPLAY, TRACE
 from .verdicts import VERDICTS
 
@@ -42,6 +42,7 @@ __all__ = [
     "COMPARE",
     "DEMO",
     "EXPLORATION",
+    "FOLLOWED_AUDIT",
     "GROWTH",
     "LEVEL",
     "LIST",
@@ -70,6 +71,7 @@ __all__ = [
     "TRACE",
     "VALIDATION",
     "VERDICTS",
+    "WRITTEN_SPEC",
     "Format",
     "list_formats",
 ]

@@ -7,7 +7,7 @@ overlap in time. A *crown* is a cycle of crossing messages, which shows that an 
 is a message to one destination, and a *replica* one process of a service.
 
 `SEQUENCE_AUDIT` is the report of --sequence, which checks that a position, such as a Kafka offset, rises in each
-*lane*: the records of one consumer, stream and key.
+*lane*: the records of one consumer, stream and key. `FOLLOWED_AUDIT` is the short report of --follow.
 
 Each entry maps the path of a field to its type and description. In a path, `[]` stands for every item of a list, and
 `*` for every value of a map. `Added` marks a field that earlier releases lack. The functions return groups of entries
@@ -329,5 +329,17 @@ SEQUENCE_AUDIT = Format(
         "notes": (list[str], "remarks on the logs"),
         "logs": (list, "what was read of each log"),
         **_LOG_FIELDS,
+    },
+)
+
+FOLLOWED_AUDIT = Format(
+    "precede-followed-audit",
+    1,
+    {
+        "verdict": (Outcome, "holds, violated or incomplete"),
+        "outcome": (Outcome, "the same, under the name that it has in precede-audit"),
+        "exit_code": (int, "the exit code of `precede audit --follow`"),
+        "answer": (str, "the last line of the report: the verdict with its counts and reasons"),
+        "lines": (list[str], "the last 1,000 lines of the report at most: the findings, and then the answer"),
     },
 )

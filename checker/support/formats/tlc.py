@@ -2,6 +2,7 @@
 
 - `TLC` is for `precede tlc MODEL`: precede explores the Python model, TLC its specification, and the two are compared.
 - `TLC_SPEC` is for `precede tlc FILE.tla`, which checks any specification.
+- `WRITTEN_SPEC` is for `precede tlc MODEL --write-spec`, which only writes the specification.
 - `TLA_TRACE` is the file for a run of any specification. A *lasso* is a run that ends in a loop.
 - `VALIDATION` says whether a specification allows a recorded run of its Python model.
 - `RUNS` is for `precede tlc --all`, which repeats the runs that the *manifest* lists with their expected results.
@@ -117,6 +118,19 @@ VIOLATION_FIELDS: Fields = {
         "null, or the number of steps before those that repeat for ever; if none follows, the run stutters",
     ),
 }
+
+WRITTEN_SPEC = Format(
+    "precede-written-spec",
+    1,
+    {
+        "verdict": (Literal["not applicable"], "nothing was checked"),
+        "exit_code": (int, "0"),
+        "model": (str, "the model that was translated"),
+        "spec": (str, "the file of the generated module"),
+        "config": (str, "the file of its configuration"),
+        "files": (list[str], "all files that were written: these two, and the modules that it extends or refines"),
+    },
+)
 
 TLC_SPEC = Format(
     "precede-tlc-spec",

@@ -19,6 +19,7 @@ from precede.checker.core.trace import Trace
 from precede.checker.core.trace.fields import JsonFields, TraceFormatError
 from precede.checker.core.trace.file import MAX_FILE_BYTES, read_document
 from precede.checker.core.trace.parser import parse_trace
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import write_text
 from precede.checker.support.formats import TLA_TRACE
@@ -291,6 +292,7 @@ def read_any_trace(path: str | Path) -> Trace | TlaTrace:
         raise EnvironmentProblem(f"{path}: {error}") from None
 
 
+@explain_arguments
 def read_tla_trace(path: str | Path) -> TlaTrace:
     """Read a trace of a TLA+ specification. Raises UsageError for that of a model, and else EnvironmentProblem."""
     trace = read_any_trace(path)
