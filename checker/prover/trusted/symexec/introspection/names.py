@@ -1,7 +1,7 @@
 """Tells which names a piece of Python code assigns or mentions, from its syntax tree alone.
 
     for k in stamp:            assigned_names: k, late
-        late = stamp[k] > t    mentioned_names: k, stamp, late, stamp, k, t
+        late = stamp[k] > t    mentioned_names: k, stamp, late, t, stamp, k
 
 The prover uses that to find the local variables of a function, and those that a loop changes. As in Python, a local
 function or a comprehension has a scope of its own, and its assignments do not count outside it.
@@ -18,7 +18,11 @@ Node = TypeVar("Node", bound=ast.AST)
 
 
 def walk_scope(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
-    """Yield the nodes of one scope, with the signatures of local functions and the first iterable of comprehensions."""
+    """Yield the nodes and their descendants, except those that belong to an inner scope.
+
+    Python evaluates the signature of a local function, and the first iterable of a comprehension, in the outer scope.
+    So these are included.
+    """
     for node in nodes:
         yield node
         if isinstance(node, Definition):
@@ -44,6 +48,7 @@ def find_local_names(body: Sequence[ast.AST]) -> list[str]:
     names = assigned_names(body)
     for node in walk_scope(body):
         if isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
+            # A `:=` in a comprehension binds its name in the enclosing function.
             names += [inner.target.id for inner in ast.walk(node) if isinstance(inner, ast.NamedExpr)]
         elif name := getattr(node, "asname", None) or getattr(node, "name", None) or getattr(node, "rest", None):
             names.append(name.partition(".")[0])  # import, class, except, case

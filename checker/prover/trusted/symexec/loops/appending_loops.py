@@ -79,13 +79,14 @@ class AppendingLoops(Extension):
         """Execute a loop over a queue by its additions if that is possible, and otherwise as usual."""
         has_exit = any(isinstance(n, ast.Break | ast.Return) for n in walk_scope(node.body))
         is_queue = isinstance(items, SymCollection) and items.ordered
+        # `depth` counts the enclosing loops of unknown length, and `loop_variables` stand for their items.
         is_inner_loop = self._recording or self.evaluator.depth or self.evaluator.loop_variables
         if is_queue and not has_exit and not is_inner_loop and self._try_by_additions(node, items, source):
             return FALLS_THROUGH
         before = self._copy_additions()
         flow = proceed(node, items, source)
-        # If this loop is inside a recorded one, it must add nothing unless it is unrolled (a SymTuple has a known
-        # length). Otherwise its body is executed on trial, and those additions are not the real ones.
+        # This loop may be inside one that is being recorded. If its length is unknown (it is over no SymTuple), its
+        # body has run only on trial, and what that has added is not what the real loop adds.
         if not isinstance(items, SymTuple) and self._copy_additions() != before:
             raise _NotIndependent
         return flow
@@ -122,24 +123,19 @@ class AppendingLoops(Extension):
     def _append_for_all(self, node: ast.For, branch: Branch) -> None:
         """Execute the iterations for one branch of the items: a single item, or a part of a queue.
 
-        `first` has what an iteration adds when it starts from the values before the loop. `second` has what it adds
-        after all earlier items have made their `first` additions. Raises _NotIndependent unless the two are provably
-        equal.
+        With `past = [a]` and the queue Q, the loop at the top of this file takes three steps:
+
+        1. `first`: starting from `[a]`, the iteration for an item m adds `m if m != a`.
+        2. `second`: starting from `[a]` and the `first` additions of all items before m, it must provably add the same.
+           Otherwise _NotIndependent is raised. A single item has no `bound` variables, and skips this step.
+        3. `past` becomes `[a] + [m for m in Q if m != a]`.
         """
         obligations = len(self.evaluator.obligations)
         first = self._record_iteration(node, branch, lambda: None)
         if branch.bound:
             del self.evaluator.obligations[obligations:]  # those of the second execution cover every iteration
-            # `twin` is a second arbitrary item of the queue, and `is_earlier` says that it precedes the current one.
-            names = {x: smt.fresh(x.sort) for x in branch.bound}
-            twin = Branch(tuple(names.values()), smt.TRUE, None, branch.ahead)
-            is_earlier = smt.and_(twin.is_ahead_of(branch), smt.not_(smt.all_equal(twin.bound, branch.bound)))
-
-            def of_earlier_item(added: Branch) -> Branch:
-                test = smt.and_(smt.substitute(added.test, names), is_earlier)
-                return Branch(twin.bound, test, sym.substitute(added.item, names), branch.ahead)
-
-            second = self._record_iteration(node, branch, partial(self._add, first, of_earlier_item))
+            of_earlier_items = _for_earlier_items(branch)
+            second = self._record_iteration(node, branch, partial(self._add, first, of_earlier_items))
             if not branch.ahead or not self._are_same(first.additions, second.additions):
                 raise _NotIndependent
         self._add(first, lambda added: Branch(branch.bound, added.test, added.item, branch.ahead).freshen())
@@ -162,13 +158,15 @@ class AppendingLoops(Extension):
     def _record_iteration(self, node: ast.For, branch: Branch, prepare: Callable[[], None]) -> _Recording:
         """Call `prepare`, execute the body for the branch's item, and undo both. Return what the body has added."""
         scope, heap = self.evaluator.scope, self.evaluator.heap
-        original, writes, rebound = dict(scope.variables), len(heap.writes), rebound_names(self.evaluator, node)
+        original, first_write, rebound = dict(scope.variables), len(heap.writes), rebound_names(self.evaluator, node)
         targets = assigned_names([node.target])
-        names = {n for n in rebound if n not in targets and sym.is_a(original.get(n), tuple, frozenset)}
+        # Of the variables that the loop assigns, a tuple or a frozenset may grow, as by `past += (m,)`. The others are
+        # temporary: they hold an error until the iteration assigns them.
+        growing = {n for n in rebound if n not in targets and sym.is_a(original.get(n), tuple, frozenset)}
         prepare()
-        scope.variables |= {n: order_error(self.evaluator, n) for n in rebound if n not in names}
+        scope.variables |= {n: order_error(self.evaluator, n) for n in rebound if n not in growing}
         before = dict(scope.variables)
-        self._recording = recording = _Recording(scope, names, heap.count, self.evaluator.path, branch.bound)
+        self._recording = recording = _Recording(scope, growing, heap.count, self.evaluator.path, branch.bound)
         try:
             with self.evaluator.assuming(branch.test, branch.bound):
                 execute_iteration(self.evaluator, node, branch.item)
@@ -176,12 +174,12 @@ class AppendingLoops(Extension):
             self._recording = None
         # The body may change only what was recorded, its temporary variables, and slots that became unreadable (LOST)
         # as aliases of a changed object. The final write of the additions makes those unreadable again.
-        lost = {one.slot for one in heap.writes[writes:] if one.how == LOST}
+        lost = {one.slot for one in heap.writes[first_write:] if one.how == LOST}
         changed = {name for name, value in before.items() if scope.variables.get(name) is not value}
-        if changed - recording.additions.keys() - lost - (set(rebound) - names):
+        if changed - recording.additions.keys() - lost - (set(rebound) - growing):
             raise _NotIndependent
         scope.variables = original
-        del heap.writes[writes:]
+        del heap.writes[first_write:]
         return recording
 
     def on_bind(self, proceed: Proceed[None], name: str, value: Value) -> None:
@@ -191,10 +189,11 @@ class AppendingLoops(Extension):
         proceed(name, value)
 
     def on_write(self, proceed: Proceed[None], target: Value, part: int, value: Value, how: str) -> None:
-        """Change an object, and record that if it is older than an iteration that is being recorded."""
+        """Store the value in slot number `part` of an object. Record that if the object is older than the iteration."""
         recording, origins = self._recording, sym.origins_of(target)
         if recording and any(one.site and one.site.serial < recording.first_site for one in origins):
-            # The target must be one definite object, and not one of a family such as the rows of a matrix.
+            # Each origin is an object that the target is under some test. The target must be one definite object, and
+            # not one of a family with `indexes`, such as the rows of a matrix. `site.initial` lists its slots.
             (test, site, indexes), *others = origins
             if others or test is not smt.TRUE or indexes != () or part >= len(site.initial):
                 raise _NotIndependent
@@ -210,7 +209,7 @@ class AppendingLoops(Extension):
         _NotIndependent for any other change, such as a removal or a reordering.
         """
         old, outer = self.evaluator.read(name), smt.conjuncts(recording.outer_path)
-        # Counters, defaultdicts (`default`), mutable items and changes within an inner loop are not supported.
+        # Counters, defaultdicts (`default`), mutable items (`find_sites`) and changes in an inner loop are refused.
         is_plain = sym.is_a(old, tuple, list, dict, *sym.SETS) and sym.is_a(new, old.kind)
         if (
             not is_plain
@@ -219,6 +218,7 @@ class AppendingLoops(Extension):
             or self.evaluator.loop_variables != recording.bound
         ):
             raise _NotIndependent
+        # The new value must have the old branches first, and then only single items.
         before, after = list(sym.branches(old)), list(sym.branches(new))
         kept, added = after[: len(before)], after[len(before) :]
         keeps_order = old.kind in sym.SETS or sym.is_ordered(new)
@@ -238,6 +238,20 @@ class AppendingLoops(Extension):
         pairs = (pair for name in first for pair in zip(first[name], second[name], strict=True))
         same = (smt.and_(smt.eq(a.test, b.test), smt.implies(a.test, sym.equal(a.item, b.item))) for a, b in pairs)
         return is_valid(smt.implies(self.evaluator.path, smt.and_(*same)))
+
+
+def _for_earlier_items(branch: Branch) -> Callable[[Branch], Branch]:
+    """Return a function that turns the addition of the branch's current item into those of all items before it."""
+    # `twin` is a second arbitrary item of the queue, and `is_earlier` says that it precedes the current one.
+    names = {x: smt.fresh(x.sort) for x in branch.bound}
+    twin = Branch(tuple(names.values()), smt.TRUE, None, branch.ahead)
+    is_earlier = smt.and_(twin.is_ahead_of(branch), smt.not_(smt.all_equal(twin.bound, branch.bound)))
+
+    def of_earlier_item(added: Branch) -> Branch:
+        test = smt.and_(smt.substitute(added.test, names), is_earlier)
+        return Branch(twin.bound, test, sym.substitute(added.item, names), branch.ahead)
+
+    return of_earlier_item
 
 
 def _canonical(branch: Branch) -> Branch:

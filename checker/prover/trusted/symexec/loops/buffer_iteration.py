@@ -64,6 +64,8 @@ class _Watch(NamedTuple):
 class BufferIteration(ExecutionPath):
     """Executes one path through the `body` of a buffer loop. `outer` is the path of the method that has reached it.
 
+    The caller calls `execute_body`, and then builds the step from `guard`, `continues` and the variables.
+
     The body may have an inner loop, as in `for p in ready: deliver(p)`. Handling one such `p` counts as a whole
     iteration of the buffer loop. That is sound if it leaves the other entries of `ready` as they are.
     """
@@ -75,8 +77,9 @@ class BufferIteration(ExecutionPath):
         # The iteration goes on with the variables and the objects of the method in which its loop stands.
         self.evaluator.scope, self.evaluator.heap = outer.evaluator.scope, outer.evaluator.heap
         self.evaluator.iterators, self.evaluator.is_nested = list(outer.evaluator.iterators), True
-        self.body, self.continues = body, False
-        """`continues` says, after `execute_body`, whether the loop goes on with another iteration."""
+        self.body = body
+        self.continues = False
+        """After `execute_body`: whether the loop goes on with another iteration."""
         self.lasting = lasting
         """The variables that outlive an iteration: they go into the state or the step's results."""
         self._loop_scopes = [outer.evaluator.scope]
@@ -95,7 +98,8 @@ class BufferIteration(ExecutionPath):
         self._is_trial = False
         """Whether a statement in a `try` is being executed only to find its errors."""
         self._choices_exist: list[Obligation] = []
-        """That each chosen item exists. The guard assumes it, so these obligations outlast a repeated execution."""
+        """The obligations that each chosen item exists. They are kept here too, in case an undo drops them from the
+        evaluator: the guard relies on them."""
         self._watch: _Watch | None = None
         """Set while `_find_effect` runs."""
 
@@ -107,6 +111,7 @@ class BufferIteration(ExecutionPath):
         """Execute the body, and set `continues` to whether the loop goes on after it."""
         reached, exits = self.evaluator.execute_block(self.body)
         self.evaluator.obligations += [one for one in self._choices_exist if one not in self.evaluator.obligations]
+        # `reached` is the condition of getting to the end of the body, and each exit has the `test` of a jump.
         # On one path, the body must end in one definite way: at its end, by `continue` or by `break`.
         if reached.op != "const" or any(one.kind is ast.Return or one.test is not smt.TRUE for one in exits):
             raise Unsupported("the loop returns in several ways", "leave it with `break`, and return after it")
@@ -142,7 +147,8 @@ class BufferIteration(ExecutionPath):
         self._choices_exist += self.evaluator.obligations[first_obligation:]
         *others, last = sym.branches(items)
         branch = next((b for b in others if self.next_decision()), last)
-        # The variables of the branch stay free, and name the item. "There is an item" then adds nothing to the guard.
+        # The variables of the branch stay free, and name the item. Where the choice is certain, "this item is there"
+        # implies "there is an item", so the latter is dropped from the guard.
         is_there = smt.implies(self.evaluator.path, branch.test)
         self.guard = smt.and_(
             *(x for x in smt.conjuncts(self.guard) if x is not has_item or not self.is_certain), is_there
@@ -150,7 +156,7 @@ class BufferIteration(ExecutionPath):
         return branch.item
 
     def on_head(self, proceed: Proceed[Value], items: Value, alone: bool = False) -> Value:
-        """Evaluate `items[0]`: any entry, unless they are in a queue. `alone` is for `(x,) = items`."""
+        """Evaluate `items[0]`: the first entry of a queue, or else any entry. `alone` is set for `(x,) = items`."""
         if alone or self.evaluator.depth or not _are_entries(items):
             return proceed(items, alone)
         if items.ordered:
@@ -182,6 +188,7 @@ class BufferIteration(ExecutionPath):
     ) -> Value:
         """Evaluate `value.name(*args, **keywords)`. `entries.pop()` takes an arbitrary entry."""
         is_pop = name == "pop" and args in ([], [smt.ZERO]) and not keywords and not self.evaluator.depth
+        # `pop(0)` of a queue is left to the evaluator, which takes the true first entry.
         if is_pop and sym.is_a(value, list) and _are_entries(value) and not (args and value.ordered):
             proceed(value, "remove", [entry := self._choose_any(value)], {})
             return entry
@@ -257,6 +264,8 @@ class BufferIteration(ExecutionPath):
         first_write = len(self.evaluator.heap.writes)
         temporary = self._mark_unreadable([name for name in rebound_names(self.evaluator, node) if name not in watched])
         scope.variables |= temporary
+
+        # Find out on trial which entries have an effect, and fork on whether there is one.
         has_effect, continues, writes = self._find_effect(node, entry, watched)
         any_effect = smt.exists(entry.bound, smt.and_(entry.test, has_effect))
         if not self.fork(any_effect):
@@ -265,27 +274,39 @@ class BufferIteration(ExecutionPath):
         self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not any_effect))
         # If the inner loop may go on after an effect, each further entry is handled by another iteration.
         if repeats := not is_valid(smt.not_(smt.and_(has_effect, continues))):
-            if _is_rewritten_search(node):
-                raise Unsupported(
-                    "skipping an entry changes something, and the search does not start again", BUFFER_LOOP
-                )
-            self._require_independence(node, items, {one.slot for one in writes if not self._is_lost_view(one)})
-            self.inner_entries = entry._replace(test=smt.and_(self.guard, entry.test))
-            local = [name for name in rebound_names(self.evaluator, *self.body) if name not in self.lasting]
-            scope.variables |= self._mark_unreadable(local)
-            self._find_effect(node, entry, watched)  # raises if the body reads one of those variables
+            self._prepare_repetition(node, items, entry, watched, writes)
 
         # Now really execute the body, for an entry that has an effect. An `if` in it forks the path.
         self.guard = smt.and_(self.guard, entry.test, has_effect)
         self._loop_scopes.append(scope)
         flow = execute_iteration(self.evaluator, node, entry.item)
         self._inner_writes = range(first_write, len(self.evaluator.heap.writes)) if repeats else self._inner_writes
+
+        # The body must either always leave the inner loop, or always go on. In the latter case the loop ends here all
+        # the same, since later steps handle the other entries.
         if flow.falls_through is smt.FALSE:
             return join_jumps(self.evaluator, flow, ast.Break)
         if flow.exits or not repeats:
             raise Unsupported("the inner loop ends in several ways", ONE_ENTRY_ADVICE)
         scope.variables |= temporary
         return self.evaluator.execute_block(node.orelse)
+
+    def _prepare_repetition(
+        self, node: ast.For, items: SymCollection, entry: Branch, watched: set[str], writes: list[Write]
+    ) -> None:
+        """Check that each entry of an inner loop can be a step of its own, and set `inner_entries`.
+
+        `entry`, `watched` and `writes` are those of the trial by `_find_effect`. Raises Unsupported.
+        """
+        if _is_rewritten_search(node):
+            raise Unsupported("skipping an entry changes something, and the search does not start again", BUFFER_LOOP)
+        self._require_independence(node, items, {one.slot for one in writes if not self._is_lost_view(one)})
+        self.inner_entries = entry._replace(test=smt.and_(self.guard, entry.test))
+        # Python computes the outer loop's local variables once for all entries, but each step computes them anew. So
+        # the inner body must not read them: they become unreadable, and a second trial raises if it does.
+        local = [name for name in rebound_names(self.evaluator, *self.body) if name not in self.lasting]
+        self.evaluator.scope.variables |= self._mark_unreadable(local)
+        self._find_effect(node, entry, watched)
 
     def _is_lost_view(self, write: Write) -> bool:
         """Return whether a change has only made a view unreadable, such as `d.items()`, that this iteration made."""
@@ -325,6 +346,7 @@ class BufferIteration(ExecutionPath):
         in_outer, in_inner = (assigned_names(x) for x in (self.body, node.body))
         if self.inner_entries or len(self._loop_scopes) > 1 or self.evaluator.scope is not self._loop_scopes[0]:
             raise Unsupported("an iteration has several loops over entries", ONE_ENTRY_ADVICE)
+        # `in_outer` includes the inner loop, so the counts differ if a name is also assigned around it.
         changed = [name for name in self.lasting if in_outer.count(name) != in_inner.count(name)]
         changed += sorted(slot for slot in written if self.evaluator.heap.sites[slot].serial >= self._first_site)
         if changed:

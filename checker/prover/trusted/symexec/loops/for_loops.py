@@ -14,7 +14,8 @@ A collection of unknown size is a union of *branches*, each a comprehension `ite
 
 Each function returns a `Flow`: the condition under which the code after the loop is reached, and the early exits. The
 items are computed before the loop, whereas Python reads them while it runs. So `disturbs_source` checks the log of
-changed objects, `heap.writes`, and a loop that may change its own items is refused.
+changed objects, `heap.writes`, and a loop that may change its own items is refused. A `source` describes the expression
+after `in`; it `is_lazy` if an iterator computes the items. A *summary* is the result of the third method.
 """
 
 from __future__ import annotations
@@ -95,6 +96,7 @@ def _execute_search(
     """
 
     def passing(item: Value) -> Value:
+        """Return `(item,) if test else ()`."""
         evaluator.assign(node.target, item)
         return sym.merge(evaluator.evaluate_test(test), sym.tuple_of(item), sym.tuple_of())
 
@@ -110,6 +112,7 @@ def _execute_search(
 
 def _split_search(node: ast.For) -> tuple[ast.expr, list[ast.stmt]] | None:
     """If the loop handles the first item that passes a test and then returns a value, return the test and that code."""
+    # The body is `if test: ...; return result`, or `if skip: continue` followed by `...; return result`.
     match node.body:
         case [ast.If(test, [*_, ast.Return(result)] as body, [])]:
             pass
@@ -126,18 +129,20 @@ def _execute_padded(evaluator: Evaluator, node: ast.For, items: SymCollection, s
     """Execute a loop over n + 1 items: one iteration for the first, then a summary of the others."""
 
     def rest(all_items: Value) -> SymCollection:
+        """Return the items without the first."""
         if not sym.is_padded(all_items):
             raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
         return sym.unpad(all_items).rest
 
     # If the source has to be evaluated again, `select` drops its first item.
-    source.select, start = rest, len(evaluator.heap.writes)
+    source.select, first_write = rest, len(evaluator.heap.writes)
     reached, exits = execute_iteration(evaluator, node, sym.unpad(items).first)
     if reached is smt.FALSE:
         return Flow(reached, exits)
     with evaluator.assuming(reached), evaluator.in_statement():
         # If the first iteration may have changed the collection, the remaining items must provably be the same.
-        is_stale = disturbs_source(evaluator, node, source, {one.slot for one in evaluator.heap.writes[start:]})
+        written = {one.slot for one in evaluator.heap.writes[first_write:]}
+        is_stale = disturbs_source(evaluator, node, source, written)
         others = evaluator.resolve(rest(items))
         if is_stale and not is_valid(
             smt.implies(evaluator.path, sym.equal(others, evaluate_source_again(evaluator, source)))

@@ -10,7 +10,9 @@ formula under which it is taken. A path is found by running the code again from 
 *decisions*: the outcomes of its tests so far. `explore_paths` tries all such lists, so the guards cover every case.
 
 A path is an `Extension` of its evaluator: a method `on_x` takes over the operation x, and calls `proceed` for the usual
-behaviour. A *proof obligation* is a side condition, such as "the dict has the key".
+behaviour. A *proof obligation* is a side condition, such as "the dict has the key". `evaluator.path` is not the guard:
+it is the condition of the enclosing `if` statements that are merged as usual. `evaluator.depth` counts the enclosing
+loops that are *summarised*, that is, executed once for an arbitrary item.
 """
 
 from __future__ import annotations
@@ -157,6 +159,7 @@ class MethodPath(ExecutionPath):
         has_break = any(isinstance(n, ast.Break) for n in walk_scope(loop.body))
         is_named = isinstance(loop.iter, ast.Name | ast.Attribute)
         items = self.evaluator.evaluate(loop.iter) if has_break and is_named else None
+        # The variables and fields that the loop assigns, with their values before it. The queue must be among them.
         changed = Carried(self.evaluator, loop, ()).parts
         self.queue = next((path for path, value in changed.items() if value is items), None)
         return self.queue is not None and sym.is_a(items, tuple) and sym.is_ordered(items)

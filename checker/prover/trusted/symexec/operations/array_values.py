@@ -4,7 +4,7 @@ An array has one int64 or bool for each of the n processes, or one such row. As 
 union of *branches*, each a comprehension `item for bound if test`. Its `kind`, the Python class, is `numpy.ndarray`.
 
     np.array(V)                   V(p) for p             the flag `vector` says: one item for each process
-    np.zeros(n + 1)               0, and 0 for p         the flag `padded` says: one more item in front
+    np.zeros(n + 1, int)          0, and 0 for p         the flag `padded` says: one more item in front
     V[mask]                       V(p) for p if mask(p)  a *selection*, which has neither flag
     elementwise(max, V, W)        max(V(p), W(p)) for p
     elementwise(max, V, 0)        max(V(p), 0) for p
@@ -122,6 +122,7 @@ def elementwise(evaluator: Evaluator, function: Callable[..., Value], *operands:
         return function(*operands)
     template, found = next(x for x in operands if array_dimensions(x) == dimensions), []
     for i, branch in enumerate(one.freshen() for one in template.branches):
+        # Go down one dimension: each operand of full dimension gives its item, or its row, at this position.
         items = [
             item_like(evaluator, x, template, i, branch) if array_dimensions(x) == dimensions else x for x in operands
         ]
@@ -163,6 +164,7 @@ def require_no_boolean_arithmetic(evaluator: Evaluator, op: type[ast.operator], 
     # An Untracked number is one that the formulas leave out, and may be a Boolean too. Its `error()` makes the
     # translation start again with that number included. `-b` arrives here as `0 - b`.
     untracked = [x for x in (a, b) if isinstance(x, sym.Untracked)]
+    # NumPy refuses to subtract two Booleans, or to negate one. So count the operands that may be Booleans or that 0.
     may_fail = op is ast.Sub and len(untracked) + sum(is_bool) + (a is smt.ZERO) == 2
     if evaluator.translation.uses_arrays and untracked and may_fail:
         raise untracked[-1].error()

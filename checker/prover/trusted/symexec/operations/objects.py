@@ -47,6 +47,7 @@ def write_slot(evaluator: Evaluator, target: Value, part: int, value: Value, how
 
 def set_contents(evaluator: Evaluator, target: Value, contents: Value, how: str = "") -> None:
     """Replace the contents of a collection. It keeps its class, and new objects among the items get sites."""
+    # Drop the identity of `contents`, and keep the `default` of a target that is a Counter or a defaultdict.
     contents = sym.with_origins(contents, (), getattr(target, "default", None))
     evaluator.write(
         target, 0, evaluator.heap.track_parts(contents, evaluator.memory, "an item", evaluator.loop_variables), how
@@ -91,7 +92,8 @@ def adopt_slots(evaluator: Evaluator, slots: Variables, written: Collection[str]
     """
     memory = evaluator.memory
     for slot, value in slots.items():
-        # A new object needs no condition, nor one whose constructor is running: it exists only on this path.
+        # A change holds only under the condition of the call, `change_guard`, and is merged with the old contents. That
+        # is needless for an object that exists only on this path: a new one, or one whose `__init__` is running.
         if slot not in memory or (slot in written and evaluator.heap.sites[slot].constructor_path is evaluator.path):
             memory[slot] = value
         elif slot in written:
@@ -104,7 +106,7 @@ def renew(evaluator: Evaluator, name: str, value: Value, sharing: Sharing) -> No
     The objects in that value get new sites, as `sharing` describes them. The value may also be an Unsupported error,
     which makes the variable unreadable; for a slot that is logged as LOST.
     """
-    if (site := evaluator.heap.sites.get(name)) is None:
+    if (site := evaluator.heap.sites.get(name)) is None:  # an ordinary variable, and no slot
         evaluator.bind(name, evaluator.track(value, sharing, name))
         return
     # The slot of a record holds a field, which may be an object. That of a collection holds its own contents.
@@ -126,6 +128,7 @@ def view_of(evaluator: Evaluator, owner: Value, value: Value) -> Value:
     """
     sites = [one.site for one in sym.origins_of(owner) if one.site]
     name = f"a view of {sites[0].name}" if sites else "a view"
+    # With the owner's ancestors, the view is lost when the owner changes. Being listed as shared, it cannot be changed.
     sharing = Sharing({name: find_ancestors(owner)}, frozenset({name}))
     site = evaluator.heap.create_site(value, evaluator.memory, name, evaluator.loop_variables, sharing)
     site.is_view = True

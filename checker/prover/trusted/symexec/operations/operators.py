@@ -70,7 +70,7 @@ def _combine_scalars(op: type[ast.operator], a: Term, b: Term) -> Term | None:
     if op is ast.Pow and a.op == b.op == "const" and 0 <= b.data <= MAX_EXPONENT and abs(a.data) <= MAX_BASE:
         return smt.constant(int(a.data**b.data))
     # A neighbour on a ring, as in `(me - 2) % processes`. `as_process` recognises "the number of a process, from 1 to
-    # n, plus an offset". With these offsets the result is from -1 to n, so it wraps around at most once.
+    # n, plus an offset". With these offsets `a` is from -1 to n, so it wraps around at most once.
     if op is ast.Mod and b is smt.PROCESS_COUNT and (number := smt.as_process(a)) and -2 <= number.offset <= 0:
         return smt.ite(smt.lt(a, smt.ZERO), smt.arithmetic("+", a, b), smt.ite(smt.eq(a, b), smt.ZERO, a))
     # Python's `//` and `%` agree with SMT's `div` and `mod` for a positive divisor, which also cannot raise.

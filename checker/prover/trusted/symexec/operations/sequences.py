@@ -55,8 +55,9 @@ def process_at(evaluator: Evaluator, index: Value) -> Term:
 
 
 def _padded_index(evaluator: Evaluator, index: Value) -> tuple[Term, Term]:
-    """Return the formula "the index is 0", and the process that the index is otherwise."""
+    """For an index into a padded vector, return the formula "it is 0", and else the process with that number."""
     index = sym.to_int(evaluator.unwrap(index))
+    # 0 and RANK(p) are surely in range. For 0 the process does not matter.
     if index is smt.ZERO or index.data == smt.RANK:
         return smt.constant(index is smt.ZERO), smt.FIRST_PROCESS if index is smt.ZERO else smt.process_of(index)
     with evaluator.assuming(smt.not_(is_first := smt.eq(index, smt.ZERO))):
@@ -98,6 +99,7 @@ def slice_sequence(evaluator: Evaluator, value: Value, start: Term | None, stop:
     if start is stop is None and sym.is_a(value, list):
         return replace(value)
     if sym.is_padded(value) and value.kind in (tuple, list) and start in (None, smt.ONE) and stop is None:
+        # `V[1:]` drops the item in front, and leaves a vector.
         return sym.unpad(value).rest if start else value
     if sym.is_vector(value) and value.kind in (tuple, list):
         return Slice(replace(value), start, stop) if start or stop else value
@@ -111,12 +113,13 @@ def slice_sequence(evaluator: Evaluator, value: Value, start: Term | None, stop:
 
 
 def concatenate(evaluator: Evaluator, kind: Any, parts: Sequence[Value]) -> Value:
-    """Concatenate sequences and slices.
+    """Concatenate sequences and slices from left to right, into a sequence of the class `kind`.
 
-    The parts are joined from left to right. A `Slice` of a vector collects the single items after it, so that a
-    following slice can complete the pattern `V[:k] + (x,) + V[k + 1:]`. One item before a vector gives a padded vector.
-    Other parts give the union of their items, which has a known order only if both sides have a known length or are
-    queues.
+    (a,) + (b,)                 the SymTuple (a, b)
+    V[:k] + (x,)                a Slice with x in its `then`, which waits for the rest
+    V[:k] + (x,) + V[k + 1:]    a vector with one item replaced
+    (x,) + V                    a padded vector
+    anything else               the union of the items; in a known order only if both sides have one
     """
     result: Value = SymTuple(kind, ())
     for part in parts:

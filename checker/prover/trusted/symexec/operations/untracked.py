@@ -9,13 +9,16 @@ Leaving them out keeps the SMT formulas of a model small. Nothing is known of an
 result is untracked again. Any other use raises its `error()`, FieldIsUsed, and the translation starts again with that
 field *tracked*, that is, in the formulas. So a field that stays untracked cannot affect a run.
 
-Some operations cannot fail only under a *guarantee* about the contents. `counts.get(k, 0) + 1` needs that all values
-are numbers, and printing needs that no item has formatting code of its own. Printing and deep copies are recursive, so
-they need a bounded nesting. precede itself copies each state, so no field may hold a view such as `d.keys()`. A field
-is tracked if some code needs a guarantee that other code breaks.
+Some operations are safe only under a *guarantee* about the contents. `counts.get(k, 0) + 1` *needs* the guarantee that
+all values are numbers, and `counts[k] = "none"` *breaks* it. Either line alone is accepted, but a model with both gets
+`counts` tracked. The five guarantees are listed below.
 
-`translation.bookkeeping` collects these facts for the whole model. `translation.magnitudes` bounds how large numbers
-can grow, because formatting a huge one raises an error; all untracked numbers share its entry UNTRACKED.
+`translation` has the facts about the whole model. Its `bookkeeping` records which guarantees are needed and broken. Its
+`magnitudes` bound how large numbers can grow, because formatting a huge one raises an error. They keep one bound for
+all untracked numbers (UNTRACKED), and one for those in ranges, sets and dicts (KEYS).
+
+`components(value)` yields a value and all its nested *parts*. A mutable value has `origins`: the objects that it may
+be, each given by its `site`, the place that has created it, and the `indexes` that tell the objects of a site apart.
 """
 
 from __future__ import annotations
@@ -40,10 +43,14 @@ from .implicit_calls import require_within
 from .iteration import iterate, to_set
 
 _IMMUTABLE = (int, object, tuple, frozenset)
-"""The kinds of untracked values whose replacement by a tracked value can share no object with it."""
-_ONLY_NUMBERS, _PRINTABLE = "all values are numbers", "formatting runs no code of the model"
-_SHALLOW = "the nesting is bounded"
-_COPYABLE, _NO_VIEW = "`copy` keeps all parts", "no part is a view of a dict"
+"""The kinds of untracked fields that may be assigned a new value. The others can only be changed in place."""
+
+# The guarantees about the contents of an untracked field.
+_ONLY_NUMBERS = "all values are numbers"  # needed to compute with `counts.get(k, 0)`
+_PRINTABLE = "formatting runs no code of the model"  # needed to print the field
+_SHALLOW = "the nesting is bounded"  # needed by printing and deep copies, which are recursive
+_COPYABLE = "`copy` keeps all parts"  # needed when the model copies the field
+_NO_VIEW = "no part is a view of a dict"  # needed since precede copies each state, and cannot copy `d.keys()`
 
 
 def call_untracked_method(
@@ -77,6 +84,7 @@ def set_untracked_item(evaluator: Evaluator, owner: Untracked, key: Value, value
 
 
 def _require_key(key: Value) -> None:
+    """Raise Unsupported unless the key is hashable. An f-string is, although its text is unknown."""
     if not isinstance(key, sym.FormattedString):
         require_hashable(key)
 
@@ -103,9 +111,9 @@ def _combine_numbers(translation: Translation, op: type[ast.operator], a: Value,
     """Return the sum, the difference or the product of two numbers, of which one at least is untracked."""
     result, terms = number_from(translation, a, b), [x for x in (a, b) if isinstance(x, Term)]
     if terms and op is not ast.Mult:
-        # Adding a tracked term lets the untracked numbers grow by at most that much.
-        longer = smt.arithmetic("+", magnitudes.stored_at(magnitudes.UNTRACKED), sym.to_int(*terms))
-        translation.magnitudes.note_stored(magnitudes.UNTRACKED, longer)
+        # The untracked numbers grow by at most the tracked operand. `stored_at` stands for any of them.
+        grown = smt.arithmetic("+", magnitudes.stored_at(magnitudes.UNTRACKED), sym.to_int(*terms))
+        translation.magnitudes.note_stored(magnitudes.UNTRACKED, grown)
     else:  # only tracking shows how fast a product, or a sum of untracked numbers, grows
         translation.bookkeeping.multiplied |= result.fields
         translation.magnitudes.note_stored(magnitudes.UNTRACKED, smt.constant(magnitudes.UNBOUNDED))
@@ -119,7 +127,8 @@ def _note_stored(translation: Translation, target: Untracked, item: Value) -> No
         if not (is_data(part) or is_number(part) or isinstance(part, sym.FormattedString)):
             raise unsupported_part(part, "stored")
         if isinstance(part, str | sym.SymString) and target.fields:
-            # A member of an Enum is a constant, so `format_untracked` can still execute its own `__str__`.
+            # Members of Enums are represented as strings. Those with formatting code of their own are remembered, so
+            # that `format_untracked` can execute that code.
             words = [word for word in sym.possible_words(part) if not is_printable(word)]
             translation.bookkeeping.members |= dict.fromkeys(product(sorted(target.fields), words))
         elif not is_printable(part):
@@ -128,7 +137,8 @@ def _note_stored(translation: Translation, target: Untracked, item: Value) -> No
             _note_guarantee(translation, target, breaks=_COPYABLE)
         if sym.origins_of(part):  # it is an object that code can change
             _note_alias(translation, target)
-            if part.kind in translation.bookkeeping.hosts:  # it may join the state, and then store the next one
+            # `hosts` are the classes with an untracked field. Such objects could form an ever longer chain.
+            if part.kind in translation.bookkeeping.hosts:
                 _note_guarantee(translation, target, breaks=_SHALLOW)
     _require_no_array_view(item)
 
@@ -136,6 +146,7 @@ def _note_stored(translation: Translation, target: Untracked, item: Value) -> No
 def _note_numbers(translation: Translation, value: Value) -> None:
     """Record that untracked fields may hold all numbers in the value."""
     parts = list(components(value))
+    # A range or a defaultdict has numbers that are not among its parts: its ends, or keys that were only read.
     hidden = [magnitudes.stored_at(magnitudes.KEYS)] if any(map(has_hidden_numbers, parts)) else []
     translation.magnitudes.note_stored(magnitudes.UNTRACKED, *parts, *hidden)
 
@@ -145,7 +156,7 @@ def _require_no_array_view(value: Value) -> None:
     if not sym.is_array(value):
         for part in sym.direct_parts(value):
             _require_no_array_view(part)
-    elif any(one.site and (one.site.is_view or one.site.has_twins) for one in value.origins):
+    elif any(one.site and (one.site.is_view or one.site.has_twins) for one in value.origins):  # twins: `a` and `a[:]`
         raise Unsupported("a row, a column or a slice of an array is stored", "store its .copy()")
 
 
@@ -192,6 +203,7 @@ def format_untracked(evaluator: Evaluator, value: Untracked) -> None:
     require_within(evaluator, value, magnitudes.text_limit())
     _note_guarantee(evaluator.translation, value, needs="" if value.kind is int else _PRINTABLE)
     require_shallow(evaluator.translation, value)
+    # Execute the formatting code of each member of an Enum that `_note_stored` has seen in these fields.
     members = list(evaluator.translation.bookkeeping.members) if value.kind is not int else []
     evaluator.format_values([member for name, member in members if name in value.fields])
 
@@ -211,14 +223,16 @@ def note_written(translation: Translation, target: Value, value: Value) -> None:
     bookkeeping = translation.bookkeeping
     if not bookkeeping.is_enabled:
         return
-    # The fields that are still untracked, and that hold an object which has another reference.
+    # The fields that hold an object with another reference (`aliased`), and that are not tracked by now (`used`).
     holders = frozenset(bookkeeping.aliased - bookkeeping.used)
+    # What the value breaks is remembered even without holders, for the fields that `_note_alias` finds later.
     if not all(map(is_printable, components(value))):
         bookkeeping.broken_by_writes.add(_PRINTABLE)
     if not all(is_copyable(translation, part) for part in components(value)):
         bookkeeping.broken_by_writes.add(_COPYABLE)
     if any(isinstance(part, SymTuple | SymCollection) and not is_data(part) for part in components(value)):
         bookkeeping.broken_by_writes.add(_NO_VIEW)
+    # If the value is the new contents of a collection, only the parts inside it are newly stored.
     is_field = isinstance(target, SymTuple) and field_names(target.kind)
     if any(sym.is_mutable(part) for part in components(value) if is_field or part is not value):
         bookkeeping.broken_by_writes.add(_SHALLOW)  # the next step may write into that part, and so on
@@ -238,6 +252,8 @@ def _note_alias(translation: Translation, value: Untracked) -> None:
     """Record that the value holds an object which the model can still change under another name."""
     translation.bookkeeping.aliased |= value.fields
     _note_guarantee(translation, value, needs=_NO_VIEW)
+    # Whatever a write into a tracked object breaks, it may break here. A value that comes from no field cannot be
+    # checked against later writes, so a guarantee counts as broken at once, which raises the value's error.
     for guarantee in translation.bookkeeping.broken_by_writes if value.fields else (_PRINTABLE,):
         _note_guarantee(translation, value, breaks=guarantee)
 
@@ -245,7 +261,8 @@ def _note_alias(translation: Translation, value: Untracked) -> None:
 def _note_guarantee(translation: Translation, value: Untracked, *, needs: str = "", breaks: str = "") -> None:
     """Record that some code needs a guarantee about the contents, or breaks it.
 
-    Raises FieldIsUsed once the same guarantee of a field is both needed and broken, in either order.
+    Raises FieldIsUsed once the same guarantee of a field is both needed and broken, in either order. The empty string
+    stands for no guarantee.
     """
     bookkeeping = translation.bookkeeping
     if breaks and not value.fields:  # a local deque with a maxlen has no name under which to record it

@@ -58,7 +58,8 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
                 target, items, insert_before_jumps(body, build_assignment(name, ast.Constant(False)), ast.Break), []
             )
             yield ast.If(ast.Name(name, ast.Load()), otherwise, [])
-        # `for x in items: if x not in owner: owner.append(x)` becomes one call of `extend`.
+        # `for x in items: if x not in owner: owner.append(x)` becomes
+        # `name = items; for x in name: pass; owner.extend(_find_missing(owner, list(name)))`.
         case ast.For(
             ast.Name(x) as target, items,
             [ast.If(ast.Compare(ast.Name(y), [ast.NotIn()], [owner]), [ast.Expr() as added], [])], [],
@@ -75,6 +76,7 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             ast.Compare(ast.Name(k) as start, [ast.Lt() | ast.LtE() as op], [stop]),
             [*body, ast.AugAssign(ast.Name(counted) as target, ast.Add(), ast.Constant(int(1)))], [],
         ) if k == counted and _is_counting_loop(k, stop, body):  # fmt: skip
+            # The end of the range is `stop + 1` for `<=`, and `stop + 0` for `<`.
             stop = ast.BinOp(stop, ast.Add(), ast.Constant(int(isinstance(op, ast.LtE))))
             # The counter must not start as a Boolean, which `range` would make an int.
             yield ast.Assert(ast.UnaryOp(ast.Not(), build_call(isinstance, start, bool)))
@@ -103,7 +105,10 @@ def rewrite_as_loop(node: ast.expr) -> ast.FunctionDef | None:
 
 
 def _is_place(node: ast.expr, without: str) -> bool:
-    """Return whether the expression only selects a part of a variable, like `s.log[k]`, and lacks `without`."""
+    """Return whether the expression only selects a part of a variable, as `s.log[k]` does.
+
+    It must not mention the variable `without`.
+    """
     parts = list(ast.walk(node))
     is_plain = all(isinstance(n, ast.Name | ast.Attribute | ast.Subscript | ast.Constant | ast.Load) for n in parts)
     return is_plain and without not in (n.id for n in parts if isinstance(n, ast.Name))
@@ -156,6 +161,7 @@ def _is_counting_loop(counter: str, stop: ast.expr, body: list[ast.stmt]) -> boo
     # The variables at the root of what is assigned, or of what a method is called on: `s` for `s.log.add(x)`.
     changed = {re.split(r"\W", ast.unparse(n))[0] for n in written}
     limit = {n.id for n in ast.walk(stop) if isinstance(n, ast.Name)}
+    # Evaluating the limit must have no effect: it has no `:=`, and no call but `len`.
     is_pure = all(ast.unparse(n.func) == "len" for n in ast.walk(stop) if isinstance(n, ast.Call))
     is_pure = is_pure and not any(isinstance(n, ast.NamedExpr) for n in ast.walk(stop))
     changed |= {n.name for n in inside if isinstance(n, ast.FunctionDef)}

@@ -93,7 +93,10 @@ def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.st
 
 
 def _is_instance(subject: Any, kind: Any, positional: int, keywords: tuple[str, ...]) -> bool:
-    """Test a class pattern, as code that is executed symbolically. Python raises TypeError for unfit fields."""
+    """Test a class pattern with this number of positional patterns and these keywords. It is executed symbolically.
+
+    The assertions exclude Python's TypeErrors: more positional patterns than fields, and two patterns for one field.
+    """
     if not isinstance(subject, (kind,)):
         return False
     assert not positional or (isinstance(kind.__match_args__, tuple) and positional <= len(kind.__match_args__))
@@ -103,7 +106,7 @@ def _is_instance(subject: Any, kind: Any, positional: int, keywords: tuple[str, 
 
 def _is_builtin_instance(subject: Any, named: Any, builtin: Any) -> bool:
     """Test a pattern such as `int(x)`, whose name the model must not have redefined. It is executed symbolically."""
-    assert isinstance(builtin(), named)
+    assert isinstance(builtin(), named)  # `named` is what the name means in the model
     return isinstance(subject, builtin)
 
 
@@ -113,6 +116,7 @@ def build_assignment(name: str, value: ast.expr) -> ast.stmt:
 
 
 def _constant(value: Any) -> ast.expr:
+    """Return a node for any Python object; a node stays as it is."""
     return value if isinstance(value, ast.expr) else ast.Constant(value)
 
 

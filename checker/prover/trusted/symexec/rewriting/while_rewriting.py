@@ -46,7 +46,7 @@ def normalise_loops(statements: Sequence[ast.stmt], scope: Scope) -> list[ast.st
         continues = any(isinstance(n, ast.Continue) for n in walk_scope(node.body))
         # `x = f(); while x: ...; x = f()` becomes `while True: x = f(); if not x: break; ...`.
         if result and isinstance(result[-1], ast.Assign) and _same_syntax(result[-1], node.body[-1]) and not continues:
-            rotated = [result.pop(), *body_with_test(node)[:-1]]
+            rotated = [result.pop(), *body_with_test(node)[:-1]]  # the assignment, the test, and the rest of the body
             node = ast.copy_location(ast.While(_true_constant(node), rotated, []), node)
         result += _hoist_return(ast.copy_location(ast.While(node.test, _remove_eagerly(node.body, scope), []), node))
     return result
@@ -102,15 +102,15 @@ def _remove_eagerly(body: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
     for i, node in enumerate(body):
         if isinstance(node, ast.For):
             after = ast.unparse(body[i + 1]) if i + 1 < len(body) else ""
-            # `rest = []` may be any earlier statement. The new loop replaces it, the `for`, and the statement after
-            # that.
+            # Pattern 1. Any earlier statement j may be `rest = []`. The new loop replaces it, the `for` and `after`.
             for j in range(i):
                 before = re.sub(r"^(\w+): .* = ", r"\1 = ", ast.unparse(body[j]))  # without its annotation
                 if other := _rewrite_rest_list(before, _with_else(deepcopy(node)), after, scope):
                     return [*body[:j], *body[j + 1 : i], other, *body[i + 2 :]]
+            # Pattern 2. The new statements replace the `for` and `after`.
             if others := _rewrite_set_difference(deepcopy(node), after, scope):
                 return [*body[:i], *others, *body[i + 2 :]]
-            # The statement that filters the buffer stands just before or just after the `for`.
+            # Pattern 3. Statement j, next to the `for`, filters the buffer. It goes, and the `for` is replaced.
             for j in (j for j in (i - 1, i + 1) if 0 <= j < len(body)):
                 if other := _rewrite_filtered_list(body[:j], body[j], deepcopy(node), scope):
                     return [other if x is node else x for x in body if x is not body[j]]
@@ -152,11 +152,13 @@ def _with_else(loop: ast.For) -> ast.For:
 
 
 def _hide_buffer(buffer: ast.expr, loop: ast.For, scope: Scope) -> tuple[list[ast.stmt], list[ast.stmt], bool]:
-    """Return (hide, show, is_safe), which keep a loop's body from seeing that its buffer now shrinks at other times.
+    """Return the statements `hide` and `show`, and `is_safe`. The loop may be rewritten only if `is_safe`.
 
-    For a field such as `state.buffer`, any read between the statements `hide` and `show` is refused; a jump could skip
-    `show`, so it is unsafe. A plain variable needs no statements: it is safe if the body has no jump and cannot mention
-    it. The caller must not rewrite the loop unless `is_safe`.
+    After the rewriting the buffer shrinks at other times than in Python, so the loop's body must not read it.
+
+    - A field, such as `state.buffer`, might be read in any call. The evaluator refuses reads between `hide` and `show`.
+      That is safe unless a jump could skip `show`, or the loop assigns `state`.
+    - For a plain variable the syntax decides, and `hide` and `show` are empty.
     """
     match buffer:
         case ast.Attribute(ast.Name(root), field) | ast.Subscript(ast.Name(root), ast.Constant(str(field))):
@@ -175,21 +177,15 @@ def _rewrite_filtered_list(before: list[ast.stmt], removal: ast.stmt, loop: ast.
             deliver(p)                                            buffer.remove(p)
                                                                   deliver(p)
 
-    The buffer is copied because the original makes a new list too, and leaves the old one unchanged. The removal may
-    also say `if not test(x)`, if the statements `before` it end with `ready = [x for x in buffer if test(x)]`. Returns
-    None if the statements do not fit.
+    The buffer is copied because the original makes a new list too, and leaves the old one unchanged. `before` has the
+    statements that precede the removal. Returns None if the statements do not fit.
     """
     match removal, loop:
         case (
             ast.Assign([target], ast.ListComp(ast.Name(x), [ast.comprehension(ast.Name(y), buffer, [test])])),
             ast.For(ast.Name(p), ast.Name(ready), _, []),
         ) if x == y != ready and (text := ast.unparse(buffer)) == ast.unparse(target):
-            # Whether the removal keeps exactly the entries that are not in `ready`.
-            is_complement = ast.unparse(test) == f"{x} not in {ready}"
-            if isinstance(test, ast.UnaryOp) and isinstance(test.op, ast.Not):
-                choice = f"{ready} = [{x} for {x} in {text} if {ast.unparse(test.operand)}]"
-                earlier = [one for one in map(ast.unparse, before) if one != f"if not {ready}:\n    break"]
-                is_complement = earlier[-1:] == [choice]
+            is_complement = _keeps_the_others(test, x, text, ready, before)
             hide, show, is_safe = _hide_buffer(buffer, loop, scope)
             if is_complement and is_safe and _is_independent_of(loop, [ready], scope):
                 remove = [_parse_statement(one, removal) for one in (f"{text} = [*{text}]", f"{text}.remove({p})")]
@@ -199,16 +195,32 @@ def _rewrite_filtered_list(before: list[ast.stmt], removal: ast.stmt, loop: ast.
     return None
 
 
+def _keeps_the_others(test: ast.expr, x: str, buffer: str, ready: str, before: list[ast.stmt]) -> bool:
+    """Return whether `[x for x in buffer if test]` keeps exactly the entries that are not in `ready`.
+
+    Either the test is `x not in ready`. Or it is `not f(x)`, and the statements `before` end with
+    `ready = [x for x in buffer if f(x)]`, apart from an `if not ready: break`.
+    """
+    if isinstance(test, ast.UnaryOp) and isinstance(test.op, ast.Not):
+        choice = f"{ready} = [{x} for {x} in {buffer} if {ast.unparse(test.operand)}]"
+        earlier = [one for one in map(ast.unparse, before) if one != f"if not {ready}:\n    break"]
+        return earlier[-1:] == [choice]
+    return ast.unparse(test) == f"{x} not in {ready}"
+
+
 def _rewrite_rest_list(before: str, loop: ast.For, after: str, scope: Scope) -> ast.For | None:
-    """Rewrite `rest = []; for p in buffer: if ...: ... else: rest.append(p)` followed by `buffer = rest`.
+    """Rewrite a loop that collects the entries which stay in a new list, so that it removes the others instead.
 
-    `before` is the text of an earlier statement, and `after` that of the next. The three become one loop, in essence:
+        rest = []                      for p in buffer[:]:
+        for p in buffer:                   if ready(p):
+            if ready(p):                       buffer = buffer[:]
+                deliver(p)                     buffer.remove(p)
+            else:                              deliver(p)
+                rest.append(p)             else:
+        buffer = rest                          pass
 
-        for p in buffer[:]:
-            if ...: buffer = buffer[:]; buffer.remove(p); ...
-
-    The buffer now shrinks earlier than in Python, so the body must not read it. For a variable the syntax shows that. A
-    field such as `state.buffer` is hidden while the body runs. Returns None if the loop does not fit.
+    `before` and `after` are the texts of the first and the last statement on the left. The buffer is hidden from the
+    body (`_hide_buffer`), except during the removal. Returns None if the statements do not fit.
     """
     rest, buffer = before.removesuffix(" = []"), ast.unparse(loop.iter)
     hide, show, is_safe = _hide_buffer(loop.iter, loop, scope)
@@ -216,6 +228,7 @@ def _rewrite_rest_list(before: str, loop: ast.For, after: str, scope: Scope) -> 
         case ast.For(ast.Name(p), _, [*first, ast.If(test, yes, no)], []) if after == f"{buffer} = {rest}":
             # `before` must be `rest = []`, and `rest` may occur only there, in the `append` and in `after`.
             is_safe = is_safe and rest != before and _count_uses(rest, scope) == 3
+            # The p that is removed or kept must still be the entry.
             is_safe = is_safe and p not in assigned_names([*first, test])
             # `kept` is the side of the `if` that ends with `rest.append(p)`; `taken` is the other side.
             for taken, kept in ((yes, no), (no, yes)) if is_safe else ():
@@ -246,7 +259,7 @@ def _rewrite_set_difference(loop: ast.For, after: str, scope: Scope) -> list[ast
                 loop.body.insert(0, _parse_statement(f"{found['removal']}([{p}])", loop))
                 # `-=` changes the set in place, which another name for it would now see earlier.
                 checks = [_call_check("require_one_name", loop, buffer)] if "-=" in after else []
-                return [*checks, _parse_statement(f"[*{ready}]", loop), loop]  # that refuses an iterator
+                return [*checks, _parse_statement(f"[*{ready}]", loop), loop]  # a second use refuses an iterator
     return []
 
 

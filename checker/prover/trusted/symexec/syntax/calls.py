@@ -61,6 +61,7 @@ def call_function(evaluator: Evaluator, function: Value, args: list[Value], keyw
         return _execute_function(evaluator, function.node, function.scope.function, parameters, function.scope)
     if not isinstance(function, FunctionType) or is_library(function):
         return call_library(evaluator, function, args, keywords)
+    # An ordinary function or method of the model.
     node, names = find_definition(function), function.__code__.co_varnames[: function.__code__.co_argcount]
     # The defaults belong to the last parameters.
     defaults = dict(zip(names[::-1], (function.__defaults__ or ())[::-1], strict=False))
@@ -80,8 +81,13 @@ def _execute_function(
     _require_callable(evaluator, node, all_nodes, function.__code__.co_filename)
     # There is no caller for the outermost call. (`is_nested`: another evaluator has begun the running call.)
     caller = evaluator.scope if evaluator.call_stack or evaluator.is_nested else None
-    variables = _initial_variables(evaluator, parameters, caller)
-    scope = Scope(function, variables, frozenset([*parameters, *find_local_names(body), YIELDED]), outer)
+    scope = Scope(
+        function,
+        _initial_variables(evaluator, parameters, caller),
+        frozenset([*parameters, *find_local_names(body), YIELDED]),  # the local names
+        outer,
+    )
+    # `captured` has the names that local functions mention. The iterators that exist already cannot read this scope.
     scope.captured = frozenset(mentioned_names(*(n for n in all_nodes if isinstance(n, Definition))))
     scope.iterators_before = len(evaluator.iterators)
 
@@ -91,6 +97,7 @@ def _execute_function(
     is_lazy = is_generator and evaluator.consumed_function is not function
     evaluator.consumed_function = None
 
+    # The lengths of the log of changes and of the list of objects (sites) tell later what this call has changed.
     heap = evaluator.heap
     yielded_before, writes_before, sites_before = set(heap.yielded), len(heap.writes), heap.count
     evaluator.call_stack.append(node)
@@ -100,9 +107,11 @@ def _execute_function(
             evaluator.in_scope(scope),
             evaluator.at_node(node),
             evaluator.read_only("in a generator") if is_lazy else nullcontext(),
-            evaluator.catching(None) if is_generator else nullcontext(),  # it turns StopIteration into RuntimeError
+            # No enclosing `try` is offered a generator's errors: Python turns StopIteration into RuntimeError there.
+            evaluator.catching(None) if is_generator else nullcontext(),
         ):
-            # With a final `return None`, every path that does not raise ends in an exit.
+            # With a final `return None`, every path that does not raise ends in an exit: a `return` with its condition
+            # (`test`), its `value`, and the `variables` at that time.
             _, exits = evaluator.execute_block([*body, ast.copy_location(ast.Return(None), node)])
             result = _merge_results(exits)
             # The local variables end here. Only the slots are merged, so that the caller sees the changed objects.
@@ -168,6 +177,7 @@ def _bind_parameters(
     except TypeError as error:
         raise Unsupported(f"the call does not fit the function ({error})", "correct the call") from None
     bound.apply_defaults()
+    # A real tuple is what `bind` has collected for `*args`.
     return {name: sym.tuple_of(*x) if type(x) is tuple else x for name, x in bound.arguments.items()}
 
 

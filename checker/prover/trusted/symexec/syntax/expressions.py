@@ -11,7 +11,8 @@ the *proof obligation* of `d[k]`, the side condition "the dict has the key", ari
 `evaluator.unwrap` takes the value out of a `Maybe`, with the obligation that it is not None.
 
 A value is a snapshot. `evaluator.track` gives new mutable objects an identity, a *site*, and `evaluator.resolve` reads
-the current contents of older ones. A *record* is an object with fixed fields.
+the current contents of older ones. A *record* is an object with fixed fields. A value is `Unreadable` if its contents
+are unknown, as those of a list are while a loop appends to it. Code without an exact formula raises Unsupported.
 """
 
 from __future__ import annotations
@@ -71,7 +72,7 @@ def evaluate_test(evaluator: Evaluator, node: ast.expr) -> Term:
             return truth_of(evaluator, found)
         is_and = isinstance(node.op, ast.And)
         # Python evaluates an operand only if the earlier ones have not decided the result.
-        so_far = smt.constant(is_and)
+        so_far = smt.constant(is_and)  # the `and` or the `or` of the operands up to here
         for part in node.values:
             if so_far is not smt.constant(not is_and):
                 with evaluator.assuming(so_far if is_and else smt.not_(so_far)):
@@ -89,7 +90,7 @@ def evaluate_target(evaluator: Evaluator, node: ast.expr) -> Value:
         if not isinstance(node, ast.Subscript) or isinstance(node.slice, ast.Slice):
             return _evaluate_reference(evaluator, node)
         container = evaluator.unwrap(evaluate_target(evaluator, node.value))
-        if isinstance(container, type):
+        if isinstance(container, type):  # as in `set[int]`
             return evaluator.evaluate(node)
         index = evaluator.evaluate(node.slice)
         insert_default(evaluator, evaluator.resolve(container), index)
@@ -125,7 +126,11 @@ def _note_read(evaluator: Evaluator, value: Value) -> None:
 
 
 def evaluate_node(evaluator: Evaluator, node: ast.expr) -> Value:
-    """Evaluate an expression by the function for its kind of node."""
+    """Evaluate an expression by the function for its kind of node.
+
+    Wherever a case tests `assigned_names`, it refuses a `:=` that might run in another order than in Python, or not at
+    all.
+    """
     match node:
         case ast.Constant(constant):
             return to_symbolic(constant)
@@ -150,6 +155,7 @@ def evaluate_node(evaluator: Evaluator, node: ast.expr) -> Value:
         case ast.FormattedValue():
             return _evaluate_field(evaluator, node)
         # `:=` is accepted only in the part of a test that always runs. Elsewhere the assignment would be conditional.
+        # `test_path` is the path condition under which that test began.
         case ast.NamedExpr(target, source) if evaluator.scope.test_path is evaluator.path:
             evaluator.assign(target, found := evaluator.evaluate(source))
             return found
@@ -226,20 +232,29 @@ def _evaluate_operator(evaluator: Evaluator, node: ast.expr) -> Value:
         case ast.BoolOp(junction, parts):
             return _short_circuit(evaluator, junction, parts)
         case ast.Compare(left, ops, [right, *further]) if not assigned_names(further):
-            sides = _evaluate_all(evaluator, left, right)
-            if isinstance(ops[0], ast.Lt | ast.LtE | ast.Gt | ast.GtE):
-                sides = list(map(evaluator.unwrap, sides))
-            if any(map(sym.is_array, sides)) and not further and not isinstance(ops[0], _IDENTITY_AND_MEMBERSHIP):
-                return compare_arrays(evaluator, type(ops[0]), *sides)
-            with evaluator.read_only("in a chain of comparisons"):  # Python may not get to these operands
-                sides += map(evaluator.evaluate, further)
-            return smt.and_(*map(partial(compare_operands, evaluator), map(type, ops), sides, sides[1:]))
+            return _evaluate_comparison(evaluator, ops, left, right, further)
         case ast.IfExp(test, yes, no):
             holds = evaluator.evaluate_test(test)
             return evaluate_conditional(
                 evaluator, holds, lambda: evaluator.evaluate(yes), lambda: evaluator.evaluate(no)
             )
     raise unsupported_expression(node)
+
+
+def _evaluate_comparison(
+    evaluator: Evaluator, ops: Sequence[ast.cmpop], left: ast.expr, right: ast.expr, further: Sequence[ast.expr]
+) -> Value:
+    """Evaluate `left op right`, or a chain such as `a < b <= c`, whose operands after the second are `further`."""
+    sides = _evaluate_all(evaluator, left, right)
+    if isinstance(ops[0], ast.Lt | ast.LtE | ast.Gt | ast.GtE):  # None has no order
+        sides = list(map(evaluator.unwrap, sides))
+    # NumPy compares item by item, and gives an array.
+    if any(map(sym.is_array, sides)) and not further and not isinstance(ops[0], _IDENTITY_AND_MEMBERSHIP):
+        return compare_arrays(evaluator, type(ops[0]), *sides)
+    with evaluator.read_only("in a chain of comparisons"):  # Python may not get to these operands
+        sides += map(evaluator.evaluate, further)
+    # A chain is the conjunction of the comparisons between neighbours.
+    return smt.and_(*map(partial(compare_operands, evaluator), map(type, ops), sides, sides[1:]))
 
 
 def _short_circuit(evaluator: Evaluator, op: ast.boolop, parts: Sequence[ast.expr]) -> Value:
@@ -266,29 +281,19 @@ def _short_circuit(evaluator: Evaluator, op: ast.boolop, parts: Sequence[ast.exp
 def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
     """Evaluate the function and the arguments of a call in Python's order, and then make the call."""
     function = evaluator.evaluate(node.func)
-    # In `list(generator())` Python runs the generator at once, so the generator may change objects.
+    # In `list(generator())` Python runs the generator at once, so it may change objects. Mark that call as *consumed*.
     if (function is list or function is tuple) and len(node.args) == 1:
         evaluator.consumed_calls.add(node.args[0])
     if function is print and any(keyword.arg == "file" for keyword in node.keywords):
         raise Unsupported("print has the keyword `file`", "leave it out, or write logging.warning(...)")
     args = _evaluate_arguments(evaluator, node.args)
     keywords = {str(keyword.arg): evaluator.evaluate(keyword.value) for keyword in node.keywords}
-    # If this call is itself such an argument, tell the callee. (Of a bound method, `function` is the plain function.)
+    # If this call is itself consumed, tell the callee. The `getattr` takes the plain function out of a bound method.
     evaluator.consumed_function = getattr(function, "function", function) if node in evaluator.consumed_calls else None
     evaluator.consumed_calls.discard(node)
     # A later argument may have changed the object of an earlier one, so all are read again.
     args, keywords = list(map(evaluator.resolve, args)), {k: evaluator.resolve(x) for k, x in keywords.items()}
-    # A deque rejects a NumPy integer as `maxlen`. Only the syntax can show that it is none.
-    if function is deque and any(x.arg == "maxlen" and _is_plain_int(evaluator, x.value) for x in node.keywords):
-        keywords["maxlen"] = PlainInt(keywords["maxlen"])
-    # Likewise a sort rejects a Boolean of NumPy as `reverse`, even one whose value is known.
-    is_sort = (
-        function is sorted
-        or function is list.sort
-        or (isinstance(function, BoundMethod) and function.function == "sort")
-    )
-    if is_sort and any(x.arg == "reverse" and not _is_plain_int(evaluator, x.value) for x in node.keywords):
-        require_no_boolean(evaluator, keywords["reverse"], "the option reverse", "write True or False")
+    _check_numpy_keywords(evaluator, node, function, keywords)
     first_obligation = len(evaluator.obligations)
     result = evaluator.call(function, args, keywords)
     # `next` on items of unknown order requires that there is only one. That obligation is dropped if the code only
@@ -297,6 +302,23 @@ def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
         added = evaluator.obligations[first_obligation:]
         evaluator.obligations[first_obligation:] = [one for one in added if one.text != ONLY_ONE]
     return result
+
+
+def _check_numpy_keywords(evaluator: Evaluator, node: ast.Call, function: Value, keywords: dict[str, Value]) -> None:
+    """Handle the two keyword arguments for which Python rejects NumPy's scalars: `maxlen` and `reverse`.
+
+    A term does not tell those from Python's own; only the syntax can. A `maxlen` that is surely Python's is marked as a
+    `PlainInt`, in `keywords` itself. A Boolean `reverse` that may be NumPy's is refused, even if its value is known.
+    """
+    if function is deque and any(x.arg == "maxlen" and _is_plain_int(evaluator, x.value) for x in node.keywords):
+        keywords["maxlen"] = PlainInt(keywords["maxlen"])
+    is_sort = (
+        function is sorted
+        or function is list.sort
+        or (isinstance(function, BoundMethod) and function.function == "sort")
+    )
+    if is_sort and any(x.arg == "reverse" and not _is_plain_int(evaluator, x.value) for x in node.keywords):
+        require_no_boolean(evaluator, keywords["reverse"], "the option reverse", "write True or False")
 
 
 def _is_plain_int(evaluator: Evaluator, node: ast.expr) -> bool:
@@ -318,7 +340,7 @@ def _only_asks_for_existence(evaluator: Evaluator, node: ast.Call, args: list[Va
 
 
 def _evaluate_arguments(evaluator: Evaluator, nodes: Sequence[ast.expr]) -> list[Value]:
-    """Evaluate the positional arguments of a call."""
+    """Evaluate the positional arguments of a call. An `*xs` of unknown length becomes one `StarArgument`."""
     parts = (iterate(evaluator, _evaluate_element(evaluator, node)) for node in nodes)
     return [arg for part in parts for arg in (part.items if isinstance(part, SymTuple) else [StarArgument(part)])]
 
@@ -361,6 +383,7 @@ def make_closure(evaluator: Evaluator, node: Definition) -> Closure:
         annotations = [getattr(x, "annotation", None) for x in ast.iter_child_nodes(spec)]
         for annotation in filter(None, [*annotations, getattr(node, "returns", None)]):
             _check_annotation(evaluator, annotation)
+    # Pair each parameter with its default. The positional defaults belong to the last parameters.
     defaults = [*zip(reversed([*spec.posonlyargs, *spec.args]), reversed(spec.defaults), strict=False)][::-1]
     defaults += [(arg, default) for arg, default in zip(spec.kwonlyargs, spec.kw_defaults, strict=True) if default]
     return Closure(node, evaluator.scope, {arg.arg: evaluator.evaluate(default) for arg, default in defaults})

@@ -83,6 +83,7 @@ def _has_smaller_summands(a: Term, b: Term) -> Term:
 
 def _is_fixed_in_call(term: Term, variables: set[Term]) -> bool:
     """Return whether a term depends only on these variables and on the arguments, which no substitution changes."""
+    # The `role` of an SMT function says which argument it encodes.
     return term.free.keys() <= variables and all(s.role in (STATE, CONTROL) or s in CONSTANTS for s in term.symbols)
 
 
@@ -90,11 +91,17 @@ class OrderedMessages(Extension):
     """Keeps the order of dicts of messages, and of messages that are sorted by a key."""
 
     def on_track_input(self, proceed: Proceed[Value], name: str, value: Value, sharing: Sharing) -> Value:
-        """Track an argument, in whose dicts the key (sender, number) determines its Message."""
+        """Prepare an argument of the method. Its dicts `{(sender, number): message}` get the Message of each key.
+
+        That is an assumption, which `translate_batch_method` has the proof justify.
+        """
         return proceed(name, _with_keyed_messages(value) if name in (STATE, CONTROL) else value, sharing)
 
     def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
-        """Execute one statement. The lists in a method's Step become tuples, so that they merge with an empty one."""
+        """Execute one statement. In a Step that the method returns, lists become tuples.
+
+        Only values of one class can be merged, and another `return` may have `()` in the same place.
+        """
         flow = proceed(node)
         if not isinstance(node, ast.Return) or len(self.evaluator.call_stack) > 1:
             return flow
@@ -106,10 +113,12 @@ class OrderedMessages(Extension):
         # Only immutable entries are supported; `find_sites` lists the mutable objects in one.
         if not is_ordered_dict(value) or not _has_message(entry) or find_sites(entry):
             return changed
+        # The old entries with this key, and for each the condition that it has another value.
         replaced = sym.filter_branches(value, lambda old: sym.equal(sym.key_of(old), index))
         differs = (smt.and_(old.test, smt.not_(sym.equal(sym.value_of(old.item), item))) for old in replaced)
         if not is_valid(smt.not_(smt.and_(self.evaluator.path, smt.or_(*differs)))):
             return changed  # a value may be overwritten, and the order is given up
+        # An existing entry stays as it is, so the assignment only appends one if the key is missing.
         new = Branch((), smt.not_(sym.contains(value, index)), entry)
         return SymCollection(dict, (*value.branches, new), ordered=True)
 
@@ -136,6 +145,8 @@ class OrderedMessages(Extension):
         is_plain = key is not None and reverse is smt.FALSE and isinstance(items, SymCollection)
         if not is_plain or len(items.branches) != 1 or not _has_message(items.branches[0].item):
             return found
+        # `keyed` is the branch with the key in place of the item. `numbers` is that key as a flat tuple of terms, over
+        # the variables of `branch`.
         (branch,), (keyed,) = items.branches, sym.branches(sort_keys(self.evaluator, items, key))
         numbers = tuple(leaves(sym.substitute(keyed.item, dict(zip(keyed.bound, branch.bound, strict=True)))))
         # `KeyOrder` keeps the key as it is, so it may mention only the item and the variables that are fixed for the
@@ -166,6 +177,7 @@ def _has_message(value: Value) -> bool:
 
 def _message_named(key: Value) -> Value:
     """Return the Message that a key (sender, number) identifies, or None for any other key."""
+    # The sender must be the number of a process, a term RANK(p).
     match key:
         case SymTuple(items=(Term() as sender, Term() as number)) if sender.data == smt.RANK and number.sort == smt.INT:
             return symbolic_message(smt.process_of(sender), number)
@@ -186,7 +198,7 @@ def _entries_keyed_by_id(value: Value) -> Iterator[Branch]:
 
 
 def _with_keyed_messages(value: Value) -> Value:
-    """Return the value in which each of these entries has the Message that its key identifies."""
+    """Return the value in which each dict entry `(sender, number): message` has the Message that its key identifies."""
     if isinstance(value, SymTuple):
         return map_parts(value, lambda part, *_: _with_keyed_messages(part))
     if not (isinstance(value, SymCollection) and value.kind is dict):
@@ -206,9 +218,10 @@ def translate_batch_method(model: Model, handler: Handler, protocol: SymbolicPro
     induction: it becomes a proof obligation for each state and packet that the method returns.
     """
     found = translate_method(model, handler, protocol, AppendingLoops(), OrderedMessages())
-    ((_, evaluator),) = found
+    ((_, evaluator),) = found  # pairs of a handler and the evaluator that has executed it; here just one
     for move in handler.moves:
         packets = (one for one in sym.branches(move.packets) if sym.is_a(one.item, Packet))
+        # The new state, and the control information on each packet under the test that it is sent.
         for test, value in [(smt.TRUE, move.state), *((x.test, sym.field_of(x.item, "control")) for x in packets)]:
             for entry in _entries_keyed_by_id(value):
                 is_own = sym.equal(sym.value_of(entry.item), _message_named(sym.key_of(entry.item)))

@@ -124,7 +124,9 @@ class SymbolicProtocol:
     """
 
     state: Any = None
+    """The shape of a process's state; None until it is inferred."""
     control: Any = None
+    """Likewise for the control information: the data that the algorithm adds to a message."""
     signals: list[Shape] = field(default_factory=list)
     handlers: list[Handler] = field(default_factory=list)
     relays: bool = False
@@ -135,8 +137,7 @@ class SymbolicProtocol:
     sharing: Sharing = field(default_factory=Sharing)
     """The places in states and packets at which one mutable object may occur twice."""
     written_slots: dict[tuple[str, int], set[str]] = field(default_factory=dict)
-    """For the loop at each file and line, the contents of mutable objects that it is known to change, by their names.
-    """
+    """For the loop at each (file, line), the names of the mutable collections and fields that it is known to change."""
     load: str = "multicast"
     """To whom a message may be addressed: "unicast", "multicast" or "broadcast"."""
     translation: Translation = field(default_factory=Translation, compare=False, repr=False)
@@ -177,7 +178,8 @@ class SymbolicProtocol:
 def format_shape(shape: Shape, numbers: Iterator[str]) -> str:
     """Format a kind of signal, such as ("ack", t), with these names for its numbers.
 
-    A Message is shown as `sender.number`, and a collection as "...".
+    A Message is shown as `sender.number`, and a collection as "...". Of the shapes, `Fields` is a tuple or an object,
+    `Scalar` a number or a Boolean, and `Fixed` a constant.
     """
     if isinstance(shape, Fields):
         parts = [format_shape(part, numbers) for part in shape.parts]

@@ -10,7 +10,9 @@ formula with quantifiers. For `S = {V[p] for p in processes if ready[p]}`:
 The other values that the prover computes with are a `Term` (an SMT number or Boolean), a `SymTuple` (a tuple, list or
 object with a known number of `items`), a `Maybe` (its `value` if its `test` holds, else None) and a `SymString` (one of
 a few strings). The `kind` of a value is its Python class. A *vector* has one item for each process, and a *padded* one
-has a further item in front. RANK(p) is the number, from 1, of a term p of the sort PROCESS.
+has a further item in front. RANK(p) is the number, from 1, of a term p of the sort PROCESS. A *record* is a SymTuple
+that stands for an object, or for a dict with fixed string keys (`KeyedRecord`). Of a `TruthOnly`, such as `n and "a"`,
+only the truth is known, and of an `Opaque`, such as a logger, nothing.
 
 Each formula is exact. Where Python's answer depends on something that the values do not record, such as the identity of
 objects, Unsupported is raised.
@@ -117,6 +119,7 @@ def find_by_key(collection: Value, test: Callable[[Value], Term]) -> list[tuple[
     found = []
     for bound, condition, item, _ in filter_branches(collection, test):
         # The test fixes variables of the branch, as `k == sender` fixes k. The item must need no others.
+        # `solution` has the values of those variables, and `rest` is what remains of the condition.
         solution, rest = smt.solve(bound, condition)
         item, unsolved = substitute(item, solution), [v for v in bound if v not in solution]
         if any(v in term.free for term in terms_of(item) for v in unsolved):
@@ -142,6 +145,7 @@ def to_bool(value: Value) -> Term:
     if isinstance(value, Maybe):
         return smt.and_(value.test, to_bool(value.value))
     if isinstance(value, SymTuple) and not is_sequence(value):
+        # An object's own method would decide. That can be called only in a test, and not from here.
         for method in (name for name in ("__bool__", "__len__") if hasattr(value.kind, name)):
             what = f"{describe(value)}, which has {method}, is used as a truth value outside a test"
             raise Unsupported(what, "write `True if value else False`")
@@ -150,7 +154,7 @@ def to_bool(value: Value) -> Term:
     # Merely reading a defaultdict adds keys, which the formulas do not record. (`default` is set for a Counter too.)
     if isinstance(value, SymCollection) and value.default and value.default.kind is not Counter:
         raise Unsupported("a defaultdict is tested for being empty", "test any(d.values()), or use a plain dict")
-    if value is None or isinstance(value, str | SymString):
+    if value is None or isinstance(value, str | SymString):  # None is false, like the empty string
         return smt.not_(strings_equal(value or "", ""))
     # An object is true, and a collection is true if it has an item.
     return TRUE if isinstance(value, SymTuple) and not is_sequence(value) else any_item(value, lambda item: TRUE)
@@ -176,6 +180,7 @@ def as_groups(a: Value, b: Value) -> list[Term]:
     A *group* is a set of processes as a single SMT term g, with the predicate MEMBER(g, p), so that it can be the key
     of a dict. Sets that are merged or compared as groups need only an `ite` or an `==` of two terms.
     """
+    # `test.data` is the predicate that a test applies. `group(p, formula)` is the group of all p with that property.
     has_group = is_process_set(a) and is_process_set(b) and any(x.test.data == MEMBER for x in a.branches + b.branches)
     return [group(p := smt.fresh(PROCESS), contains(x, smt.RANK(p))) for x in (a, b) if has_group]
 
@@ -183,11 +188,7 @@ def as_groups(a: Value, b: Value) -> list[Term]:
 def equal(a: Value, b: Value) -> Term:
     """Return the formula `a == b`."""
     if is_optional(a) or is_optional(b):
-        (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
-        if a is None or b is None:
-            _require_no_own_equality(a, b)
-        both = FALSE if a is None or b is None else smt.and_(has_a, has_b, equal(a, b))
-        return smt.or_(both, smt.and_(smt.not_(has_a), smt.not_(has_b)))
+        return _optionals_equal(a, b)
     if isinstance(a, Term) and isinstance(b, Term):
         return smt.eq(a, b) if a.sort == b.sort else smt.eq(to_int(a), to_int(b))
     if isinstance(a, str | SymString) and isinstance(b, str | SymString):
@@ -208,6 +209,15 @@ def equal(a: Value, b: Value) -> Term:
     if (is_a(a, *SETS) and is_a(b, *SETS)) or (is_a(a, dict) and is_a(b, dict)):
         return smt.and_(subset(a, b), subset(b, a))
     raise Unsupported(f"{describe(a)} is compared with {describe(b)}", "compare values of one type")
+
+
+def _optionals_equal(a: Value, b: Value) -> Term:
+    """Return the formula `a == b` where a side may be None: both have equal values, or both are None."""
+    (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
+    if a is None or b is None:
+        _require_no_own_equality(a, b)
+    both = FALSE if a is None or b is None else smt.and_(has_a, has_b, equal(a, b))
+    return smt.or_(both, smt.and_(smt.not_(has_a), smt.not_(has_b)))
 
 
 def _require_plain_equality(a: Value, b: Value) -> None:
@@ -276,7 +286,7 @@ def _require_no_broadcast(a: Value, b: Value) -> None:
 
 def _sequences_equal(a: Value, b: Value) -> Term | None:
     """Return the formula `a == b` for sequences or records whose items can be paired; None for other values."""
-    if is_padded(a) and is_padded(b):
+    if is_padded(a) and is_padded(b):  # compare the pairs (first item, vector of the others)
         return equal(tuple_of(*unpad(a)), tuple_of(*unpad(b)))
     if is_a(a, tuple, list) and is_a(b, a.kind) and SymTuple(a.kind, ()) in (a, b):  # the other must be empty too
         return smt.not_(smt.or_(to_bool(a), to_bool(b)))
@@ -287,7 +297,7 @@ def _sequences_equal(a: Value, b: Value) -> Term | None:
         for x, y in zip(a.items, b.items, strict=False):  # Python compares the items of tuples before their lengths
             require_harmless_equality(x, y)
         return FALSE
-    if is_vector(a) and is_vector(b) and a.kind is b.kind is not object:
+    if is_vector(a) and is_vector(b) and a.kind is b.kind is not object:  # `object` is the kind of a dict's views
         p = smt.fresh(PROCESS)
         return smt.forall([p], equal(a.at(p), b.at(p)))
     return None
@@ -296,6 +306,7 @@ def _sequences_equal(a: Value, b: Value) -> Term | None:
 def compares_fields(record: SymTuple) -> bool:
     """Return whether two objects of the record's class are equal exactly if all their attributes are."""
     kind = record.kind
+    # The checker's own classes are trusted to compare all their fields.
     if issubclass(kind, tuple | list | KeyedRecord) or find_module(kind).startswith("precede.checker."):
         return True
     declared = declared_fields(kind)  # the record may have no further attribute

@@ -10,7 +10,8 @@ two, and later code can tell which. Such values are called *confusable*.
 The values are symbolic: an SMT `Term`, a `SymString` (one of a few strings), a `Maybe` (a value or None), a `SymTuple`
 (a tuple, list or object with a known number of `items`), or a `SymCollection`. That is a union of *branches*, each a
 comprehension `item for bound if test`. The `kind` of a value is its Python class, and `components` yields all values
-nested in it. An `Untracked` value is one that the formulas leave out, such as a statistic.
+nested in it. An `Untracked` value is one that the formulas leave out, such as a statistic. Three kinds are special:
+`Keys` is that of `d.keys()`, `object` that of the other views of a dict, and `Mixed` a class that depends on a test.
 """
 
 from __future__ import annotations
@@ -156,6 +157,7 @@ def _orderable(a: Value, b: Value) -> Term:
     if family is set:
         return smt.TRUE
     if isinstance(a, SymTuple) and isinstance(b, SymTuple):
+        # Build the condition from the last pair of items to the first.
         rest = smt.TRUE
         for x, y in reversed(list(zip(order_key(a).items, order_key(b).items, strict=False))):
             rest = _at_first_difference(x, y, rest)
@@ -173,10 +175,15 @@ def order_key(value: Value) -> Value:
 
 
 def _at_first_difference(x: Value, y: Value, rest: Term) -> Term:
-    """Python orders two sequences by their first unequal items; `rest` is the condition for those after x and y."""
+    """Return a condition under which `<` raises no error for two sequences whose next items are x and y.
+
+    Python orders sequences by their first unequal items. So if x == y the condition is `rest`, that for the later
+    items, and otherwise it is that for `x < y`.
+    """
     here = _orderable(x, y)
     if here is not rest:
         return smt.ite(sym.equal(x, y), rest, here)
+    # Both cases have the same condition, so `x == y` needs no formula. Python still evaluates it.
     if here is not smt.FALSE:
         require_harmless_equality(x, y)
     return rest
