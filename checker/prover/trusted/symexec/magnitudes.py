@@ -51,7 +51,8 @@ class Limit(NamedTuple):
 _NEVER_REACHED = 2**64  # at a billion steps per second, that takes over 500 years
 FLOAT = Limit(2**1023, _NEVER_REACHED, "to be formatted as a float")
 LENGTH = Limit(sys.maxsize, 2**20, "for a length")
-"""Even a plain counter passes this limit in the end, so the hypothesis `SMALL_LENGTHS` covers longer runs."""
+"""A plain counter would exceed this limit within _NEVER_REACHED steps, so its horizon is shorter. For longer runs, the
+proof states as a hypothesis (`SMALL_LENGTHS`) that lengths stay within the limit."""
 
 
 def text_limit() -> Limit:
@@ -222,7 +223,10 @@ def _estimate(term: Term, growth_of: Callable[[str], _Growth], horizon: int) -> 
 
 
 def _find_candidates(maximum: Term) -> Iterator[Term]:
-    """Yield terms that are as large as any number over which a maximum ranges."""
+    """Yield terms such that any number over which a maximum ranges is no larger in size than one of them.
+
+    Each candidate of the maximum is a `value` that counts if its `test` holds.
+    """
     for _, test, value in smt.maximum_candidates(maximum):
         yield value
         if value.op == "var":  # "x == t + 5 for a key t" may have been simplified to "x - 5 is a key"
@@ -245,7 +249,10 @@ def _widest(growths: Iterable[_Growth]) -> _Growth:
 
 
 def _add(a: _Growth, b: _Growth) -> _Growth:
-    """Return a bound on a sum or a difference. One side's `rest` is an increment if the other side is in the cycle."""
+    """Return a bound on a sum or a difference. One side's `rest` is an increment if the other side is in the cycle.
+
+    In `count + 3`, `count` has gain 1 and the constant has rest 3. The sum has gain 1, increment 3 and rest 3.
+    """
     increment = a.increment + b.increment + (b.rest if a.gain else 0) + (a.rest if b.gain else 0)
     return _Growth(a.gain + b.gain, increment, a.rest + b.rest)
 

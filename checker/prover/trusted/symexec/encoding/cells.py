@@ -22,6 +22,7 @@ The *shape*, or inferred type, of the value says which functions there are:
 - A constant has none.
 
 The value itself is symbolic. A collection is a union of *branches*, each a comprehension `item for bound if test`.
+`apply_symbol(path, at, sort)` applies the function named `path` to `at`, and the `data` of that term is the function.
 """
 
 from __future__ import annotations
@@ -91,18 +92,13 @@ def to_cells(
             number = smt.as_process(value)
             assert number is not None and number.offset == shape.offset
             value = number.process
-        # Tell the analysis of how large numbers can grow. (`apply_symbol(...).data` below is the function itself.)
+        # Tell the analysis of how large numbers can grow.
         active_translation().magnitudes.note_stored(path, value)
         yield Cell(apply_symbol(path, at, shape.sort).data, value, present)
     elif isinstance(shape, Fields) and shape.kind is sym.Maybe:
-        has, value = sym.split_optional(value)
-        yield Cell(apply_symbol(f"{path}.test", at, BOOL).data, has, present)
-        _, inner = shape.parts
-        # While the value is None, its functions have fixed blank values, so that None has a single encoding.
-        given, blank = (to_cells(inner, x, f"{path}.value", require, at, present) for x in (value, None))
-        for a, b in zip(given, blank, strict=True):
-            yield Cell(a.symbol, smt.ite(has, a.value, b.value), a.present)
+        yield from _optional_cells(shape, value, path, require, at, present)
     elif isinstance(shape, Fields):
+        # A string becomes one Boolean for each word that it may be, and n + 1 items a pair (first, rest).
         if isinstance(shape.kind, Words) and value is not None:
             value = sym.tuple_of(*(is_word(value, word) for word in shape.kind))
         if shape.kind is Padded and value is not None:
@@ -113,18 +109,42 @@ def to_cells(
         axis = smt.variable(f"axis{len(at)}", PROCESS)
         yield from to_cells(shape.item, value and value.at(axis), path, require, (*at, axis), present)
     elif isinstance(shape, Entries) and shape.item is not None:
-        key = tuple(smt.variable(f"axis{i}", scalar.sort) for i, scalar in enumerate(shape.keys().values(), len(at)))
-        entries = value or SymCollection(set, ())
-        test, item = _find_entry(shape, entries, key, lambda c, text: require(smt.implies(present, c), text))
-        yield Cell(apply_symbol(path, (*at, *key), BOOL).data, test, present)
-        yield from to_cells(non_key_shape(shape), item, f"{path}.entry", require, (*at, *key), smt.and_(present, test))
-        # These kinds are the sequences: a queue, a sorted one, and one of unknown order. A predicate on keys cannot
-        # count, so it encodes them exactly only if no key occurs twice.
-        if shape.kind in (tuple, sorted, AnyOrder):
-            twice = sym.has_several(_restrict_to_key(shape, value or sym.tuple_of(), key))
-            require(smt.not_(smt.and_(present, twice)), NO_REPEATED_ENTRY)
-        if has_order(shape):
-            yield _order_cell(shape, value or sym.tuple_of(), order_symbol(shape, path))
+        yield from _entry_cells(shape, value, path, require, at, present)
+
+
+def _optional_cells(
+    shape: Fields, value: Value, path: str, require: Require, at: tuple[Term, ...], present: Term
+) -> Iterator[Cell]:
+    """Do `to_cells` for a value that may be None: define the flag `path.test`, and the functions `path.value`."""
+    has, value = sym.split_optional(value)
+    yield Cell(apply_symbol(f"{path}.test", at, BOOL).data, has, present)
+    _, inner = shape.parts
+    # While the value is None, its functions have fixed blank values, so that None has a single encoding.
+    given, blank = (to_cells(inner, x, f"{path}.value", require, at, present) for x in (value, None))
+    for a, b in zip(given, blank, strict=True):
+        yield Cell(a.symbol, smt.ite(has, a.value, b.value), a.present)
+
+
+def _entry_cells(
+    shape: Entries, value: Value, path: str, require: Require, at: tuple[Term, ...], present: Term
+) -> Iterator[Cell]:
+    """Do `to_cells` for a collection of varying size. For the dict `{k: t}` at the path "d", the definitions are:
+
+    - `d(axis0) := axis0 == k`, which says whether the key is present;
+    - `d.entry.1(axis0) := t`, the second part of the entry (key, value). The first part needs no function.
+    """
+    key = tuple(smt.variable(f"axis{i}", scalar.sort) for i, scalar in enumerate(shape.keys().values(), len(at)))
+    entries = value or SymCollection(set, ())
+    test, item = _find_entry(shape, entries, key, lambda c, text: require(smt.implies(present, c), text))
+    yield Cell(apply_symbol(path, (*at, *key), BOOL).data, test, present)
+    yield from to_cells(non_key_shape(shape), item, f"{path}.entry", require, (*at, *key), smt.and_(present, test))
+    # These kinds are the sequences: a queue, a sorted one, and one of unknown order. A predicate on keys cannot
+    # count, so it encodes them exactly only if no key occurs twice.
+    if shape.kind in (tuple, sorted, AnyOrder):
+        twice = sym.has_several(_restrict_to_key(shape, value or sym.tuple_of(), key))
+        require(smt.not_(smt.and_(present, twice)), NO_REPEATED_ENTRY)
+    if has_order(shape):
+        yield _order_cell(shape, value or sym.tuple_of(), order_symbol(shape, path))
 
 
 def deduplicate(value: SymCollection, require: Require) -> SymCollection:
@@ -152,7 +172,7 @@ def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], req
     # Each branch gives at most one entry for the key. Where two branches give one, these must be equal.
     keyed = (b._replace(item=with_key_parts(b.item, parts), ahead=None) for b in _restrict_to_key(shape, value, key))
     unique = SymCollection(object, tuple(_make_unique(branch, require) for branch in keyed))
-    cases = sym.find_by_key(unique, lambda _: smt.TRUE)
+    cases = sym.find_by_key(unique, lambda _: smt.TRUE)  # for each branch: "it has the key", and its entry
     for (one, a), (other, b) in combinations(cases, 2):
         are_equal = smt.FALSE
         with suppress(Unsupported):  # objects that `==` does not compare by their contents must exclude each other
@@ -167,6 +187,7 @@ def _make_unique(branch: Branch, require: Require) -> Branch:
     In `dict(pairs)`, the key k does not fix t in `(k, t) for k, t if pairs(k, t)`. The result uses the greatest such t,
     and an obligation says that there is no other. Any other kind of branch is returned unchanged.
     """
+    # Eliminate the variables that equations in the test determine, here k. One integer that the item reads must remain.
     solution, test = smt.solve(branch.bound, branch.test)
     item, unsolved = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
     if [x.sort for x in unsolved] != [INT] or not any(unsolved[0] in term.free for term in sym.terms_of(item)):
@@ -188,6 +209,7 @@ def _order_cell(shape: Entries, value: Value, ahead: Symbol) -> Cell:
     # The predicate takes two keys, one after the other.
     half = len(ahead.takes) // 2
     firsts, seconds = (_restrict_to_key(shape, value, key) for key in (ahead.axes[:half], ahead.axes[half:]))
+    # The first key is in branch i, and the second in the same branch or a later one, j.
     cases = [
         smt.exists(a.bound + b.bound, smt.and_(a.test, b.test, smt.TRUE if i < j else a.is_ahead_of(b)))
         for i, a in enumerate(firsts)

@@ -133,6 +133,7 @@ def _freeze(value: Any) -> Any:
         return LOGGER
     if isinstance(value, set | frozenset):
         return frozenset(map(to_immutable, value))
+    # A nonempty dict whose keys are all strings is a record, and becomes the tuple of its values below.
     if isinstance(value, dict) and not (value and all(type(key) is str for key in value)):
         return FrozenDict(map(to_immutable, value.items()))
     if isinstance(value, deque | dict | SimpleNamespace):
@@ -147,6 +148,7 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments 
         symbol = Symbol(path, tuple(sort for _, sort in at), shape.sort)
         tables.setdefault(symbol, {})[tuple(x for x, _ in at)] = value - shape.offset
     elif isinstance(shape, Fields) and shape.kind is Maybe:
+        # The parts are the flag "it is not None" and the value. None enters nothing into either table.
         for (name, part), item in zip(shape.with_paths(path), () if value is None else (True, value), strict=False):
             tabulate(part, item, name, tables, at)
     elif isinstance(shape, Fields):
@@ -158,21 +160,27 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments 
     elif isinstance(shape, Vector):
         for p, item in enumerate(value, 1):
             tabulate(shape.item, item, path, tables, (*at, (p, PROCESS)))
-    # Each entry makes the predicate true at its key, and its other parts go into functions of that key. For a queue,
-    # the order predicate is true for each pair of an earlier and a later entry.
     elif isinstance(shape, Entries) and value:
-        non_key, entries = non_key_shape(shape), value.items() if isinstance(value, dict) else value
-        for item in entries:
-            key = (*at, *entry_key(shape, item))
-            tabulate(Scalar(BOOL), True, path, tables, key)
-            tabulate(non_key, item, f"{path}.entry", tables, key)
-        for a, b in combinations(entries, 2) if has_order(shape) else ():
-            key_pair = at + entry_key(shape, a) + entry_key(shape, b)
-            tabulate(Scalar(BOOL), True, order_symbol(shape, path).name, tables, key_pair)
+        _tabulate_entries(shape, value, path, tables, at)
+
+
+def _tabulate_entries(shape: Entries, value: Any, path: str, tables: Tables, at: Arguments) -> None:
+    """Make the predicate `path` true at the key of each entry, and enter its other parts into functions of that key.
+
+    For a queue, the order predicate is true for each pair of an earlier and a later entry.
+    """
+    non_key, entries = non_key_shape(shape), value.items() if isinstance(value, dict) else value
+    for item in entries:
+        key = (*at, *entry_key(shape, item))
+        tabulate(Scalar(BOOL), True, path, tables, key)
+        tabulate(non_key, item, f"{path}.entry", tables, key)
+    for a, b in combinations(entries, 2) if has_order(shape) else ():
+        key_pair = at + entry_key(shape, a) + entry_key(shape, b)
+        tabulate(Scalar(BOOL), True, order_symbol(shape, path).name, tables, key_pair)
 
 
 def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
-    """Return whether a Python value has this shape."""
+    """Return whether a Python value, or its immutable form, has this shape. A vector has `processes` items."""
     value = _to_plain(value)
     if shape is None or isinstance(shape, Fixed):
         return shape is not None and bool(value == shape.value)
@@ -180,15 +188,18 @@ def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
         return type(value) is (bool if shape.sort == BOOL else int)
     if isinstance(shape, Fields) and shape.kind is Padded:
         return isinstance(value, tuple | list) and has_shape(shape.parts[1], value[1:], processes)
+    # The class must fit. `to_immutable` may have replaced a mutable one, and a Counter or a defaultdict counts as dict.
     kind = _real_class(shape)
     is_immutable_form = type(value) in (tuple, frozenset, FrozenDict) and is_mutable(SymTuple(kind, ()))
     if not (type(value) is kind or is_immutable_form or (kind is dict and isinstance(value, dict))):
         return False
+    # A dict or a namespace is either a record, whose keys must be the fields, or a collection of pairs (key, value).
     if isinstance(value, dict | SimpleNamespace):
         entries = value if isinstance(value, dict) else vars(value)
         if isinstance(shape, Fields) and entries.keys() != set(field_names(shape.kind)):
             return False
         value = value if isinstance(shape, Fields) else entries.items()
+    # The contents must fit: each field of a record, and each item of a vector or a collection.
     if isinstance(shape, Fields):
         parts = field_values(value)
         return len(parts) == len(shape.parts) and all(map(has_shape, shape.parts, parts, [processes] * len(parts)))
@@ -239,7 +250,11 @@ class ValueReader:
         return self.interpretation.evaluate(term, dict(zip(axes, at, strict=True)))
 
     def read(self, shape: Shape, path: str, at: tuple[int, ...] = (), key: Any = None) -> Any:
-        """Build the value of this shape from the functions under `path`; `key` yields the numbers of an entry's key."""
+        """Build the value of this shape from the functions whose names begin with `path`.
+
+        Within an entry of a collection, the numbers of the key have no functions. `key` is then an iterator over them,
+        and each part of the key takes the next one: with `iter((2, 5))`, a pair of integers is read as (2, 5).
+        """
         if isinstance(shape, Fixed):
             return self.interpretation.evaluate(shape.value) if isinstance(shape.value, Term) else shape.value
         if shape == Scalar(GROUP):

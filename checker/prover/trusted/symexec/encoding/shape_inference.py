@@ -56,12 +56,12 @@ STORABLE_ADVICE = "store numbers, lists with one item for each process, dicts, s
 
 def infer_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
     """Infer a value's shape; the terms `fixed` are expected never to change. Raises Unsupported if it has none."""
-    if isinstance(value, sym.Untracked) and value.fields:
+    if isinstance(value, sym.Untracked) and value.fields:  # it comes from fields of the state that are mere statistics
         return Fixed(value)
     if value is None or isinstance(value, str) or value is sym.LOGGER or value in fixed:
         return Fixed(value)
     if isinstance(value, Term):
-        number = smt.as_process(value)
+        number = smt.as_process(value)  # None unless the term is the number of a process plus a constant `offset`
         return Scalar(PROCESS, number.offset) if number else Scalar(value.sort)
     if isinstance(value, sym.Maybe):
         return _make_optional(infer_shape(value.value))
@@ -74,16 +74,24 @@ def infer_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
     if sym.is_padded(value) and value.kind in sym.VECTOR_KINDS:
         return Fields(Padded, tuple(map(infer_shape, sym.unpad(value))))
     if sym.is_a(value, dict, *sym.SETS) or (sym.is_a(value, *sym.SEQUENCES) and (value.ordered or value.ascending)):
-        item = None
-        for branch in value.branches:
-            item = join_shapes(item, infer_shape(branch.item) if value.ordered else _entry_shape(branch.item))
-        if value.kind in sym.SEQUENCES:
-            return Entries(sorted if value.ascending else tuple, item, _variant(value.kind))
-        is_ordered = value.kind is dict and value.ordered and not value.default
-        return Entries(value.kind, item, value.default, is_ordered)
+        return _infer_entries(value)
     may_be_buffer = sym.is_a(value, list, deque)
     advice = f"for a buffer, {BUFFER_LOOP}; otherwise {STORABLE_ADVICE}" if may_be_buffer else STORABLE_ADVICE
     raise Unsupported(f"{sym.describe(value)} is stored", advice)
+
+
+def _infer_entries(value: SymCollection) -> Entries:
+    """Infer the shape of a set, a dict, a queue or a sorted sequence. Its item covers those of all branches.
+
+    A Counter or a defaultdict has a `default`, which describes a missing key and becomes the `variant`.
+    """
+    item = None
+    for branch in value.branches:
+        item = join_shapes(item, infer_shape(branch.item) if value.ordered else _entry_shape(branch.item))
+    if value.kind in sym.SEQUENCES:
+        return Entries(sorted if value.ascending else tuple, item, _variant(value.kind))
+    is_ordered = value.kind is dict and value.ordered and not value.default
+    return Entries(value.kind, item, value.default, is_ordered)
 
 
 def infer_state_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
@@ -113,8 +121,13 @@ def _variant(kind: type) -> type | None:
 def _entry_shape(item: Value) -> Shape:
     """Infer the shape of an entry of a set, a dict or a sorted sequence.
 
-    A frozenset of processes g becomes part of the entry's key if the entry has the form g, (g, x) or ((g, k), x). It is
-    then encoded as a *group*: a set of processes as a single term, which can be the argument of a function.
+    An entry is identified by its *key*, the numbers in it, which are the arguments of its SMT functions. A frozenset of
+    processes can be such an argument too, as a *group*: a single term that stands for the set. The set g becomes a
+    group in an entry of one of these forms, where x is no tuple or object:
+
+        g             {frozenset({1, 2})}
+        (g, x)        {frozenset({1, 2}): 7}
+        ((g, k), x)   {(frozenset({1, 2}), sender): 7}, unless k is a plain integer
     """
     shape, processes, group = infer_shape(item), Entries(frozenset, Scalar(PROCESS)), Scalar(smt.GROUP)
     if not isinstance(shape, Fields) or len(shape.parts) != 2 or isinstance(shape.parts[1], Fields):
@@ -126,7 +139,10 @@ def _entry_shape(item: Value) -> Shape:
 
 
 def widen_without_queues(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
-    """Widen a shape to cover this value, for a model without queues: tuples of varying length lose their order."""
+    """Like `join_shapes(known, infer_shape(value, fixed))`, but a sequence of varying length loses its order.
+
+    For example, `()` and `(x,)` give Entries of the kind AnyOrder here, where `join_shapes` gives a queue.
+    """
     # Go into records and vectors part by part, since a sequence of varying length may lie within.
     if isinstance(value, SymTuple) and (known is None or (isinstance(known, Fields) and known.kind is value.kind)):
         before = known.parts if known else (None,) * len(value.items)
@@ -134,7 +150,7 @@ def widen_without_queues(known: Shape | None, value: Value, fixed: tuple[Term, .
             return Fields(
                 value.kind, tuple(widen_without_queues(a, b, fixed) for a, b in zip(before, value.items, strict=True))
             )
-    kind: Any = value.kind if sym.is_a(value, *sym.SEQUENCES) else None
+    kind: Any = value.kind if sym.is_a(value, *sym.SEQUENCES) else None  # None unless the value is a sequence
     if (
         sym.is_vector(value)
         and kind in (tuple, list)
@@ -143,12 +159,21 @@ def widen_without_queues(known: Shape | None, value: Value, fixed: tuple[Term, .
         return Vector(kind, widen_without_queues(getattr(known, "item", None), value.branches[0].item))
     if sym.is_padded(value) and kind and (not known or getattr(known, "kind", None) is Padded):
         return widen_without_queues(known, SymTuple(Padded, sym.unpad(value)))
+    # The ordinary join serves unless both are sequences of one class, and also then if it gives no queue.
     if not kind or (known and sequence_class(known) is not kind):
         return join_shapes(known, infer_shape(value, fixed))
     with suppress(Unsupported):
         if not has_queue(joined := join_shapes(known, infer_shape(value))):
             return joined
-    # The join would be a queue, or does not exist: keep the items of both, without their order.
+    return _join_without_order(known, value, kind)
+
+
+def _join_without_order(known: Shape | None, value: Value, kind: type) -> Entries:
+    """Return the shape of a sequence of the class `kind`, in unknown order, that covers the items of both arguments.
+
+    `arbitrary_value` turns the known shape into a value, so that the items of both can be read in the same way. The
+    result `is_heap`, a list that `heapq` has arranged, only if each of the two is a heap or empty.
+    """
     items = (*sym.branches(arbitrary_value(known, "") if known else sym.tuple_of()), *sym.branches(value))
     is_heap = _is_heap_or_empty(value) and (not known or _is_heap_or_empty(arbitrary_value(known, "")))
     item = reduce(join_shapes, (_entry_shape(b.item) for b in items)) if items else None
@@ -187,7 +212,10 @@ def _without_none(shape: Shape) -> Shape:
 
 
 def _join_strings(a: Shape, b: Shape) -> Shape | None:
-    """Return the shape of a string that may be any word of either; None unless both are strings."""
+    """Return the shape of a string that may be any word of either; None unless both are strings.
+
+    "idle" and "busy" join to `Words` with these two, and one Boolean that says whether the string is the first.
+    """
     texts: list[Any] = [s.value if isinstance(s, Fixed) else getattr(s, "kind", None) for s in (a, b)]
     if not all(isinstance(text, str | Words) for text in texts):
         return None

@@ -94,8 +94,7 @@ class Padded:
 
 @dataclass(frozen=True)
 class Entries:
-    """The shape of a collection of varying size, whose entries have the shape `item`; None if it was always empty so
-    far.
+    """The shape of a collection of varying size. `item` is the shape of an entry, or None if none has been seen yet.
 
     `kind` is set, frozenset or dict, or for a sequence: `tuple` if it is a queue, `sorted` if it is sorted, and
     `AnyOrder` otherwise. `variant` is list or deque if that is the real class of such a sequence. For a Counter or a
@@ -106,7 +105,7 @@ class Entries:
     item: Shape | None
     variant: Any = None
     is_ordered: bool = False
-    """For a dict, whether the order of insertion is tracked, as that of a queue is (see `batches`)."""
+    """For a dict, whether the order of insertion is tracked, as that of a queue is."""
     is_heap: bool = False
     """For AnyOrder, whether `heapq` has arranged the list."""
 
@@ -199,7 +198,10 @@ def get_part(value: Value, indexes: tuple[int, ...]) -> Value:
 
 
 def with_key_parts(value: Value, parts: dict[tuple[int, ...], Term], indexes: tuple[int, ...] = ()) -> Value:
-    """Return the entry with other terms at these index paths."""
+    """Return the entry with the terms `parts` at their index paths: `((k, t), x)` and {(0, 1): u} give `((k, u), x)`.
+
+    `indexes` is the path of `value` itself, for the recursion. A mutable entry keeps its identity, its `origins`.
+    """
     if isinstance(value, SymTuple):
         items = tuple(with_key_parts(x, parts, (*indexes, i)) for i, x in enumerate(value.items))
         return sym.with_origins(SymTuple(value.kind, items), value.origins)
@@ -230,7 +232,15 @@ def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value
         return sym.Maybe(*parts) if shape.kind is sym.Maybe else SymTuple(shape.kind, parts)
     if isinstance(shape, Vector):
         return sym.vector(shape.kind, lambda p: arbitrary_value(shape.item, path, (*at, p)))
-    # The remaining shape is Entries. A sorted or unordered tuple is encoded as the set of its items.
+    return _arbitrary_entries(shape, path, at)
+
+
+def _arbitrary_entries(shape: Entries, path: str, at: tuple[Term, ...]) -> Value:
+    """Return an arbitrary collection of varying size. A sorted or unordered sequence is encoded as a set of items.
+
+    The flags of the result say what is known of it: it is sorted by value (`ascending`) or by its bound variables
+    (`by_variables`), it is a queue (`ordered`), or it yields each entry once (`distinct`).
+    """
     kind = sequence_class(shape) or shape.kind
     default = shape.variant if kind is dict else None
     if shape.kind is sorted:

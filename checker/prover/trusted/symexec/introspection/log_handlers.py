@@ -73,6 +73,7 @@ def require_plain_logger(logger: object) -> None:
     _require_formatter(vars(logging)["_defaultFormatter"])
     if logging.lastResort is not None:
         _require_handler(logging.lastResort)
+    # A record goes on to the handlers of all parents. The list grows during the loop, and a cycle is refused.
     chain: list[Any] = [logger]
     for one in chain:
         _require_part(one, logging.Logger)
@@ -86,7 +87,10 @@ def require_plain_logger(logger: object) -> None:
 
 
 def require_plain_named_logger(name: object) -> None:
-    """Like `require_plain_logger`, for the result of `getLogger(name)`. Unless the name is a `str`, it may be any."""
+    """Like `require_plain_logger`, for the result of `getLogger(name)`. It checks the existing parents too.
+
+    A name that is not a `str` is not known exactly, so then all existing loggers are checked.
+    """
     kind = logging.root.manager.loggerClass or logging.getLoggerClass()
     if _has_own_code(kind) or not _is_installed(kind):
         raise Unsupported("logging runs code of the model in the class of its loggers", _ADVICE)
@@ -141,9 +145,8 @@ def _require_formatter(formatter: Any) -> None:
     _require_part(formatter, logging.Formatter)
     _require_part(style := vars(formatter).get("_style"), logging.PercentStyle)
     settings = vars(style)
-    reads_arguments = type(style) is logging.StrFormatStyle and re.search(
-        r"\{\w*[.\[]", settings["_fmt"]
-    )  # {args[0].x}
+    # A format such as "{args[0].x}" reaches into the logged objects, and so may run their code.
+    reads_arguments = type(style) is logging.StrFormatStyle and re.search(r"\{\w*[.\[]", settings["_fmt"])
     if reads_arguments or settings.get("_defaults"):
         raise _failing_part(style)
 
@@ -168,13 +171,14 @@ def _has_plain_settings(part: Any, role: type) -> bool:
     """Return whether the part has the `_SETTINGS` of its role, and no other setting is called or hides a method."""
     settings = vars(part)
     for name, types in _SETTINGS[role].items():
-        kind = type(settings.get(name, ...))
+        kind = type(settings.get(name, ...))  # a missing setting gets the type of `...`, which is never accepted
         if (int if is_plain_enum(kind) and issubclass(kind, int) else kind) not in types:
             return False
     for name, value in settings.items():
         is_called = callable(value) or callable(getattr(type(part), name, None))
         if is_called and not any(value is one for one in _KNOWN_FUNCTIONS.get(name, ())):
             return False
+    # A filter uses `nlen`, which must be the length of its name, as an index.
     return role is not logging.Filter or part.nlen == len(part.name)
 
 

@@ -57,7 +57,10 @@ def _require_cacheable(translation: Translation, function: Any, arguments: SymTu
 
 
 def _record_key(translation: Translation, function: Any, arguments: SymTuple) -> SymTuple:
-    """Return the arguments as the cache compares them, and keep them as the sample for their combination of types."""
+    """Return the arguments as the cache compares them, and record them for the comparison with other calls.
+
+    One call is kept for each combination of types: `f(1)` replaces `f(2)`, but `f(True)` is kept beside it.
+    """
     key = tuple_of(*(_fields_of(x) if isinstance(x, Model) else x for x in arguments.items))
     # The type of a part is its Python class (`kind`), or for an SMT term its `sort`.
     signature = tuple(getattr(x, "kind", None) or getattr(x, "sort", None) for x in components(key))
@@ -108,12 +111,14 @@ def _cached_calls(function: Any) -> Iterator[tuple[tuple[Any, ...], dict[str, An
     """Yield the arguments of each entry of the cache.
 
     A key is a lone int or str, or else a tuple: the positional arguments; if there are keywords, a bare `object` and
-    each name with its value; and if the cache is `typed`, the type of each argument.
+    each name with its value; and if the cache is `typed`, the type of each argument. So `f(1, b=2)` has the key
+    `(1, object(), "b", 2)`, or `(1, object(), "b", 2, int, int)`.
     """
     parts_per_value = 2 if function.cache_parameters()["typed"] else 1
     # A cache offers no access to its keys, but the garbage collector shows its dict.
     tables = [x for x in gc.get_referents(function) if type(x) is dict and x is not vars(function)]
     for key in [key if type(key) is tuple else (key,) for table in tables for key in list(table)]:
+        # Count the positional arguments and the keywords.
         positional = next((i for i, x in enumerate(key) if type(x) is object), len(key) // parts_per_value)
         keywords = (len(key) - positional * parts_per_value) // (parts_per_value + 1)  # each has its name too
         named = key[positional + 1 : positional + 1 + 2 * keywords]

@@ -11,7 +11,8 @@ item for each of the n processes, and a *padded* one has a further item in front
 The items of an iterator are computed at once. `make_iterator` wraps them, so that a second use is refused.
 
 The order of a collection is known only if a flag says so: `ascending` (by value), `by_variables` (by the bound
-variables) or `ordered` (branch after branch). MISSING marks an argument that was not given.
+variables) or `ordered` (branch after branch). MISSING marks an argument that was not given. A term has an operator
+`op` and operands `args`; the `data` of a constant is its value.
 """
 
 from __future__ import annotations
@@ -45,7 +46,8 @@ def make_range(evaluator: Evaluator, first: Value, second: Value = MISSING, step
         return sym.vector(range, lambda p: smt.plus(smt.RANK(p), start.data - 1))
     if start is smt.ZERO and stop is smt.plus(smt.PROCESS_COUNT, 1):  # range(n + 1)
         return sym.pad(start, sym.vector(range, lambda p: smt.RANK(p)))
-    # A final part of range(n) or of range(1, n + 1) gets a process as its variable too. `stop` is `base + offset`.
+    # range(c, n) and range(c, n + 1) are the ends of vectors, and get a process as their variable too: range(2, n + 1)
+    # is `RANK(p) for p if 2 <= RANK(p)`. `stop` is `base + offset`.
     base, offset = smt.split_offset(stop)
     if start.op == "const" and base is smt.PROCESS_COUNT and 0 <= offset <= min(start.data, 1):
         p = smt.fresh(smt.PROCESS)

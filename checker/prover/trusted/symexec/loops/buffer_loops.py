@@ -64,7 +64,11 @@ def translate_stepwise(
 def _translate_paths(
     model: Model, handler: Handler, protocol: SymbolicProtocol, extend: PathExtender | None
 ) -> Translated:
-    """Translate each path through the method, with its loop skipped, and then the loop of each path."""
+    """Translate each path through the method, with its loop skipped, and then the loop of each path.
+
+    A path is given by its `decisions`, the outcomes of the tests before the loop, and is taken if its `guard` holds.
+    Its `loop_location` is the source line of its loop, if it has one. Returns the handlers with their evaluators.
+    """
     shared = create_evaluator(protocol, handler.location)  # collects the obligations and choices of all paths
 
     def follow(decisions: list[bool], at_loop: Callable[[MethodPath, Loop], None] | None = None) -> MethodPath:
@@ -73,25 +77,26 @@ def _translate_paths(
         path.at_loop = at_loop or (lambda *_: None)
         if at_loop is None:  # the moves are the handler's own, so all paths share its choices of queue heads
             path.evaluator.choices = shared.choices
-        # For a loop, the SMT functions of the state at the call are named PRE_STATE, as STATE is that before an
-        # iteration.
+        # STATE names the SMT functions of the state before a step. If the step is an iteration, the state at the call
+        # of the method is an earlier one, and is named PRE_STATE.
         path.moves = list(execute_method(path.evaluator, model, handler, protocol, PRE_STATE if at_loop else STATE))
         return path
 
     # Identify buffer entries by their messages, so that an iteration can update the other numbers in an entry.
     protocol.state = loop_variables.key_by_messages(protocol.state)
     paths, handlers = list(explore_paths(follow)), [(handler, shared)]
-    shape = protocol.state
+    shape_before = protocol.state
     widen_shapes(protocol, [move for path in paths for move in path.moves])
     for path in paths:
         # Once the shape has grown, `translate_protocol` repeats everything, so the loops can wait.
-        if path.loop_location and shape == protocol.state:
+        if path.loop_location and shape_before == protocol.state:
             with locate_errors(path.loop_location):
                 translator = LoopTranslator(protocol, path.loop_location)
                 handlers.append(translator.translate(partial(follow, path.decisions)))
-                # The variables must enter the loop with values that the state can hold.
+                # Between two iterations, the loop's variables (`carried`) are kept in the state. So they must enter the
+                # loop with values that the state can hold.
                 translator.require_no_duplicates(path, path.carried.parts)
-                if shape == protocol.state:
+                if shape_before == protocol.state:
                     translator.require_storable_start(path)
         shared.obligations += path.evaluator.obligations
         # The moves of this path are possible under its guard, and continue with its loop.
@@ -125,6 +130,15 @@ def translate_with_loops(
 
 def _canonical_form(loop: Handler) -> object:
     """Return a handler's formulas up to variable names, to detect a loop that methods share through a helper."""
+    return _rename_variables(_list_formulas(loop))
+
+
+def _list_formulas(loop: Handler) -> list[object]:
+    """Return all terms of a handler in one flat list, with labels that keep its choices, moves and deliveries apart.
+
+    A move's `cells` define the new state. Its `transmissions` are the packets, each with a recipient (`to`), a message
+    (`number`, `origin`) and the `cells` of its data. Packets and deliveries are comprehensions over `bound` variables.
+    """
     formulas: list[object] = [loop.location, *(one.formula for one in loop.obligations)]
     for choice in loop.choices:
         formulas += ["head", *choice.names, choice.formula]
@@ -134,10 +148,16 @@ def _canonical_form(loop: Handler) -> object:
             formulas += [x.kind, *x.branch.bound, x.branch.test, x.to, x.number, x.origin, *(c.value for c in x.cells)]
         for one in move.deliveries:
             formulas += ["delivery", *one.bound, one.test, *one.item.items]
+    return formulas
+
+
+def _rename_variables(formulas: list[object]) -> tuple[object, ...]:
+    """Rename the free variables of the terms to "name0", "name1", ..., in the order of their first occurrence.
+
+    Those with a fixed meaning keep their names (`data`): the running process, ME, the parameters of functions ("axis0",
+    ...), and the variables of the enclosing call (OUTER_VARIABLES).
+    """
     terms = (term for term in formulas if isinstance(term, smt.Term))
     free = dict.fromkeys(x for term in terms for x in term.free if x not in OUTER_VARIABLES.values())
-    # Number the variables by first occurrence. `data` is the name of a variable. Fixed names are kept: that of the
-    # running process, ME, those of function parameters ("axis0", ...), and those of the enclosing call
-    # (OUTER_VARIABLES).
     names = {x: smt.variable(f"name{i}", x.sort) for i, x in enumerate(free) if x is not ME and x.data[:4] != "axis"}
     return tuple(smt.substitute(x, names) if isinstance(x, smt.Term) else x for x in formulas)

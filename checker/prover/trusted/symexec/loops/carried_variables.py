@@ -10,8 +10,8 @@ or a tuple, and a `PartPath` names it: ("s", 1) is `s[1]`.
 
 Mutable objects are managed by `evaluator.heap`. A *slot* is a hidden variable with the contents of one, and a *site* is
 its identity, with a serial number in the order of creation. `renew` assigns a value whose objects get new sites.
-`Sharing().widen(values)` analyses aliasing: `shared` has the places in the values whose object may occur twice, and
-`ancestors` has, for each place, the sites whose objects may be there.
+`Sharing().widen(values)` analyses aliasing by *places* in the values, such as "state.rows[...]". In its result,
+`shared` has the places whose object may occur twice, and `ancestors` has the sites whose objects may be at each place.
 """
 
 from __future__ import annotations
@@ -32,6 +32,24 @@ from .changed_variables import mutated_names, rebound_names
 from .loop_variables import PartPath, split_parts
 
 
+def _find_changing_values(evaluator: Evaluator, node: ast.stmt, written: Collection[str]) -> Variables:
+    """Return the present values of the variables that the loop assigns, and of the slots that it changes.
+
+    These slots are the `written` ones, and those of the collections that the loop's text mutates, as `buffer.remove(p)`
+    does. The `origins` of a collection say which objects it may be, and `site.initial` has the slots of each.
+    """
+    variables, sites = evaluator.scope.variables, evaluator.heap.sites
+    mutated = [
+        x for x in map(evaluator.scope.find, mutated_names(node)) if sym.is_a(x, list, set, dict) or sym.is_array(x)
+    ]
+    changed = {slot for x in mutated for origin in x.origins for slot in origin.site.initial} | set(written)
+    # A slot with indexes other than the variables of the enclosing loops stands for many objects, such as all rows of a
+    # matrix, and is not carried.
+    slots = [n for n in variables if n in changed and set(sites[n].indexes) <= set(evaluator.loop_variables)]
+    # `resolve` gives the objects in a value their current contents.
+    return {n: evaluator.resolve(variables[n]) for n in (*rebound_names(evaluator, node), *slots) if n in variables}
+
+
 class Carried:
     """The variables and slots that pass from one iteration of a loop to the next.
 
@@ -49,18 +67,10 @@ class Carried:
         self.evaluator = evaluator
         self.first_site, self.first_write = evaluator.heap.count, len(evaluator.heap.writes)
         """The numbers of sites and of logged changes of objects before the loop."""
-        # The loop changes the collections that its text mutates, and the slots that an earlier attempt has `written`.
-        mutated = [
-            x for x in map(evaluator.scope.find, mutated_names(node)) if sym.is_a(x, list, set, dict) or sym.is_array(x)
-        ]
-        changed = {slot for x in mutated for origin in x.origins for slot in origin.site.initial} | set(written)
-        # A slot with further indexes stands for many objects, such as all rows of a matrix, and is not carried.
-        slots = [n for n in variables if n in changed and set(sites[n].indexes) <= set(evaluator.loop_variables)]
-        values = {
-            n: evaluator.resolve(variables[n]) for n in (*rebound_names(evaluator, node), *slots) if n in variables
-        }
-        contents = Sharing().widen(values, smt.FALSE)  # only the ancestors matter; FALSE skips the test for sharing
-        # The slots of objects that lie within a carried value are carried as a part of that value.
+        values = _find_changing_values(evaluator, node, written)
+        # An object that lies within a carried value, such as the list `state.buffer`, is carried as a part of that
+        # value, and not by its own slots. `covers` tells whether it may lie there; FALSE skips the test for aliases.
+        contents = Sharing().widen(values, smt.FALSE)
         self.inside = [n for n in evaluator.heap.slots_in(variables) if contents.covers(sites[n])]
         self.values: Variables = {n: x for n, x in values.items() if n not in self.inside}
         self.names = list(dict.fromkeys([*rebound_names(evaluator, node), *self.values]))
@@ -76,8 +86,8 @@ class Carried:
             if name in self.names:
                 renew(evaluator, name, forget_origins(value), self.sharing)
             else:
-                # The loop is taken only to read this one. Its new objects become aliases of the slot's own object, so
-                # that a change of them is noticed as a change of the slot.
+                # This one is not carried: the loop is assumed only to read it. If it is a slot, each object in its new
+                # value gets the ancestors of the slot's site, so that a change of one counts as a change of the slot.
                 site = evaluator.heap.sites.get(name)
                 places = [place for place, _ in find_objects(evaluator.track(value, name=name), name)] if site else []
                 renew(evaluator, name, value, Sharing(dict.fromkeys(places, site.ancestors) if site else {}))
@@ -94,15 +104,14 @@ class Carried:
         return {one.slot for one in writes if one.how != RENEWED} - {*self.values, *self.inside}
 
     def require_separate(self, names: Iterable[str], given: Term, results: Collection[str] = ()) -> None:
-        """Raise Unsupported if an iteration has stored one object twice in these variables, or one from before the
-        loop.
+        """Raise Unsupported if an iteration has put an object into these variables twice, or one older than the loop.
 
         `given` is the condition under which the iteration runs. In the variables `results`, an object may occur twice.
         Constants, whose site is CONSTANT, are always allowed, since they cannot be changed.
         """
         values = {name: self.evaluator.read(name) for name in names}
         sharing = Sharing().widen(values, given)
-        # Both lists have places in the values, such as "state.rows[...]".
+        # The places of the two kinds. `before` keeps only the sites from before the loop.
         newly_shared = [x for x in sharing.shared - self.sharing.shared if not x.startswith(tuple(results))]
         older = [x for x, sites in sharing.before(self.first_site).ancestors.items() if sites - {CONSTANT}]
         if newly_shared or older:

@@ -55,17 +55,21 @@ class LoopSummary:
         self.summarised = set()
         """The variables for all of whose functions a pattern fits."""
         for name, own in last.items():
-            written = [cell for cell in own if cell.symbol in self.changing]
-            results = {
-                cell.symbol: self._summarise_keyed_write(cell, written)
-                or self._summarise_flag(cell)
-                or self._summarise_sum(cell)
-                or self._summarise_grouping(cell, own)
-                for cell in written
-            }
+            results = self._summarise_variable(own)
             if all(results.values()):
                 self.summarised.add(name)
                 self.final |= {symbol: smt.expand(term, self.first) for symbol, term in results.items() if term}
+
+    def _summarise_variable(self, variable_cells: list[Cell]) -> dict[Symbol, Term | None]:
+        """Return the final value of each changing function of a variable, by the first pattern that fits; else None."""
+        written = [cell for cell in variable_cells if cell.symbol in self.changing]
+        return {
+            cell.symbol: self._summarise_keyed_write(cell, written)
+            or self._summarise_flag(cell)
+            or self._summarise_sum(cell)
+            or self._summarise_grouping(cell, variable_cells)
+            for cell in written
+        }
 
     def at_end(self, term: Term) -> Term:
         """Return the value after the loop of a term over the functions."""
@@ -93,14 +97,20 @@ class LoopSummary:
         return key
 
     def _reads_own_indexes(self, term: Term, key: tuple[Term, ...]) -> bool:
-        """Return whether the term reads only indexes that no iteration with another key writes."""
+        """Return whether the term reads only indexes that no iteration with another key writes.
+
+        If the iteration for k writes V(k), it may read V(k), but not V(j) or V(k + 1). So each application of a
+        changing function (`read.data`) must have each variable of `key` on the axis on which the writes have it.
+        """
         reads = smt.find_applications(term, self.changing)
         return all(x in (axes := self.keys[read.data]) and read.args[axes[x]] is x for read in reads for x in key)
 
     def _summarise_keyed_write(self, cell: Cell, group: list[Cell]) -> Term | None:
         """Return the cell's final value if iterations write their own indexes, or the greatest wins; else None.
 
-        `group` has all changing cells of the same variable.
+        `group` has all changing cells of the same variable. For `for k, t in pairs: top[k] = max(top[k], t)`, the key
+        is k and the one `extra` variable is t. With T(i) for the greatest t in a pair (i, t), the result is
+        "max(top(i), T(i)) if some pair begins with i, else top(i)".
         """
         axes, key, test = cell.symbol.axes, self.keys[cell.symbol], self.iteration.test
         # What an iteration stores at its own key.
@@ -112,8 +122,7 @@ class LoopSummary:
             if len(extra) > 1 or extra[0].sort != smt.INT or not self._greatest_wins(extra[0], cell.symbol, group):
                 return None
             value, test = smt.substitute(value, {extra[0]: smt.greatest(extra[0], test)}), smt.exists(extra, test)
-        # Each index gets the value from the iteration with that key, if there is one, and otherwise keeps its old
-        # value.
+        # Each index gets the value from the iteration with that key, or keeps its old one if there is none.
         return smt.substitute(smt.ite(test, value, cell.symbol(*axes)), {x: axes[i] for x, i in key.items()})
 
     def _greatest_wins(self, number: Term, symbol: Symbol, group: list[Cell]) -> bool:
@@ -183,7 +192,8 @@ class LoopSummary:
         symbol, (bound, test, *_) = cell.symbol, self.iteration
         if symbol.sort != smt.BOOL or self.stops is not smt.FALSE:
             return None
-        # In a dict of sets, an item is present if the dict has the key and the set has the item: one level each.
+        # In a dict of sets, an item is present if the dict has the key and the set has the item. Each of these levels
+        # is a predicate, and the name of the inner one extends that of the outer one by ".entry".
         levels = [c.symbol for c in variable_cells if c is cell or symbol.name.startswith(f"{c.symbol.name}.entry")]
         old, new = smt.and_(*(level(*level.axes) for level in levels)), smt.and_(cell.present, cell.value)
         # What an iteration adds is what it leaves in a collection that was empty.

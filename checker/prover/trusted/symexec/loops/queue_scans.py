@@ -84,8 +84,10 @@ class QueueScans(Extension):
         and repeated with these among the carried variables.
         """
         scope, heap, written = self.evaluator.scope, self.evaluator.heap, set[str]()
+        # What is needed to undo an attempt: the variables, and the lengths of the evaluator's logs.
         variables_before, first_obligation = dict(scope.variables), len(self.evaluator.obligations)
         first_write, first_site = len(heap.writes), heap.count
+        # The slots of all objects that the queue may be (its `origins`).
         queue_slots = {slot for one in queue.origins for slot in one.site.initial}
         while True:
             no_break_yet, scans = smt.TRUE, list[_Scan]()
@@ -94,7 +96,8 @@ class QueueScans(Extension):
                 for entry in sym.branches(queue):
                     scan = _Scan(self.evaluator, node, entry._replace(test=smt.and_(entry.test, no_break_yet)), written)
                     scans.append(scan)
-                    no_break_yet = smt.and_(no_break_yet, smt.not_(scan.run()))
+                    breaks = scan.run()
+                    no_break_yet = smt.and_(no_break_yet, smt.not_(breaks))
                     _require(not scan.carried.find_other_slots())
                 changed = dict.fromkeys(one.slot for one in heap.written_since(first_write, first_site))
                 # The loop must not change the queue that it goes through.
@@ -104,6 +107,7 @@ class QueueScans(Extension):
                 return True
             except Unsupported:
                 further_slots = scans[-1].carried.find_other_slots() - written if scans else set()
+            # The attempt has failed. Undo it, and try again only if it has met new slots.
             scope.variables = dict(variables_before)
             del self.evaluator.obligations[first_obligation:]
             del heap.writes[first_write:]
@@ -115,7 +119,10 @@ class QueueScans(Extension):
 def _try_iteration(
     evaluator: Evaluator, node: ast.For, entry: Branch, carried: Carried, start: dict[PartPath, Value]
 ) -> tuple[dict[PartPath, Value], Term]:
-    """Return the parts in `start` after one iteration, and its `break` condition. The variables are restored."""
+    """Execute the body for the item of `entry`, from the values `start` of the parts, and then restore the variables.
+
+    Returns the values of the parts after the iteration, and the condition under which it ends with `break`.
+    """
     scope, found = evaluator.scope, dict[PartPath, Value]()
     names = dict.fromkeys(str(at[0]) for at in start)  # a path begins with the name of its variable
     before = dict(scope.variables)
@@ -155,7 +162,9 @@ class _Scan:
     """Summarises the loop for one branch of the queue, `entry`, by executing the body for an arbitrary item of it."""
 
     def __init__(self, evaluator: Evaluator, node: ast.For, entry: Branch, written: set[str]) -> None:
+        """`written` has the slots that earlier attempts have seen the body change."""
         # The loop variable, and the variables that are new in the body, have no value at the start of an iteration.
+        # They hold an error instead, which is raised if they are read.
         for name in rebound_names(evaluator, node):
             if name in assigned_names([node.target]) or name not in evaluator.scope.variables:
                 evaluator.bind(name, order_error(evaluator, name))
@@ -195,15 +204,13 @@ class _Scan:
         for i, one in enumerate(evaluator.obligations[checkpoint:], checkpoint):  # each must hold for every such entry
             evaluator.obligations[i] = one._replace(formula=smt.implies(entry.test, self._in_iteration(one.formula)))
 
-        # After the loop, a flag has its target if some iteration has switched it.
+        # Assign the values after the loop.
         for at in changing:
             if at in switches:
-                switch = switches[at]
-                is_switched = smt.exists(entry.bound, smt.and_(entry.test, switch.when))
-                final = {switch.symbol: smt.ite(is_switched, switch.target, switch.initial)}
-                carried.set_parts({at: sym.map_terms(start[at], partial(smt.expand, definitions=final))})
+                final = self._flag_after_loop(start[at], switches[at])
             else:
-                carried.set_parts({at: self._summarise_list(first[at], start[at], after[at], f"{self.prefix}{at}")})
+                final = self._summarise_list(first[at], start[at], after[at], f"{self.prefix}{at}")
+            carried.set_parts({at: final})
         return smt.exists(entry.bound, smt.and_(entry.test, breaks))
 
     def _arbitrary_start(self, name: str, first: Value, tried: Value) -> Value:
@@ -239,6 +246,7 @@ class _Scan:
 
     def _summarise_flag(self, first: Value, start: Value, after: Value) -> _Switch:
         """Find out whether iterations only set a flag or only clear it, and when. Also record it in `at_start`."""
+        # RANK, the function that gives the number of a process, is no unknown of the flag.
         shape, symbols = infer_shape(start), sorted(symbols_in(start) - {smt.RANK})
         # A flag is encoded by one function, which rules out a set whose entries have further contents.
         _require(len(symbols) == 1 and join_shapes(shape, infer_shape(after)) == shape)
@@ -256,6 +264,12 @@ class _Scan:
                 return _Switch(symbol, when, target, initial)
         raise Unsupported("the loop switches a flag on and off", ORDER_ADVICE)
 
+    def _flag_after_loop(self, start: Value, switch: _Switch) -> Value:
+        """Return the final value of the unknown flag `start`: it has its target if some iteration has switched it."""
+        is_switched = smt.exists(self.entry.bound, smt.and_(self.entry.test, switch.when))
+        final = {switch.symbol: smt.ite(is_switched, switch.target, switch.initial)}
+        return sym.map_terms(start, partial(smt.expand, definitions=final))
+
     def _has_no_unknowns(self, term: Term) -> bool:
         """Return whether the term is free of the unknowns that `_arbitrary_start` introduced."""
         return not any(symbol.name.startswith(self.prefix) for symbol in term.symbols)
@@ -270,7 +284,7 @@ class _Scan:
 
         `first` is the list before the loop. One iteration turns the unknown list `start` into `after`.
         """
-        (old_items,), entry = start.branches, self.entry
+        (old_items,) = start.branches
         # `keep_test` says which of the old items the iteration keeps, and `added` has the branches that it appends.
         # OPAQUE_ITEM stands for old items that the body cannot read.
         keep_test, added = diff_sequence(start, after)
@@ -288,14 +302,22 @@ class _Scan:
             # Later iterations have read the new items as they read the old ones.
             shape = infer_shape(old_items.item)
             _require(all(join_shapes(shape, infer_shape(b.item)) == shape for b in added))
-        # If each iteration appends at most one item, the new items have the order of the queue.
+        return self._append_for_each_entry(first, added)
+
+    def _append_for_each_entry(self, first: Value, added: list[Branch]) -> SymCollection:
+        """Return the list `first`, followed by what one iteration has `added`, for each entry of the queue.
+
+        For `if p.is_urgent: out.append(p.id)`, the result is `out + [p.id for p in queue if p.is_urgent]`.
+        """
+        entry = self.entry
+        # If each iteration appends at most one item, the branches merge into one that has the order of the queue.
         one_shape = len({infer_shape(b.item) for b in added}) == 1
         in_order = one_shape and not any(b.bound for b in added) and is_valid(smt.not_(sym.has_several(added)))
         if in_order:
             test = smt.or_(*(b.test for b in added))
             test = smt.TRUE if is_valid(test) else test
             added = [Branch((), test, sym.merge_cases([(b.test, b.item) for b in added]), entry.ahead)]
-        appended = []  # what one iteration adds, for each entry of the queue
+        appended = []
         for b in added:
             test, item = smt.and_(entry.test, self._in_iteration(b.test)), sym.map_terms(b.item, self._in_iteration)
             appended.append(Branch(entry.bound + b.bound, test, item, b.ahead if in_order else None))
@@ -309,6 +331,7 @@ class _Scan:
         """
         # The test of the unknown list is an application of a predicate, `data`, to the position of an item.
         entry, is_in_list = self.entry, unknown.test.data
+        # Define the functions of the unknown item so that it equals the item of `branch`, and is in the list.
         with self.evaluator.assuming(branch.test):
             shape, position = infer_shape(unknown.item), is_in_list.axes
             cells = list(to_cells(shape, branch.item, f"{name}.item", self.evaluator.require, position))

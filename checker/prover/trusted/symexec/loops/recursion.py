@@ -83,11 +83,12 @@ MAX_ROUNDS = 8
 def find_result_fields(site: CallSite, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, Symbol] | None:
     """Find the fields of the state in which the move stores the results of the call, for iterations after the step.
 
-    Returns the function of the state for each ARGUMENT function. Returns None unless each result is stored unchanged,
-    in exactly one field of its own, and is used nowhere else. `after` defines the functions of the state after the
-    move.
+    Returns the function of the state for each ARGUMENT function: in the example of the module, `state.acknowledged`.
+    Returns None unless each result is stored unchanged, in exactly one field of its own, and is used nowhere else.
+    `after` defines the functions of the state after the move.
     """
     fields: dict[Symbol, Symbol] = {}
+    # The keys of the two dicts pair up: the function for a changing argument, and that for its value in the result.
     for argument, result in zip(site.recursion.define_arguments(site.args), site.unchanged, strict=True):
         readers = [symbol for symbol, value in after.items() if result in value.symbols]
         if len(readers) != 1:
@@ -146,13 +147,17 @@ class RecursiveCalls(Extension):
         self._plain_calls = 0  # the calls of recursive functions that are no generators
 
     def on_call(self, proceed: Proceed[Value], function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """Evaluate `function(*args, **keywords)`. Raises Unsupported."""
+        """Evaluate `function(*args, **keywords)`. Raises Unsupported.
+
+        A function that mentions its own name is first tried as an ordinary call, since the name may be that of an
+        attribute, or in a branch that is not reached. If it does call itself, `_call_inner` aborts that attempt.
+        """
         mentions_itself = isinstance(function, FunctionType) and function.__name__ in function.__code__.co_names
         if not mentions_itself:
             return proceed(function, args, keywords)
         if function in self._active:
             return self._call_inner(function, args, keywords)
-        # Try an ordinary call first: the name may be that of an attribute, or in a branch that is not reached.
+        # Note what is needed to check and undo the attempt.
         heap = self.evaluator.heap  # it numbers the mutable objects, and logs their changes
         first_write, first_site, first_obligation = len(heap.writes), heap.count, len(self.evaluator.obligations)
         chosen_heads = dict(self.evaluator.choices.made) if self.evaluator.choices else {}
@@ -200,20 +205,13 @@ class RecursiveCalls(Extension):
             return Flow(smt.FALSE, [])
 
     def _hoist_iterable(self, loop: ast.For) -> ast.For:
-        """Evaluate `for x in f(M)` before the loop if the body assigns to M: the call has got its value already."""
+        """Rewrite `for x in f(M): M = ...` as `items = f(M); for x in items: M = ...`; leave other loops as they are.
+
+        The first form would be refused, as a loop that changes what it iterates over. But `f` has got M already.
+        """
         scope, call = self.evaluator.scope, loop.iter
         assigned = set(assigned_names([loop]))
-        # That is safe only if the function cannot see the assignment: by a closure, or through a mutable object.
-        simple = (ast.Name, ast.Constant)
-        if not isinstance(call, ast.Call) or call.keywords or not all(type(x) in simple for x in call.args):
-            return loop
-        read_later = {*scope.captured, *mentioned_names(call.func)}
-        if assigned.isdisjoint(mentioned_names(*call.args)) or assigned & read_later:
-            return loop
-        owner = call.func.value if isinstance(call.func, ast.Attribute) else call.func
-        if not isinstance(owner, ast.Name) or any(
-            mutable_depth(self.evaluator.evaluate(x)) for x in (owner, *call.args)
-        ):
+        if not self._should_hoist(call, assigned):
             return loop
         # Keep the items in a hidden variable, and let a copy of the loop go through that.
         loop, name = copy(loop), f"<items {self.evaluator.translation.next_serial('recursion')}>"
@@ -222,12 +220,27 @@ class RecursiveCalls(Extension):
         loop.iter = ast.copy_location(ast.Name(name, ast.Load()), call)
         return loop
 
+    def _should_hoist(self, call: ast.expr, assigned: set[str]) -> bool:
+        """Return whether this is a call with an argument that the loop assigns, and the function cannot see that."""
+        simple = (ast.Name, ast.Constant)
+        if not isinstance(call, ast.Call) or call.keywords or not all(type(x) in simple for x in call.args):
+            return False
+        # A generator could see the assignment through a closure, which has `captured` the variable.
+        read_later = {*self.evaluator.scope.captured, *mentioned_names(call.func)}
+        if assigned.isdisjoint(mentioned_names(*call.args)) or assigned & read_later:
+            return False
+        # It could also see changes in an argument, or in the owner of the method. So these may hold no mutable object.
+        owner = call.func.value if isinstance(call.func, ast.Attribute) else call.func
+        return isinstance(owner, ast.Name) and not any(
+            mutable_depth(self.evaluator.evaluate(x)) for x in (owner, *call.args)
+        )
+
     def _arbitrary_result(self, recursion: Recursion, args: list[Value]) -> Value:
         """Return unknown values that stand for the result of a recursive call, which is not executed."""
         if recursion.is_generator:
             return make_iterator(self.evaluator, SymCollection(tuple, (recursion.arbitrary_results(args),)))
         self._plain_calls += 1
-        if self.evaluator.depth or self._plain_calls > 1:
+        if self.evaluator.depth or self._plain_calls > 1:  # `depth` is nonzero within a loop
             raise Unsupported("a recursive function is called in a loop, or in two places", "call it once")
         return recursion.arbitrary_results(args).item
 
@@ -291,12 +304,17 @@ class RecursiveCalls(Extension):
         return parts
 
     def _build_iteration_handler(self, site: CallSite, move: Move, shape: shapes.Shape) -> tuple[Handler, Evaluator]:
-        """Build the handler with one move per iteration, with the function's arguments replaced by state fields."""
+        """Build the handler with one move per iteration, with the function's arguments replaced by state fields.
+
+        `shape` is that of the state. `fields` says where each argument is kept, and `readable` has the other functions
+        of the state that an iteration may read. Raises Unsupported.
+        """
         recursion, inner = site.recursion, self._inner[site.recursion]
         # The state after the move. Side conditions are dropped here; `translate_protocol` collects them later.
         after = {x.symbol: x.value for x in to_cells(shape, move.state, STATE, lambda *_: None)}
         if (fields := find_result_fields(site, move, after)) is not None:
-            # The function has read the state before the move, so later iterations may read only what that keeps.
+            # Python has run the function on the state before the move. So iterations after the move may read only the
+            # functions that it leaves unchanged.
             name, readable = RECURSION_AFTER, {s for s, value in after.items() if value is s(*s.axes)}
         else:
             fields = find_argument_fields(site, move, _head_constraints(self.evaluator), set(after))
@@ -306,6 +324,7 @@ class RecursiveCalls(Extension):
         in_state = partial(_restate_in_state, fields=fields, readable=readable, of_caller=of_caller)
 
         handler = Handler(name, None, inner.location)
+        # An iteration becomes a move that stores its new arguments in their fields, and keeps the rest of the state.
         for iteration in recursion.iterations:
             arguments, signals = (sym.map_terms(part, in_state) for part in (iteration.arguments, iteration.signals))
             changes = {fields[symbol]: value for symbol, value in recursion.define_arguments(arguments).items()}

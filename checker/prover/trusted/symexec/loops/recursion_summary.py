@@ -128,7 +128,10 @@ class Recursion:
         return {x.symbol: x.value for x in cells}
 
     def arbitrary_results(self, args: list[Value]) -> Branch:
-        """Return unknown results for a call. Its signals are placeholders, by which `CallSite` finds the call again."""
+        """Return unknown results for a call with these arguments, as a comprehension over the alternatives.
+
+        For the example of the module, its item is `(RESULT(0), (placeholder for position if has_signal(0, position)))`.
+        """
         assert self.form is not None
         alternative = smt.fresh(INT) if self.is_generator else smt.ZERO
         position = smt.fresh(INT)
@@ -172,7 +175,8 @@ class CallSite:
 
     The call has the changing arguments `args`, and is made if `called` holds; the step uses its result `alternative`.
     The attributes `bound`, `guard` and `packets` describe the step without it. Raises Unsupported unless the step
-    transmits all signals of one result, and its conditions read no result.
+    transmits all signals of one result, and its conditions read no result. The arguments of the constructor describe
+    the whole step: for any values of the variables `bound` that satisfy `guard`, it transmits `packets`.
     """
 
     def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
@@ -199,7 +203,8 @@ class CallSite:
         """Defines the results as they are after no iteration."""
 
     def without_call(self, value: Value) -> Value:
-        """Return the value for the case that the call performs no iteration."""
+        """Return the value for the case that the call performs no iteration: each result is then its argument."""
+        # The first argument of a RESULT function says which alternative is read.
         reads = (read for term in sym.terms_of(value) for read in smt.find_applications(term, self.unchanged))
         alternatives = {alternative for alternative, *_ in (read.args for read in reads)}
         if not alternatives <= {self.alternative}:
@@ -273,9 +278,10 @@ def extract_iteration(recursion: Recursion, result: Branch) -> Iteration:
     values, signals = sym.tuple_of(*(by_argument[i] for i in recursion.carried)), by_argument[None]
     if not sym.is_a(signals, form.signals_kind):
         raise error
-    if join_shapes(shape, infer_shape(values, PROCESS_CONSTANTS)) != shape:
+    if join_shapes(shape, infer_shape(values, PROCESS_CONSTANTS)) != shape:  # they must fit the arguments' shape
         raise error
-    if has_call(signals):  # the values must be those of the inner call, wherever it is made
+    if has_call(signals):
+        # Where the inner call is made, the values must be exactly its results. Then take it out.
         site = CallSite(bound, test, signals)
         expected = sym.merge(site.called, recursion.result_values(site.alternative), site.without_call(values))
         if not are_equal(values, expected):

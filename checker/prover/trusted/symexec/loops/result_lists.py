@@ -61,8 +61,10 @@ OPAQUE_ITEM = sym.Opaque("a result of an earlier iteration")
 def diff_sequence(before: SymCollection, after: Value) -> tuple[smt.Term, list[Branch]]:
     """Compare a one-branch sequence with its later value; return the test of the kept items, and the appended ones.
 
-    After `xs.append(y)`, for example, the test is that of `before`, and there is one appended branch, for y. Raises
-    Unsupported if the sequence has changed in another way.
+        xs.append(y)                    the test of `before`, and one branch for y
+        xs = [x for x in xs if ok(x)]   the test of `before` and ok(x), and no branch
+
+    Raises Unsupported if the sequence has changed in another way.
     """
     (old,) = before.branches
     keep_tests, added = list[smt.Term](), list[Branch]()
@@ -76,6 +78,7 @@ def diff_sequence(before: SymCollection, after: Value) -> tuple[smt.Term, list[B
         # The branch has the order of the old items, so it must consist of those, unchanged and with none before them.
         old_variables = dict(zip(branch.bound, old.bound, strict=True))
         test, item = sym.substitute(sym.tuple_of(branch.test, branch.item), old_variables).items
+        # `are_confusable` below tells apart values that are equal but differ in type, such as 1 and True.
         is_preceded = smt.or_(*(smt.exists(old.bound, x) for x in keep_tests), *(b.test for b in added))
         is_same = item is old.item or (OPAQUE_ITEM not in (item, old.item) and is_valid(sym.equal(item, old.item)))
         if not is_same or are_confusable(item, old.item) or not is_valid(smt.not_(smt.and_(is_preceded, test))):
@@ -125,6 +128,7 @@ class ResultLists:
                 return term
             if number := smt.as_process(term):  # it must stay recognisable as the number of a process
                 return smt.plus(smt.RANK(hide(number.process)), number.offset)
+            # The arguments are the position, and the variables that `added` itself binds.
             args = (repeated.bound[0], *(x for x in term.free if x not in free))
             symbol = Symbol(f"{RESULT_PREFIX}item {len(self._definitions)}", tuple(x.sort for x in args), term.sort)
             self._definitions[symbol] = smt.substitute(term, dict(zip(args, symbol.axes, strict=True)))
@@ -139,27 +143,32 @@ class ResultLists:
         Returns, for each path, what one iteration along it adds. Raises Unsupported if that is not well defined.
         """
         # Each path was appended twice, so that a reordering shows; the second ones are numbered from `paths` on.
-        found, order = [list[Branch]() for _ in range(2 * paths)], []
+        found = [list[Branch]() for _ in range(2 * paths)]
+        order = []  # the path of each branch, as they follow each other; the order of signals is not checked
         for branch in sym.branches(results):
-            parts = smt.conjuncts(branch.test)
-            # A marker is a conjunct that applies a function (`data`) whose name is RESULT_PREFIX and the number of its
-            # path.
-            markers = (x for x in parts if x.op == "apply" and x.data.name.removeprefix(RESULT_PREFIX).isdigit())
-            marker = next(markers, None)
-            rest = sym.tuple_of(smt.and_(*(x for x in parts if x is not marker)), branch.item)
-            # An item may read the hidden functions only at its own position, the argument of its marker.
-            hidden = [symbol for symbol in symbols_in(rest) if symbol.name.startswith((RESULT_PREFIX, VARIABLE_PREFIX))]
-            for read in (read for term in sym.terms_of(rest) for read in smt.find_applications(term, hidden)):
-                if not marker or read.data not in self._definitions or read.args[:1] != marker.args:
-                    what = "what the step transmits or delivers depends on several iterations of the loop"
-                    raise Unsupported(what, RESULT_ADVICE)
-            # `order` lists the paths in the order of their items. The order of signals is not checked.
+            conjuncts = smt.conjuncts(branch.test)
+            marker = next(filter(_is_marker, conjuncts), None)
+            test_and_item = sym.tuple_of(smt.and_(*(x for x in conjuncts if x is not marker)), branch.item)
+            self._require_one_iteration(test_and_item, marker)
             path = int(marker.data.name.removeprefix(RESULT_PREFIX)) if marker else _BEFORE_LOOP
             if not sym.is_a(branch.item, Signal):
                 order.append(path if branch.ahead or not marker else _ORDER_LOST)
-            if marker:
-                test, item = sym.map_terms(rest, partial(smt.expand, definitions=self._definitions)).items
+            if marker:  # put the hidden terms back, and drop the position, which is the argument of the marker
+                test, item = sym.map_terms(test_and_item, partial(smt.expand, definitions=self._definitions)).items
                 found[path].append(Branch(tuple(x for x in branch.bound if x not in marker.args), test, item))
         if order != sorted(order) or _ORDER_LOST in order:
             raise Unsupported("the results of the loop are put into another order", RESULT_ADVICE)
         return [SymCollection(tuple, tuple(branches)) for branches in found[:paths]]
+
+    def _require_one_iteration(self, result: Value, marker: Term | None) -> None:
+        """Raise Unsupported unless all that a result reads of the loop is hidden terms at its marker's position."""
+        of_loop = [symbol for symbol in symbols_in(result) if symbol.name.startswith((RESULT_PREFIX, VARIABLE_PREFIX))]
+        for read in (read for term in sym.terms_of(result) for read in smt.find_applications(term, of_loop)):
+            if not marker or read.data not in self._definitions or read.args[:1] != marker.args:
+                what = "what the step transmits or delivers depends on several iterations of the loop"
+                raise Unsupported(what, RESULT_ADVICE)
+
+
+def _is_marker(term: Term) -> bool:
+    """Return whether the term applies a function (`data`) whose name is RESULT_PREFIX and the number of a path."""
+    return term.op == "apply" and term.data.name.removeprefix(RESULT_PREFIX).isdigit()

@@ -46,7 +46,17 @@ _EMPTY_CLASS = {
 
 
 def execute_try(evaluator: Evaluator, node: ast.Try) -> Flow:
-    """Execute the first statement of the body or a handler, and then the rest of the body in the same way."""
+    """Execute a `try`, by taking its first statement out. The rest remains in a `try`, which is treated likewise.
+
+        try:                          if <first raises E>:
+            first                         handler
+            rest                      else:
+        except E:                         first
+            handler                       try: rest
+                                          except E: handler
+
+    The `else` block of the `try` runs once no statement is left.
+    """
 
     def guarded(body: Sequence[ast.stmt]) -> list[ast.stmt]:
         """Return `body` inside a `try` with the same handlers; for an empty body, the `else` block."""
@@ -89,7 +99,7 @@ def find_raised(evaluator: Evaluator, statement: ast.stmt, handlers: list[ast.Ex
             test = smt.TRUE if is_valid(smt.implies(entry_path, test)) else test
             found.append(Raised(test, _handler_body(handler), len(evaluator.obligations)))
 
-    # An unsupported construct is reported by the second execution, unless an error always comes before it.
+    # An unsupported construct is reported by the real execution, unless an error always comes before it.
     with suppress(Unsupported), evaluator.catching(catch), evaluator.at_node(statement), evaluator.in_statement():
         if isinstance(statement, ast.If):
             evaluate_condition(evaluator, statement.test)
@@ -99,7 +109,17 @@ def find_raised(evaluator: Evaluator, statement: ast.stmt, handlers: list[ast.Ex
             execute_basic(evaluator, statement)
     scope.variables = before
     del evaluator.heap.writes[first_write:]
-    # The second execution records the later obligations again, for the case that no error has come before.
+    _adjust_obligations(evaluator, found)
+    return found
+
+
+def _adjust_obligations(evaluator: Evaluator, found: list[Raised]) -> None:
+    """Keep the obligations of a trial up to its last caught error, each for the runs that get as far as its code.
+
+    In `x = a[i] + b[k]` under `except KeyError`, Python evaluates `a[i]` even if `b[k]` then fails. The real execution
+    covers only the runs without the error, so the obligation "i is an index" must be kept from the trial.
+    """
+    # The real execution records the later obligations again, for the case that no error has come before.
     del evaluator.obligations[found[-1].first_obligation if found else len(evaluator.obligations) :]
     # Python does not reach the code after a caught error, so its obligations need to hold only without that error.
     for one in found:
@@ -107,7 +127,6 @@ def find_raised(evaluator: Evaluator, statement: ast.stmt, handlers: list[ast.Ex
         evaluator.obligations[one.first_obligation :] = [
             o._replace(formula=smt.or_(one.test, o.formula)) for o in later
         ]
-    return found
 
 
 def _offer_error(evaluator: Evaluator, name: ast.expr, args: list[ast.expr]) -> None:

@@ -54,7 +54,7 @@ _KNOWN_COMPARISONS = {
 
 
 class _NoSelfSends(Extension):
-    """Assumes that packets come from other processes, and that none is to be relayed."""
+    """Decides the tests in `_KNOWN_COMPARISONS`, and obliges the proof to show that FROM is not ME where code asks."""
 
     def __init__(self, path: ExecutionPath | None = None) -> None:
         self._path = path
@@ -79,7 +79,14 @@ class _NoSelfSends(Extension):
 
 
 class _FirstIteration(Extension):
-    """Executes a `receive` that buffers its packet and then loops; the first iteration is part of the same step."""
+    """Executes a `receive` that buffers its packet and then loops; the first iteration is part of the same step.
+
+        pending.append(packet)
+        while ready := [p for p in pending if is_deliverable(p)]:
+            deliver(ready[0])
+
+    In the first iteration, `ready[0]` is translated as `packet`, with the obligation that no other packet is ready.
+    """
 
     def __init__(self, path: ExecutionPath) -> None:
         self._path = path
@@ -88,7 +95,10 @@ class _FirstIteration(Extension):
         """The packet that `receive` has got."""
 
     def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
-        """Execute one statement. `while test: body` runs as `if test: body`, followed by the loop itself."""
+        """Execute one statement. `while test: body` runs as `if test: body`, followed by the loop itself.
+
+        That is done only for a loop that is certainly reached on this path (`forks_here`), and has no `else` or jump.
+        """
         if isinstance(node, ast.While) and self._path.forks_here() and not node.orelse and not has_jump(node.body):
             self._in_first_iteration = True
             flow = self.evaluator.execute_if(evaluate_condition(self.evaluator, node.test), node.body, [])
@@ -112,7 +122,10 @@ class _FirstIteration(Extension):
         return True
 
     def on_head(self, proceed: Proceed[Value], items: Value, alone: bool = False) -> Value:
-        """Evaluate `items[0]`. In the first iteration, a choice among packets gives the new packet."""
+        """Evaluate `items[0]`. In the first iteration, a choice among packets gives the new packet.
+
+        With `alone`, the item must be the only one, so there is no choice.
+        """
         return self._packet if not alone and self._chooses_new_packet(items) else proceed(items, alone)
 
     def on_best_item(self, proceed: Proceed[Value], op: str, items: Value, key: Value) -> Value:

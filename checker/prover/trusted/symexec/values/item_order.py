@@ -70,6 +70,7 @@ def last_item(branch: Branch) -> Value:
     """Return the item of a branch at the greatest values of its variables; an arbitrary item if it is empty.
 
     The variables are fixed from left to right, each to its greatest value for which the later ones can pass the test.
+    For `(k, t) for k, t if seen(k, t)`, that gives the greatest k that has any t, and then the greatest t for this k.
     """
     # First eliminate the variables that an equation in the test determines, as `k == sender` does.
     solution, test = smt.solve(branch.bound, branch.test)
@@ -77,6 +78,7 @@ def last_item(branch: Branch) -> Value:
     for i, x in enumerate(unsolved):
         number = smt.fresh(smt.INT)
         top = smt.greatest(number, smt.exists(unsolved[i:], smt.and_(test, smt.eq(number, as_integer(x)))))
+        # `top` is an integer. Convert it back to the sort of the variable.
         value = {x: smt.process_of(top) if x.sort == smt.PROCESS else sym.to_bool(top) if x.sort == smt.BOOL else top}
         test, item = smt.substitute(test, value), sym.substitute(item, value)
     return item
@@ -124,6 +126,20 @@ class HeadChoice(NamedTuple):
     """The part of the queue from which the item is taken. Its items are the tuples of its bound variables."""
 
 
+def _choose_head(bound: tuple[Term, ...], test: Term, chosen: Term, ahead: Callable[..., Term] | None) -> HeadChoice:
+    """Return a new choice among the values of `bound` that pass the `test`. The chosen values satisfy `chosen`.
+
+    For a queue, the formula is: for all xs that pass the test, `chosen(names)` holds, `names` is xs or is ahead of it,
+    and xs is not ahead of `names`.
+    """
+    names, is_head, _, _ = Branch(bound, chosen, None).freshen()  # fresh variables, and `chosen` in terms of them
+    if ahead:
+        is_ahead = smt.or_(smt.all_equal(names, bound), ahead(*names, *bound))
+        is_head = smt.and_(is_head, is_ahead, smt.not_(ahead(*bound, *names)))
+    keys = Branch(bound, test, sym.tuple_of(*bound), ahead)
+    return HeadChoice(names, smt.forall(bound, smt.implies(test, is_head)), keys)
+
+
 class HeadChoices:
     """The `HeadChoice`s of one call of a method, so that `queue[0]` and `queue[1:]` agree on the first item.
 
@@ -148,22 +164,17 @@ class HeadChoices:
             return ()
         # A condition that mentions no variable of the branch does not affect which item is first.
         test = smt.and_(*(part for part in smt.conjuncts(test) if not part.free.keys().isdisjoint(bound)))
-        # A symbol whose name begins with "loop" stands for a variable that a loop changes.
         chosen = smt.and_(test, is_least)
+        # One choice serves the whole call, so the collection may not vary within it: it may read only the inputs, and
+        # no symbol whose name begins with "loop", which stands for a variable that a loop changes.
         if chosen.free.keys() - {*bound, *self._inputs} or any(s.name.startswith("loop") for s in chosen.symbols):
             raise Unsupported("a loop takes the first item of a collection that varies", "take it before the loop")
         # The same queue must get the same choice, whatever its variables are called.
         canonical = {x: smt.variable(f"key{i} of {len(bound)}", x.sort) for i, x in enumerate(bound)}
         key = ahead, smt.substitute(chosen, canonical)
         if key not in self.made:
-            # The head passes the test. In a queue it is also ahead of every other item, and none is ahead of it.
-            names, is_head, _, _ = Branch(bound, chosen, None).freshen()
-            if ahead:
-                is_ahead = smt.or_(smt.all_equal(names, bound), ahead(*names, *bound))
-                is_head = smt.and_(is_head, is_ahead, smt.not_(ahead(*bound, *names)))
-            keys = Branch(bound, test, sym.tuple_of(*bound), ahead)
-            self.made[key] = HeadChoice(names, smt.forall(bound, smt.implies(test, is_head)), keys)
-            self._inputs.update(names)
+            self.made[key] = _choose_head(bound, test, chosen, ahead)
+            self._inputs.update(self.made[key].names)
         return self.made[key].names
 
     def least(self, branch: Branch, comes_before: Callable[[Value, Value], Term]) -> tuple[Term, Value]:
