@@ -126,7 +126,9 @@ class HeadChoice(NamedTuple):
     """The part of the queue from which the item is taken. Its items are the tuples of its bound variables."""
 
 
-def _choose_head(bound: tuple[Term, ...], test: Term, chosen: Term, ahead: Callable[..., Term] | None) -> HeadChoice:
+def _choose_head(
+    bound: tuple[Term, ...], test: Term, chosen: Term, ahead: smt.Symbol | Callable[..., Term] | None
+) -> HeadChoice:
     """Return a new choice among the values of `bound` that pass the `test`. The chosen values satisfy `chosen`.
 
     For a queue, the formula is: for all xs that pass the test, `chosen(names)` holds, `names` is xs or is ahead of it,
