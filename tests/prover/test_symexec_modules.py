@@ -12,6 +12,7 @@ from precede.checker.prover.trusted.symexec.errors import Unsupported, Unsupport
 from precede.checker.prover.trusted.symexec.extension import Extension
 from precede.checker.prover.trusted.symexec.interpreter import Interpreter
 from precede.checker.prover.trusted.symexec.operations.dicts import dict_item
+from precede.checker.prover.trusted.symexec.rewriting.while_rewriting import _hoist_return
 from precede.checker.prover.trusted.symexec.state import State
 
 X, Y = (smt.variable(name, smt.INT) for name in "xy")
@@ -69,3 +70,13 @@ def test_a_refused_while_loop_has_its_own_error_class():
         with pytest.raises(Unsupported) as raised:
             Interpreter().call(function, [X], {})
         assert type(raised.value) is error_class
+
+
+@pytest.mark.parametrize(("body", "is_moved"), [
+    ("try: return d[k]\n except KeyError: k += 1", False),
+    ("with suppress(KeyError): return d[k]\n k += 1", False),
+    ("try: k = d[k]\n except KeyError: return d[0]", True),
+])  # fmt: skip
+def test_a_return_does_not_leave_the_statement_that_catches_its_error(body, is_moved):
+    loop = ast.parse(f"while True:\n {body}").body[0]
+    assert isinstance(_hoist_return(loop)[-1], ast.Return) == is_moved

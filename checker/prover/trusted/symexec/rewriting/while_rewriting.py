@@ -70,8 +70,8 @@ def _hoist_return(loop: ast.While) -> list[ast.stmt]:
             ...                          ...
                                      return result
 
-    No code runs between the `break` and the new `return`, so the result is the same. Any other loop is returned as it
-    is.
+    No code runs between the `break` and the new `return`, so the result is the same. A `return` in the body of `try`
+    or `with` stays there, since that statement may catch an error of its value. Any other loop is returned as it is.
     """
     exits: list[ast.stmt] = []
 
@@ -82,14 +82,21 @@ def _hoist_return(loop: ast.While) -> list[ast.stmt]:
                 exits.append(node)
                 block[i] = ast.copy_location(ast.Break(), node)
             for owner, name in inner_blocks(node):
-                visit(getattr(owner, name))
+                is_protected = isinstance(owner, ast.Try | ast.With) and name == "body"
+                if not is_protected or not any(map(_is_computed_return, walk_scope(getattr(owner, name)))):
+                    visit(getattr(owner, name))
 
     visit((rewritten := deepcopy(loop)).body)
-    # `visit` misses the exits within a `match`, and a `return` in the body of an inner loop.
+    # `visit` misses the exits within a `match`, a protected `return`, and one in the body of an inner loop.
     is_plain = not any(isinstance(n, ast.Match | ast.Return) for n in walk_scope(rewritten.body))
     if is_plain and _same_syntax(loop.test, _true_constant(loop)) and [type(node) for node in exits] == [ast.Return]:
         return [rewritten, *exits]
     return [loop]
+
+
+def _is_computed_return(node: ast.AST) -> bool:
+    """Return whether this is a `return` of more than a variable or a constant, so that its value may raise."""
+    return isinstance(node, ast.Return) and not isinstance(node.value, ast.Name | ast.Constant | None)
 
 
 def _remove_eagerly(body: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
