@@ -55,8 +55,18 @@ ORDERED = "@dataclass(order=True)\nclass A: x: int\n"
 ATTRS = "import attrs, copy, functools\n@attrs.define(order=True)\nclass A: x: int\n"
 LESS = " def __le__(self, other): return False\n"
 SLOTS = "import copy\n@dataclass(frozen=True)\nclass Slots:\n __slots__ = ('x',)\n x: int\n"
+KEYS = (
+    "from collections import defaultdict\nclass K:\n def __init__(self): self.d, self.L = defaultdict(int), [0]\n"
+    " def __getitem__(self, k): return self.d[k]\n"
+)
 EFFECT = "which Python calls implicitly"
 REFUSED = [
+    ("class C:\n def __init__(self): self.s = set()\n @property\n def seen(self): return self.s",
+     "c = C(); c.seen |= {i}", "the attribute seen"),
+    (f"{KEYS} def __iter__(self): return (x + 1 for x in self.L if x < 2)", "k = K(); k.L += k", "an iterator reads"),
+    (f"{KEYS} def __iter__(self): return (x + 1 for x in self.L if x < 2)", "k = K(); k.L.extend(k)", "iterator reads"),
+    ("import enum, functools\nA, B = enum.IntEnum('A', 'X'), enum.IntEnum('B', 'Y')\n"
+     "@functools.cache\ndef name(x): return x.name", "return name(A.X), name(B.Y)", "may confuse a member"),
     (f"{BOX} def __repr__(self): {GROWS} ''", "str([C()])", EFFECT),
     (f"{BOX} def __getitem__(self, k): {GROWS} k", "C()[0]", EFFECT),
     (f"{BOX} def __add__(self, k): {GROWS} k", "C() + 1", EFFECT),
@@ -202,6 +212,15 @@ def test_a_handler_of_a_parent_logger_is_refused(monkeypatch):
 ])  # fmt: skip
 def test_implicit_code_without_effects_is_translated(definitions, body):
     assert compare_function(function_source(body, definitions), Random(0), inputs=3) == {"equal": 3}
+
+
+@pytest.mark.parametrize("body", [
+    "k = K(); k.d[t] = 1; return any(k[x + 1] > 5 for x in k)",
+    "d = K().d; d[t] = 1; return max(d, key=lambda x: (d[x + 1], x))",
+])  # fmt: skip
+def test_a_key_that_is_added_between_two_items_of_its_dict_is_an_obligation(body):
+    source = function_source(body, f"{KEYS} def __iter__(self): return iter(self.d)")
+    assert compare_function(source, Random(0), inputs=3) == {"error predicted": 3}
 
 
 def test_an_error_in_a_formatter_is_an_obligation():

@@ -36,7 +36,7 @@ from .introspection.names import Definition
 from .values import SymCollection, Value
 from .values.heap import CHANGE_ADVICE, Heap, Sharing, Site, Variables, find_ancestors
 from .values.item_order import HeadChoices
-from .values.scopes import OneShotIterator, Scope, Slice, StarArgument
+from .values.scopes import OneShotIterator, Scope, Slice, StarArgument, find_lazy_reads
 
 MAX_NODES = 200_000
 """The maximum number of expressions and statements that are executed for one method of a model."""
@@ -164,9 +164,11 @@ class State:
     @contextmanager
     def iterating(self, iterable: Value) -> Iterator[None]:
         """Execute the body of a loop. If it goes through a defaultdict or a view of one, reading must add no key."""
-        before, is_lazy = self.iterated_dicts, isinstance(iterable, OneShotIterator)
+        before = self.iterated_dicts
         # The sites of the objects that the loop may read while it takes its items.
-        sites = iterable.reads if is_lazy else find_ancestors(iterable)
+        sites = find_lazy_reads(iterable) | find_ancestors(
+            iterable.value if isinstance(iterable, sym.Maybe) else iterable
+        )
         self.iterated_dicts = before | {x: self.all_keys[x] for x in sites & self.all_keys.keys()}
         try:
             yield

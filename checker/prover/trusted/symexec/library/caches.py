@@ -32,6 +32,7 @@ from ..values.constants import to_symbolic
 from ..values.heap import as_constant
 from ..values.preconditions import are_confusable, has_generated_hash, mutable_depth, require_hashable
 from ..values.scopes import OneShotIterator
+from ..values.strings import EnumWord, SymString
 
 
 def call_cached(evaluator: Evaluator, function: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
@@ -62,10 +63,19 @@ def _record_key(translation: Translation, function: Any, arguments: SymTuple) ->
     One call is kept for each combination of types: `f(1)` replaces `f(2)`, but `f(True)` is kept beside it.
     """
     key = tuple_of(*(_fields_of(x) if isinstance(x, Model) else x for x in arguments.items))
+    if any(map(_may_equal_its_value, components(key))):
+        what = f"the cache of {function.__name__} may confuse a member of an IntEnum or StrEnum with an equal value"
+        raise Unsupported(what, "remove the cache, or derive the class from Enum alone")
     # The type of a part is its Python class (`kind`), or for an SMT term its `sort`.
     signature = tuple(getattr(x, "kind", None) or getattr(x, "sort", None) for x in components(key))
     translation.cache_arguments.setdefault(function, {})[signature] = key
     return key
+
+
+def _may_equal_its_value(value: Value) -> bool:
+    """Return whether this may be a member of an Enum that is also an int or a str, and so equals other values."""
+    words = value.words if isinstance(value, SymString) else (value,)
+    return any(isinstance(word, EnumWord) and isinstance(word.member, int | str) for word in words)
 
 
 def _fields_of(model: Model) -> SymTuple:

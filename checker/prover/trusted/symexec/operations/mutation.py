@@ -27,7 +27,7 @@ from ..evaluator import Evaluator
 from ..introspection.classes import field_names, is_dict_record
 from ..values import SymCollection, SymTuple, Unreadable, Value
 from ..values.heap import find_ancestors
-from ..values.scopes import OneShotIterator
+from ..values.scopes import find_lazy_reads
 from .collection_methods import APPENDING_METHODS, MUTATING_METHODS, call_reading_method, contents_after
 from .dicts import default_value, get_or_default, is_counter, is_defaultdict, with_all_keys
 from .iteration import iterate, map_items
@@ -42,7 +42,8 @@ def call_collection_method(
         value = write_only_contents(evaluator, value)
     if isinstance(value, Unreadable):
         raise value.error
-    if name in MUTATING_METHODS:
+    takes_one_item = name in ("append", "add", "setdefault", "remove", "discard")  # and does not iterate it
+    if name in MUTATING_METHODS and not takes_one_item:
         _require_independent(value, *args)
     if name == "sort" and sym.is_a(value, list) and not args and keywords.keys() <= {"key", "reverse"}:
         set_contents(evaluator, value, evaluator.call(sorted, [value], keywords))
@@ -150,10 +151,10 @@ def insert_default(evaluator: Evaluator, mapping: Value, key: Value) -> None:
 
 
 def _require_independent(target: Value, *operands: Value) -> None:
-    """Raise ReadsTarget if an operand is an iterator that reads the target, or an object that may be the target.
+    """Raise ReadsTarget if iterating an operand runs code that reads the target, or an object that may be it.
 
     The items of an iterator are computed in advance here, whereas Python changes the target after each item.
     """
-    for operand in (x.value if isinstance(x, sym.Maybe) else x for x in operands):
-        if isinstance(operand, OneShotIterator) and not operand.reads.isdisjoint(find_ancestors(target)):
+    for operand in operands:
+        if not find_lazy_reads(operand).isdisjoint(find_ancestors(target)):
             raise ReadsTarget("an iterator reads the collection that it changes", "write a `for` loop, or use a list")

@@ -82,7 +82,15 @@ def find_min_or_max(
         for one, size in (args, args[::-1]):
             if one is smt.ONE and isinstance(size, Term) and size in evaluator.collection_by_size:
                 return simplify_size(evaluator, size, smt.ZERO)
-    items = evaluator.members(args[0]) if len(args) == 1 else sym.tuple_of(*args)
+    if len(args) > 1:
+        return _find_extreme(evaluator, op, sym.tuple_of(*args), default, key)
+    items = evaluator.members(args[0])
+    with evaluator.iterating(args[0]):  # unlike `sorted`, these call the key function while they iterate
+        return _find_extreme(evaluator, op, items, default, key)
+
+
+def _find_extreme(evaluator: Evaluator, op: str, items: Value, default: Value, key: Value) -> Value:
+    """Return the least (min) or the greatest (max) of the items; the `default`, unless MISSING, if there is none."""
     # A known number of items: compare them one by one.
     if isinstance(items, SymTuple) and items.items:
         if len(items.items) == 1:

@@ -26,7 +26,7 @@ from .. import values as sym
 from ..dispatch import change_by_operator
 from ..errors import Unsupported
 from ..evaluator import Evaluator
-from ..introspection.classes import IN_PLACE_OPERATORS, user_method
+from ..introspection.classes import IN_PLACE_OPERATORS, field_names, user_method
 from ..introspection.names import assigned_names
 from ..operations.array_values import WHOLE
 from ..operations.arrays import augment_items
@@ -121,7 +121,7 @@ def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.opera
         return
     owner = evaluator.resolve(owner)
     # Skip that store if the target still holds the same object (has the same origins), since it changes nothing.
-    if in_place and sym.is_mutable(owner) and not user_method(owner.kind, "__getitem__"):
+    if in_place and _is_plain_store(owner, target):
         with suppress(Unsupported):
             now = (
                 evaluator.attribute(owner, target.attr)
@@ -134,6 +134,15 @@ def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.opera
         set_attribute(evaluator, owner, target.attr, new)
     else:
         set_subscript(evaluator, owner, key, new)
+
+
+def _is_plain_store(owner: Value, target: ast.expr) -> bool:
+    """Return whether assigning the target only stores a value: it is no property, and no `__setitem__` runs."""
+    if not sym.is_mutable(owner):
+        return False
+    if isinstance(target, ast.Attribute):
+        return isinstance(owner, sym.SymTuple) and target.attr in field_names(owner.kind)
+    return not user_method(owner.kind, "__getitem__")
 
 
 def _read_item(evaluator: Evaluator, owner: Value, key: Value) -> Value:

@@ -24,9 +24,10 @@ from typing import Any, NamedTuple
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
+from ..introspection.classes import user_method
 from ..introspection.definitions import find_definition
 from ..introspection.names import Definition, assigned_names, mentioned_names
-from .heap import Site
+from .heap import Site, find_sites
 from .representation import Branch, SymCollection, Transient, Value
 
 CAUGHT_ERROR = sym.Opaque("an exception")
@@ -136,6 +137,20 @@ class OneShotIterator(Transient):
     reads: frozenset[Site] = frozenset()
     """The sites of the objects that Python may read while it yields the items, and of their possible aliases."""
     noun = "an iterator"
+
+
+def find_lazy_reads(iterable: Value) -> frozenset[Site]:
+    """Return the sites of the objects that code may read between two items of an iterable, with their possible aliases.
+
+    A user's own `__iter__` may read any part of its object. A built-in collection runs no code, and gives none.
+    """
+    if isinstance(iterable, sym.Maybe):
+        return find_lazy_reads(iterable.value)
+    if isinstance(iterable, OneShotIterator):
+        return iterable.reads
+    if isinstance(iterable, sym.SymTuple) and user_method(iterable.kind, "__iter__"):
+        return frozenset(ancestor for site in find_sites(iterable) for ancestor in site.ancestors)
+    return frozenset()
 
 
 @dataclass(eq=False)
