@@ -29,6 +29,7 @@ EQUIVALENT_SOURCES = {
     "isolated_buffers.py": "05b44423533854cf",
     "jang.py": "9fc821b99be4bd9a",
     "ks.py": "8b3be6f9789a37d4",
+    "ks_arrival.py": "3fa8c07b714c1d5d",
     "ks_complement.py": "2d510a5857a11a79",
     "ks_differences.py": "83e5dd0a24751d38",
     "ks_dynamic.py": "2c3c522ecd495bee",

@@ -5,14 +5,30 @@ counts in PREV the messages that receivers must wait for, and in CONC the rest o
 them as SP and SC. When a send depends on an event beyond the vector clock MCV (the test E1), MCV advances to the
 ordinary vector clock ECV, and CONC moves into PREV.
 
+The steps of the paper's Figure 3 are labelled E for a send and R for a receipt. After the test E1, a send adds CONC to
+PREV (E4) and clears CONC (E5) if the test was true; it then attaches both (E6) and counts its message (E7). A receipt
+waits until the messages that SP counts for this process are delivered (R1), counts the message in the carried matrices
+(R3) and in DELIV (R4), and merges these matrices into CONC (R7) and PREV (R8).
+
 As printed, the theorem holds only if each channel delivers in order, for two reasons:
 
 - Step E7 counts the new message in CONC even when MCV has advanced past it. A later send that depends on it then does
   not wait for it (the run `OWN`). This also makes Lemmas 3 and 4 false, which say what PREV and CONC count.
 - The delivery condition R1 compares only counts, so one message can be counted in place of another (`OVERTAKEN`).
 
-If E1 is true at every send, the algorithm is that of Raynal, Schiper and Toueg (RST). Ids such as GK-2b name our
-readings of ambiguous steps, which a `Variant` selects; FIGURE_3 is the algorithm as printed.
+If E1 is true at every send, the algorithm is that of Raynal, Schiper and Toueg (RST).
+
+Ids such as GK-2b name our readings of ambiguous steps. A `Variant` selects them by their letters; FIGURE_3, the
+algorithm as printed, has "a" throughout. REPAIRED has the first three of these, which make Lemmas 3 and 4 true:
+
+- GK-1d, `own_message="d"` (the first argument): if E1 is true, E7 and R3 count the new message in PREV, not in CONC.
+- GK-5c, `vectors="c"`: copies carry MCV and ECV, and E1 tests MCV, not the last event at which E1 was true.
+- GK-7b, `internal="b"`: an internal event runs E1 to E5 too.
+- GK-2b, `tested="b"`: R1 also waits for all earlier messages of the sender.
+- GK-12b, `precedence="b"`: E1 is true at every send.
+
+The `channel` "fifo", the default, delivers its oldest message that passes R1, which may overtake one that waits.
+"fifo-delivery" delivers only its oldest message, and "unordered" any.
 
 Notation: `S` is an arbitrary state, and a *copy* is a message on its way to one destination. A message is named by its
 send event. proc(x) is the process of event x, and num(x) its position there. to(x, d): x sends to d; index(x, d) is the

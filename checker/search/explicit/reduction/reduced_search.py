@@ -14,6 +14,10 @@ step* is one process's reaction to an event; `space.steps` caches its `next` loc
 (`length`). Compiled code (the *kernel*) expands states from that cache, and lists the steps that are `missing` in it,
 for which the Python model is then called. Each property is a *bit* of a mask; `wanted` has those that are checked.
 `watch` enforces the limits.
+
+With `partial_sends`, a crash may *cut off* some packets of its process's last step, so that they are never sent. A
+`cut` is the mask of those packets, and 0 if there is no such crash. A local state then remembers the packets of its
+last step; `space.settle` returns the same local state without them.
 """
 
 from __future__ import annotations
@@ -66,9 +70,11 @@ NOTHING_REDUCED = Stopped("nothing can be reduced")
 
 def allows_reduction(calls: ModelCalls, bounds: Bounds, properties: Properties) -> bool:
     """Return whether the reduction preserves these properties, and the problem has steps that it may save."""
+    # A model that overrides `joint` has steps that all processes take together.
     if calls.channel_rule == "rendezvous" or type(calls.model).joint is not Model.joint:
         return False
     is_preserved = all(item == "Agreement" or not is_global(item) for item in properties)
+    # A `direct` model transmits one packet to each destination and delivers it on receipt: it has no signals or relays.
     return is_preserved and (any(bounds.faults) or not calls.model.direct)
 
 
@@ -121,12 +127,15 @@ class ReducedSearch(Search):
     """
 
     returns = False  # whether a fair cycle with an undelivered message could not be ruled out
-    watched = -1  # a process whose receipts are never absorbed, or -1
+    # A process whose receipts are never absorbed, or -1. `input_sequences` sets it, to see all inputs of that process.
+    watched = -1
     recorded = NO_EDGES  # which transitions are kept in `edges`
 
     def run(self) -> None:
         """Search until all states are explored, a limit is reached or every property is violated."""
         self.workers = (self.new_buffers(1),)
+        # For each local step: `how` it was used (bits), its `local` state, the received `packet`, and the local state
+        # `after` it. The last array holds the number of entries.
         self.uses = StepUses._make(
             [np.zeros(0, np.uint8), *(np.zeros(0, np.int32) for _ in range(3)), np.zeros(1, np.int64)]
         )
@@ -170,10 +179,14 @@ class ReducedSearch(Search):
     def _search_round(self) -> bool:
         """Search the reduced graph from its initial state; return whether all its states were expanded."""
         counters = np.zeros(1, np.int64), np.zeros(1, np.int64)
+        # FAILURE is the bit of a step in which the model or a property raised an exception. FAILED is that bit as the
+        # tables of steps hold it, in a signed 32-bit number. A step with one of `bits` is never absorbed.
         bits = sum(self.wanted) & ~DEADLOCK | FAILED
         self.rules = ReductionRules(self.max_replies, self.watched, bits, self._agreement, self.recorded, *counters)
         self.uses.how[:] &= UNSTABLE  # of earlier rounds, keep only which receipts must not be absorbed
+        # For each recorded transition: its `source` state, `target` state and local `step`; then the number of entries.
         self.edges = StepEdges._make([*(np.zeros(0, np.int32) for _ in range(3)), np.zeros(1, np.int64)])
+        # Each state is stored with the parent state, the action and the cut that first reached it.
         parent, action, cut = (np.zeros(1, np.int32) for _ in range(3))
         self.stored = ReducedStates(
             self.initial[None].copy(), parent, action, cut, np.zeros(1, np.uint64),
@@ -205,9 +218,12 @@ class ReducedSearch(Search):
         space = self.space
         while len(waiting):
             # The kernel cannot allocate: reserve room for all that it may store, and give it fresh buffers.
+            # One state has at most `most_successors`: the full search's bound, plus the model's alternative reactions
+            # to one more event for each packet. `usual` is that many for every waiting state.
             most_successors = self.max_successors + space.max_packets * space.model.max_alternatives
-            # A crash may cut off any subset of a step's packets. That is rare, so there is room for this in one state
-            # only. The kernel stops at `last_start` states or `last_edge` edges, while that room is still free.
+            # A crash may cut off any subset of a step's k packets, which multiplies the successors by up to 2**k. That
+            # is rare, so this `worst_case` is reserved only once. Beyond `last_start` states or `last_edge` edges,
+            # `usual` is used up, and the kernel begins no further state: so each one that it begins has that room.
             worst_case = most_successors << space.model.max_transmitted if space.system.partial_sends else 0
             usual = len(waiting) * most_successors
             self.stored = reserve_hashed(self.stored, usual + worst_case + 1)
@@ -218,8 +234,11 @@ class ReducedSearch(Search):
             missing = space.new_missing(len(waiting) + SPARE_MISSING_ROWS, most_successors)
             found = FirstViolations(*(np.zeros(length, np.int64) for length in (1, PROPERTY_BITS, PROPERTY_BITS)))
             scratch = Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_))
+            # `Moves` is scratch space for the enabled events of one state: parallel arrays, and their size.
             moves = Moves._make([*np.zeros((len(Moves._fields) - 1, most_successors), np.int64), np.zeros(1, np.int64)])
-            spare_others = usual if space.system.partial_sends else 0  # for the crashes within steps
+            # `missing.others` lists the local states whose internal steps and faults are not computed yet. A cut needs
+            # the crash of the local state after a step, so each successor may add an entry.
+            spare_others = usual if space.system.partial_sends else 0
             missing = missing._replace(others=np.zeros(len(missing.others) + spare_others, np.int32))
             tables = ReducedTables(
                 self.rules, self.stored, self.edges, self.uses, missing, found, scratch, moves, last_start, last_edge,

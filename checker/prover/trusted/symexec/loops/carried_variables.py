@@ -10,8 +10,14 @@ or a tuple, and a `PartPath` names it: ("s", 1) is `s[1]`.
 
 Mutable objects are managed by `evaluator.heap`. A *slot* is a hidden variable with the contents of one, and a *site* is
 its identity, with a serial number in the order of creation. `renew` assigns a value whose objects get new sites.
-`Sharing().widen(values)` analyses aliasing by *places* in the values, such as "state.rows[...]". In its result,
-`shared` has the places whose object may occur twice, and `ancestors` has the sites whose objects may be at each place.
+
+`Sharing().widen(values, given)` analyses aliasing by *places* in the values, such as "state.rows[...]". In its result,
+`ancestors` has the sites whose objects may be at each place, and `shared` has the places whose object may occur twice
+when the formula `given` holds. This file calls it in three ways:
+
+- for `ancestors` alone, to find the objects that lie within the carried values;
+- for `shared` alone (`overlaps=False` leaves `ancestors` empty), to find the aliases before the loop;
+- for both, to check the values after an iteration.
 """
 
 from __future__ import annotations
@@ -69,11 +75,13 @@ class Carried:
         """The numbers of sites and of logged changes of objects before the loop."""
         values = _find_changing_values(evaluator, node, written)
         # An object that lies within a carried value, such as the list `state.buffer`, is carried as a part of that
-        # value, and not by its own slots. `covers` tells whether it may lie there; FALSE skips the test for aliases.
+        # value, and not by its own slots. `covers` tells whether it may lie there, from `ancestors`. Under the
+        # condition FALSE, no two occurrences count as one object.
         contents = Sharing().widen(values, smt.FALSE)
         self.inside = [n for n in evaluator.heap.slots_in(variables) if contents.covers(sites[n])]
         self.values: Variables = {n: x for n, x in values.items() if n not in self.inside}
         self.names = list(dict.fromkeys([*rebound_names(evaluator, node), *self.values]))
+        # `evaluator.path` is the path condition: the formula under which execution reaches the loop.
         self.sharing = Sharing().widen(self.values, evaluator.path, overlaps=False)
         """The aliases within the values before the loop. The unknown values get the same."""
         self.parts = {at: x for name, value in self.values.items() for at, x in split_parts(value, (name,))}
@@ -84,10 +92,13 @@ class Carried:
         for name in dict.fromkeys(str(part_path[0]) for part_path in new):
             value = loop_variables.with_parts(evaluator.resolve(evaluator.scope.variables.get(name)), new, (name,))
             if name in self.names:
+                # `forget_origins` strips the objects of their identities, so `renew` gives them new sites.
                 renew(evaluator, name, forget_origins(value), self.sharing)
             else:
-                # This one is not carried: the loop is assumed only to read it. If it is a slot, each object in its new
-                # value gets the ancestors of the slot's site, so that a change of one counts as a change of the slot.
+                # The loop is assumed only to read this one; `loop_steps` replaces those too. A variable is assigned.
+                # For a slot, the new objects in the value are marked as possible aliases of the slot's object: they get
+                # its ancestors. Changing one then makes the slot unreadable, which counts as a change of the slot.
+                # `find_objects` lists only objects that have a site, so `evaluator.track` first gives them one.
                 site = evaluator.heap.sites.get(name)
                 places = [place for place, _ in find_objects(evaluator.track(value, name=name), name)] if site else []
                 renew(evaluator, name, value, Sharing(dict.fromkeys(places, site.ancestors) if site else {}))
