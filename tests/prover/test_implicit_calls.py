@@ -3,6 +3,7 @@
 The faults of these models begin where no test run reaches, so only the translation can catch them.
 """
 
+import contextlib
 import io
 import logging
 import sys
@@ -345,3 +346,62 @@ def test_a_key_that_was_only_read_is_formatted_too():
 ])  # fmt: skip
 def test_a_statistic_may_be_copied_and_logged(definitions, update, logged):
     translate(update, logged, definitions)
+
+
+KEEPS_A_HISTORY = """
+import copy, dataclasses, logging
+from collections import defaultdict
+from precede.models import Model, Packet, Step
+@dataclasses.dataclass
+class Stats:
+    delivered: int = 0
+@dataclasses.dataclass
+class Link:
+    next: object = None
+class Node:
+    def __init__(self, n):
+        self.clock, self.rows, self.stats, self.history = [0] * n, [[0] * n for _ in range(n)], Stats(), []
+        self.tail = {}
+class M(Model):
+    def start(self, me, n):
+        return Node(n)
+    def send(self, s, message):
+        return Step(s, [Packet(message.sender, d, message, list(s.clock)) for d in message.dests])
+    def receive(self, s, packet):
+        s.rows[packet.sender - 1] = list(packet.control)
+{}
+        logging.debug("%s", s.history)
+        return Step(s, delivered=[packet.message])
+"""
+
+
+def keeps_history(update, tail="None"):
+    return load(KEEPS_A_HISTORY.format(tail, textwrap.indent(update, " " * 8))).M()
+
+
+@pytest.mark.parametrize("update", [
+    "s.history.append(copy.deepcopy(s.clock)); copy.deepcopy(s)",
+    "s.history.append((packet.control, copy.deepcopy(s.rows)))",
+    "event = [s.clock[:]]; s.history.append(event); event.append(s.clock.copy())",
+    "s.stats.delivered += 1; s.history.append(dataclasses.replace(s.stats))",
+    "s.history.append(s.clock[:]); link = Link(); link.next = s.history",
+])  # fmt: skip
+def test_a_history_of_snapshots_may_be_logged(update):
+    with ignoring_bookkeeping() as bookkeeping:
+        translate_direct(keeps_history(update))
+    assert "state.history" in bookkeeping.untracked
+
+
+@pytest.mark.parametrize(("tail", "update"), [
+    ("[None]", "new = [None]; s.tail[0] = new; s.tail = new"),
+    ("[None]", "new = [None]; s.tail[0] = (Link(new),); s.tail = new"),
+    ("[None]", "s = copy.deepcopy(s); new = [None]; s.tail[0] = new; s.tail = new"),
+    ("{'next': None}", "new = {'next': None}; s.tail['next'] = new; s.tail = new"),
+    ("defaultdict(list)", "new = defaultdict(list); s.tail[0].append(new); s.tail = new"),
+    ("[None]", "s.tail[0] = s.history; s.tail = [None]"),
+    ("Link()", "new = Link(); s.tail.next = new; s.tail = new"),
+])  # fmt: skip
+def test_a_history_that_nests_deeper_with_each_step_is_not_left_out(tail, update):
+    with ignoring_bookkeeping() as bookkeeping, contextlib.suppress(Unsupported):
+        translate_direct(keeps_history(f"s.history.append(s.tail); {update}", tail))
+    assert "state.history" in bookkeeping.used

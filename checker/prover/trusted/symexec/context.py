@@ -52,7 +52,7 @@ class Bookkeeping:
     members: dict[tuple[str, str], None] = field(default_factory=dict)
     """In order, the pairs of a field and a member of an Enum in it whose formatting may run code of the model."""
     hosts: set[type] = field(default_factory=set)
-    """The classes of the objects that have an untracked field. Storing one in such a field may nest without bound."""
+    """The classes of the objects with an untracked field other than a number. They may nest without bound."""
     multiplied: set[str] = field(default_factory=set)
     """The fields whose numbers are multiplied, or added to each other, and so may grow quickly."""
 
@@ -90,6 +90,10 @@ class Translation:
     """Whether the model has a logger that `logging.getLogger` does not return. Python cannot copy such a one."""
     magnitudes: Magnitudes = field(default_factory=Magnitudes)
     """The numbers that the model stores, and those that must not grow too large, as for `str`, which limits digits."""
+    held_objects: dict[str, set[Any]] = field(default_factory=dict)
+    """For each untracked field, the sites or classes of the objects stored in it (see `operations.nesting`)."""
+    written_objects: dict[Any, set[Any]] = field(default_factory=dict)
+    """For each site and each class, the sites or classes of the objects that are written into one of its objects."""
     checked_caches: set[Any] = field(default_factory=set)
     """The functions under `functools.cache` whose cached results have been compared with their code."""
     cache_arguments: dict[Any, dict[object, Any]] = field(default_factory=dict)

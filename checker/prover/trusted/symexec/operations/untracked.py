@@ -41,6 +41,7 @@ from ..values.preconditions import is_data, is_number, require_hashable, unsuppo
 from .formatting import has_hidden_numbers, is_printable
 from .implicit_calls import require_within
 from .iteration import iterate, to_set
+from .nesting import find_deep_fields, note_held, note_nested
 
 _IMMUTABLE = (int, object, tuple, frozenset)
 """The kinds of untracked fields that may be assigned a new value. The others can only be changed in place."""
@@ -137,9 +138,7 @@ def _note_stored(translation: Translation, target: Untracked, item: Value) -> No
             _note_guarantee(translation, target, breaks=_COPYABLE)
         if sym.origins_of(part):  # it is an object that code can change
             _note_alias(translation, target)
-            # `hosts` are the classes with an untracked field. Such objects could form an ever longer chain.
-            if part.kind in translation.bookkeeping.hosts:
-                _note_guarantee(translation, target, breaks=_SHALLOW)
+    note_held(translation, target.fields, components(item))
     _require_no_array_view(item)
 
 
@@ -215,6 +214,12 @@ def require_shallow(translation: Translation, value: Value) -> None:
             _note_guarantee(translation, part, needs=_SHALLOW)
 
 
+def check_nesting(translation: Translation) -> None:
+    """Raise FieldIsUsed for the fields that must be shallow and may not be. That shows only once all code has run."""
+    if fields := find_deep_fields(translation):
+        _note_guarantee(translation, Untracked(object, fields), breaks=_SHALLOW)
+
+
 def note_written(translation: Translation, target: Value, value: Value) -> None:
     """Record that a value is stored in the tracked object `target`, as a field or as its contents.
 
@@ -226,16 +231,18 @@ def note_written(translation: Translation, target: Value, value: Value) -> None:
     # The fields that hold an object with another reference (`aliased`), and that are not tracked by now (`used`).
     holders = frozenset(bookkeeping.aliased - bookkeeping.used)
     # What the value breaks is remembered even without holders, for the fields that `_note_alias` finds later.
-    if not all(map(is_printable, components(value))):
+    # An untracked part is left to `note_nested`: a field that may come to hold it is not shallow, and so is neither
+    # printed nor deep-copied.
+    parts = [part for part in components(value) if not isinstance(part, Untracked)]
+    if not all(map(is_printable, parts)):
         bookkeeping.broken_by_writes.add(_PRINTABLE)
-    if not all(is_copyable(translation, part) for part in components(value)):
+    if not all(is_copyable(translation, part) for part in parts):
         bookkeeping.broken_by_writes.add(_COPYABLE)
-    if any(isinstance(part, SymTuple | SymCollection) and not is_data(part) for part in components(value)):
+    if any(isinstance(part, SymTuple | SymCollection) and not is_data(part) for part in parts):
         bookkeeping.broken_by_writes.add(_NO_VIEW)
     # If the value is the new contents of a collection, only the parts inside it are newly stored.
     is_field = isinstance(target, SymTuple) and field_names(target.kind)
-    if any(sym.is_mutable(part) for part in components(value) if is_field or part is not value):
-        bookkeeping.broken_by_writes.add(_SHALLOW)  # the next step may write into that part, and so on
+    note_nested(translation, target, [part for part in components(value) if is_field or part is not value])
     if holders:
         for guarantee in bookkeeping.broken_by_writes:
             _note_guarantee(translation, Untracked(object, holders), breaks=guarantee)

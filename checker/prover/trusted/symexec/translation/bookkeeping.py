@@ -33,7 +33,7 @@ from ..errors import FieldIsUsed
 from ..introspection.classes import field_names
 from ..operations.formatting import is_printable
 from ..operations.implicit_calls import too_large_error
-from ..operations.untracked import require_fit
+from ..operations.untracked import check_nesting, require_fit
 from ..values import SymCollection, SymTuple, Untracked, Value, components
 from ..values.heap import Sharing
 
@@ -47,6 +47,7 @@ def run_translation(translate: Callable[[Translation], Result]) -> Result:
         try:
             with translation.activated():
                 result = translate(translation)
+                check_nesting(translation)
                 _require_small_numbers(translation)
                 return result
         except FieldIsUsed as error:
@@ -60,6 +61,7 @@ def continuing(translation: Translation) -> Iterator[None]:
     translation.magnitudes.forget_uses()
     with translation.activated():
         yield
+        check_nesting(translation)
         _require_small_numbers(translation)
 
 
@@ -88,9 +90,9 @@ def untrack_initial(translation: Translation, state: Value, path: str) -> Value:
     def visit(value: Value, at: str) -> Value:
         if isinstance(value, SymTuple) and (names := field_names(value.kind)):
             items = tuple(visit(item, f"{at}.{name}") for name, item in zip(names, value.items, strict=True))
-            if any(isinstance(part, Untracked) for part in items):
-                # `hosts` are the classes with untracked fields. A step such as `state.log.append(copy(state))` puts
-                # one of their objects into such a field, which may then nest deeper each time.
+            if any(isinstance(part, Untracked) and part.kind is not int for part in items):
+                # `hosts` are the classes whose untracked fields can hold objects. If a step puts one of their objects
+                # into such a field, as `state.log.append(copy(state))` does, it may nest deeper each time.
                 known.hosts.add(value.kind)
             return sym.with_origins(SymTuple(value.kind, items), value.origins)
         if at == path or at in known.used or at in shared or (kind := _initial_kind(value)) is None:

@@ -70,6 +70,8 @@ class Site:
     """Whether the objects only show the contents of another one, as `d.keys()` does."""
     has_twins: bool = False
     """Whether other objects have the same origins, as `array[:]` has those of its array."""
+    is_carried: bool = False
+    """Whether later code may see an object under another site, as the next step or iteration does."""
     ancestors: frozenset[Site] = frozenset()
     """This site, and the earlier ones whose objects it may have taken over."""
     record: type | None = None
@@ -177,6 +179,8 @@ class Sharing:
         For `{"M": [row] * n}`, the place "M[...]" becomes shared, and gets the ancestors of `row`.
 
         With `overlaps=False`, ancestors are not recorded. That is for values that are copied, and so overlap nothing.
+
+        The objects will get new sites from the summary, so their present ones are marked `is_carried`.
         """
         found = [one for name, value in values.items() for one in find_objects(value, name)]
         # `related` has, for each ancestor, the positions in `found` of the occurrences that descend from it.
@@ -188,6 +192,7 @@ class Sharing:
             if site.is_shared or branch.item.indexes is None:
                 shared.add(place)
             for ancestor in site.ancestors:
+                ancestor.is_carried = True
                 related[ancestor].append(i)
         # Only occurrences with a common ancestor can be one object. Their places are shared unless Z3 rules that out.
         # An occurrence is also paired with itself: `[row] * n` has one object at all indexes.

@@ -1,0 +1,85 @@
+"""Finds the untracked fields whose contents may nest ever deeper, so that `repr` or `deepcopy` raises RecursionError.
+
+An *untracked* field, such as a history, is left out of the formulas, so nothing else limits its depth:
+
+    node.history.append(list(node.clock))                   # harmless: no code changes this snapshot again
+    new = []; node.tail.append(new); node.tail = new        # one level more in each step, if a history has the first
+
+A *site* stands for the mutable objects that one expression creates in one call of a method. An object keeps its site
+until a step or an iteration ends. If it is still in use then, its site is marked `is_carried`, and the code that
+follows sees it under a new site, of which only the class is certain to be the same.
+
+The argument. Follow a chain of references from an untracked field. When its first object was stored there, the
+symbolic value showed all objects inside it, to a depth that the code fixes. So the chain can go deeper only by a later
+write into one of these objects. That write showed all objects inside its value, and so on. Hence a deep chain needs
+many writes, each into an object that the one before has shown. Such a write is recorded under the site at which the
+object was shown, or, if that site is carried, at least under its class. `find_deep_fields` follows both, in any order
+of the writes, and so misses no chain. The only parts that a value does not show are untracked ones. So these count
+as deep at once, unless they are numbers, and so does an object of a class that has such a field.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from .. import values as sym
+from ..context import Translation
+from ..introspection.classes import field_names, is_dict_record
+from ..values import SymTuple, Untracked, Value
+from ..values.heap import Site, find_ancestors
+
+_MAX_WRITES = 8
+"""The most writes that may extend one chain. A longer one may never end, or may exceed Python's recursion limit."""
+
+
+def note_held(translation: Translation, fields: Iterable[str], parts: Iterable[Value]) -> None:
+    """Record that these untracked fields hold the objects among the parts of a value."""
+    objects = _identify(parts)
+    for name in fields:
+        translation.held_objects.setdefault(name, set()).update(objects)
+
+
+def note_nested(translation: Translation, target: Value, parts: Iterable[Value]) -> None:
+    """Record that the objects among the parts of a value are written into the tracked object `target`."""
+    if objects := _identify(parts):
+        for owner in {*find_ancestors(target), _class_of_value(target)}:
+            translation.written_objects.setdefault(owner, set()).update(objects)
+
+
+def find_deep_fields(translation: Translation) -> frozenset[str]:
+    """Return the untracked fields whose depth has no bound. Call it after all code has been executed."""
+    return frozenset(name for name, objects in translation.held_objects.items() if _may_deepen(translation, objects))
+
+
+def _may_deepen(translation: Translation, objects: set[Site | type]) -> bool:
+    """Return whether a long chain of writes may start at one of these objects."""
+    opaque = {Untracked, *translation.bookkeeping.hosts}  # the classes whose contents no value shows
+    for _ in range(_MAX_WRITES + 1):
+        sites = [one for one in objects if isinstance(one, Site)]
+        if not opaque.isdisjoint([*objects, *(site.record for site in sites)]):
+            return True
+        owners = objects | {_common_class(site.record) for site in sites if site.is_carried}
+        objects = {one for owner in owners for one in translation.written_objects.get(owner, ())}
+    return bool(objects)
+
+
+def _identify(parts: Iterable[Value]) -> set[Site | type]:
+    """Return the sites that the mutable parts may have, and the class of each that is untracked or has no site."""
+    found: set[Site | type] = set()
+    for part in parts:
+        origins = sym.origins_of(part)
+        found.update(find_ancestors(part))
+        if isinstance(part, Untracked) and part.kind is not int:
+            found.add(Untracked)
+        elif not all(one.site for one in origins) or (sym.is_mutable(part) and not origins):
+            found.add(_class_of_value(part))
+    return found
+
+
+def _class_of_value(value: Value) -> type:
+    return _common_class(value.kind if isinstance(value, SymTuple) and field_names(value.kind) else None)
+
+
+def _common_class(record: type | None) -> type:
+    """Return the class of a record. All collections count as `object`, since their symbolic kind may change."""
+    return object if record is None or is_dict_record(record) else record
