@@ -46,10 +46,10 @@ def test_a_scenario_may_have_carriage_returns_as_line_ends():
 
 def test_the_report_groups_violations_and_keeps_the_papers_measures_for_verbose(capsys):
     run(["audit", str(CASES / "hex-case.json")])
-    plain = capsys.readouterr().out
+    plain = " ".join(capsys.readouterr().out.split())  # where lines are wrapped depends on the length of the path
     assert "mail, topic events: 1 early delivery" in plain and "trace e358efa489f58062f10dd7316b65649e" in plain
     run(["audit", str(CASES / "hex-case.json"), "-v"])
-    verbose = capsys.readouterr().out
+    verbose = " ".join(capsys.readouterr().out.split())
     assert all(text in verbose and text not in plain for text in ("not synchronous", "bytes that an algorithm"))
 
 
