@@ -224,6 +224,79 @@ def test_a_key_that_is_added_between_two_items_of_its_dict_is_an_obligation(body
     assert compare_function(source, Random(0), inputs=3) == {"error predicted": 3}
 
 
+DICT = "d = defaultdict(int, {t: 1})\n"
+ROWS = "rows = [defaultdict(int, {p: 1}) for p in range(n)]\na, b = rows[i - 1], rows[j - 1]\n"
+LAZY = """\
+import copy, itertools
+from collections import Counter, defaultdict
+@dataclass
+class Box:
+ items: list
+ def __iter__(self): return (x + 1 for x in self.items if x < 2)
+ @property
+ def broken(self): return {0: 1}[self.items[0]]
+@dataclass
+class Reader:
+ d: dict
+ k: int
+ def __iter__(self): return iter((self.k, self.d[self.k + 1]))
+@dataclass
+class Twice:
+ x: int
+ __match_args__ = ('x', 'x')
+"""
+BETWEEN_ITEMS = [
+    ("L = [i, t]; L.sort(key=lambda x: x - L[0])", "a list is read while it is sorted"),
+    ("L = [i, t]; L.sort(key=L.count)", "a list is read while it is sorted"),
+    ("b = Box([i, t]); b.items.sort(key=lambda x: b == Box([]))", "a list is read while it is sorted"),
+    ("match Box([]):\n case Box(size=_): pass", "size"),
+    (f"{DICT}old = iter(d); d[t + 1]; list(old)", "an iterator is used"),
+    (f"{DICT}new = (d[x + 1] for x in (t,)); old = iter(d); list(new); list(old)", "an iterator is used"),
+    (f"{DICT}keys = d.keys(); return [(x in keys, d[x]) for x in V]", "a view of a defaultdict is kept"),
+    (f"{DICT}return {{t}} <= d.keys() <= {{t, d[t + 1]}}", "a view of a defaultdict is kept"),
+    ("b = Box([0]); b.items += (1 for _ in (0, 1) if b != Box([0, 1]))", "an iterator reads"),
+    ("b = Box([0]); b.items += (len(copy.deepcopy(b).items) for _ in (0, 1))", "an iterator reads"),
+    ("b = {'L': [0]}; b['L'] += (1 for _ in (0, 1) if b != {'L': [0, 1]})", "an iterator reads"),
+    ("c = Counter({t: 1}); c.update(c.values())", "an iterator reads"),
+    ("d = {t: (t + 1, 0)}; d |= d.values()", "an iterator reads"),
+    (f"{DICT}dict(Reader(d, k) for k in d)", "is a pair of a dict"),
+    ("b = Box([0])\nfor x in b:\n if x not in b.items: b.items.append(x)", "an iterator reads"),
+    ("L = [0]\ndef len(x): L[0] += 1; return 2\nk = 0\nwhile k < len(V): k += 1", "redefines len"),
+]
+
+
+@pytest.mark.parametrize(("body", "message"), BETWEEN_ITEMS, ids=range(len(BETWEEN_ITEMS)))
+def test_code_that_may_see_an_operation_half_done_is_refused(body, message):
+    with pytest.raises(Unsupported, match=rf"line \d+: .*{message}"):
+        compare_function(function_source(body, LAZY), Random(0), inputs=3)
+
+
+@pytest.mark.parametrize("body", [
+    "match Box([t]):\n case Box(broken=_): pass",
+    "match Box([t]):\n case Box(items=[], broken=x): pass",
+    "match Twice(t):\n case Twice(_, _): pass",
+    f"{ROWS}for x in a:\n for y in b: a[y]",
+    f"{ROWS}any(a[y] > 5 for x in a for y in b)",
+    f"{ROWS}for y in (y for x in a for y in b): a[y]",
+    f"{DICT}list(itertools.chain.from_iterable(Reader(d, k) for k in d))",
+])  # fmt: skip
+def test_an_error_of_a_read_that_no_line_shows_is_an_obligation(body):
+    assert "error predicted" in compare_function(function_source(body, LAZY), Random(0), inputs=6)
+
+
+@pytest.mark.parametrize("body", [
+    "b = Box([i, t]); r = Reader({0: b}, t); b.items.sort(key=lambda x: x - r.k); return len(b.items)",
+    "match Box([t]):\n case Box([x]): return x",
+    f"{DICT}return sum(a + b for a, b in zip((d[x] for x in V), (d[x + 1] for x in V)))",
+    "d = defaultdict(list, {0: [0]})\nfor x in [t][:0]:\n if x not in d[1]: d[1].append(x)\nreturn d.get(1) is None",
+    "b = Box([0]); b.items.extend(1 for _ in (0, 1) if b != Box([0, 1])); return b.items",
+    "b = Box([0]); b.items.extend(len(copy.deepcopy(b).items) for _ in (0, 1)); return b.items",
+    "R, last = [[0], [0]], -1; R[R[0][last]].extend(1 for _ in (0, 1) if R[0]); return R",
+])  # fmt: skip
+def test_code_between_two_items_agrees_with_python(body):
+    assert compare_function(function_source(body, LAZY), Random(0), inputs=3) == {"equal": 3}
+
+
 def test_an_error_in_a_formatter_is_an_obligation():
     source = function_source("str(C(t))", f"{BOX} def __repr__(self):\n  assert self.x < 256\n  return ''")
     assert compare_function(source, Random(0)).keys() == {"equal", "error predicted"}

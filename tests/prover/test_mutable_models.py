@@ -69,7 +69,7 @@ EXACT = [
 REFUSED = {
     "L = []\nL += (x for x in (t, t) if x not in L)\nreturn L": "reads the collection that it changes",
     "L = []\ng = filter(lambda x: not L, (t, t))\nL.extend(g)\nreturn L": "reads the collection that it changes",
-    "L = []\nfor x in (k for k in D if not L):\n if x not in L: L.append(x)\nreturn L": "an iterator is used twice",
+    "L = []\nfor x in (k for k in D if not L):\n if x not in L: L.append(x)\nreturn L": "an iterator reads",
     "a, b = Box(list(V)), Box(list(V))\nb.first += 1\nreturn a == b": "by __eq__",
     SETS + "len(G[i])\nH = G.copy()\nG[i].add(i)\nreturn i in H[i]": "a shallow copy",
     SETS + "len(G[i])\ny = G.get(i, set())\nG[i].add(i)\nreturn i in y": "another name may refer",

@@ -156,11 +156,14 @@ def compare(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Value) -> Te
     """Evaluate a comparison `a op b` of built-in values, such as `a < b` or `a in b`."""
     if isinstance(a, Term) and isinstance(b, Term) and op in (ast.Eq, ast.Lt, ast.LtE):
         return compare_sizes(evaluator, op, a, b)
+    if op not in (ast.Is, ast.IsNot):
+        evaluator.note_read(a, b)
     return builtin_compare(evaluator, op, a, b)
 
 
 def call_method(evaluator: Evaluator, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
     """Evaluate `value.name(*args, **keywords)` for a method that Python or a library defines."""
+    evaluator.note_read(value, *args, *keywords.values())
     if sym.is_array(value):
         return call_array_method(evaluator, value, name, args, keywords)
     if isinstance(value, Untracked):
@@ -178,6 +181,7 @@ def call_method(evaluator: Evaluator, value: Value, name: str, args: list[Value]
 
 def format_values(evaluator: Evaluator, values: list[Value]) -> sym.FormattedString:
     """Return a string that shows the values, in any way. Raises Unsupported if formatting them may have an effect."""
+    evaluator.note_read(*values)
     for value in values:
         if isinstance(value, Untracked):
             format_untracked(evaluator, value)

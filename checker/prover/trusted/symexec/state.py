@@ -34,7 +34,7 @@ from .context import Translation
 from .errors import Unsupported
 from .introspection.names import Definition
 from .values import SymCollection, Value
-from .values.heap import CHANGE_ADVICE, Heap, Sharing, Site, Variables, find_ancestors
+from .values.heap import CHANGE_ADVICE, Heap, Sharing, Site, Variables, find_ancestors, find_sites
 from .values.item_order import HeadChoices
 from .values.scopes import OneShotIterator, Scope, Slice, StarArgument, find_lazy_reads
 
@@ -50,6 +50,14 @@ class Obligation(NamedTuple):
     formula: Term
     text: str
     location: tuple[str, int]
+
+
+class Listing(NamedTuple):
+    """The `entries` of the defaultdict with these `origins` when code listed its keys, under the condition `path`."""
+
+    origins: tuple[sym.Origin, ...]
+    entries: SymCollection
+    path: Term
 
 
 class State:
@@ -88,8 +96,9 @@ class State:
         self.collection_by_size: dict[Term, SymCollection] = {}
 
         # Reading `d[k]` adds a key to a defaultdict, which is an error in a loop over it.
-        self.all_keys: dict[Site, SymCollection] = {}  # the entries of each defaultdict when they were last listed
-        self.iterated_dicts: dict[Site, SymCollection] = {}  # those of them that an enclosing loop goes through
+        self.listings: dict[Site, list[Listing]] = {}  # the latest one of each defaultdict of a site
+        self.iterated_dicts: list[tuple[Site, Listing]] = []  # those of them that an enclosing loop may go through
+        self.looked_up: set[Site] = set()  # the defaultdicts to which reading may have added a key
 
         # In `list(generator())` the generator runs at once, and so may change objects.
         self.consumed_calls: set[ast.expr] = set()  # the arguments of `list(...)` and `tuple(...)` being evaluated
@@ -169,11 +178,21 @@ class State:
         sites = find_lazy_reads(iterable) | find_ancestors(
             iterable.value if isinstance(iterable, sym.Maybe) else iterable
         )
-        self.iterated_dicts = before | {x: self.all_keys[x] for x in sites & self.all_keys.keys()}
+        self.iterated_dicts = before + [(x, one) for x, listed in self.listings.items() if x in sites for one in listed]
         try:
             yield
         finally:
             self.iterated_dicts = before
+
+    def note_added_keys(self, sites: frozenset[Site]) -> None:
+        """Note that the defaultdicts of these sites may get a key now. That breaks the iterators over them."""
+        self.looked_up |= sites
+        for iterator in self.iterators:
+            iterator.spent |= any(site in self.listings for site in iterator.reads & sites)
+
+    def note_read(self, *values: Value) -> None:
+        """Log in `heap.reads` that all objects in these values may be read now, with their possible aliases."""
+        self.heap.reads += {ancestor for site in find_sites(*values) for ancestor in site.ancestors}
 
     @contextmanager
     def at_node(self, node: ast.expr | ast.stmt) -> Iterator[None]:

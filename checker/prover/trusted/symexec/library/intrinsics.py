@@ -29,6 +29,7 @@ from ..errors import Unsupported
 from ..evaluator import Evaluator
 from ..introspection.classes import field_names
 from ..operations.iteration import iterate
+from ..operations.mutation import require_independent
 from ..operations.objects import set_contents
 from ..rewrite_advice import BUFFER_LOOP, RECURSION_ADVICE
 from ..values import SymCollection, Value
@@ -65,6 +66,8 @@ def enter_queue(evaluator: Evaluator, queue: Value, kind: type | None, is_rotate
     """
     if not sym.is_a(queue, *([kind] if kind else [list, deque])) or getattr(queue, "is_heap", False):
         raise Unsupported(f"{sym.describe(queue)} is searched as a queue", BUFFER_LOOP)
+    if evaluator.heap.hidden:  # the `show_queue` of this loop would reveal what is hidden
+        raise Unsupported("a queue is searched while another is rotated or sorted", BUFFER_LOOP)
     if is_rotated is smt.TRUE:
         set_contents(evaluator, queue, SymCollection(queue.kind, sym.unordered_branches(queue)))
 
@@ -150,6 +153,7 @@ def keep_in_error(evaluator: Evaluator, *args: Value) -> None:
 INTRINSICS: dict[str, Callable[..., Value]] = {
     "require_builtins": require_builtins,
     "require_current_function": require_current_function,
+    "require_independent": lambda evaluator, target, items: require_independent(target, items),
     "require_one_name": require_one_name,
     "enter_queue": enter_queue,
     "hide_queue": hide_queue,

@@ -145,9 +145,9 @@ def next_item(evaluator: Evaluator, iterator: Value, default: Value = MISSING, /
 
 def chain_items(evaluator: Evaluator, parts: Value, /) -> Value:
     """Evaluate `itertools.chain.from_iterable(parts)`."""
-    return make_iterator(
-        evaluator, flatten(map_items(evaluator, iterate(evaluator, parts), partial(iterate, evaluator)))
-    )
+    items = iterate(evaluator, parts)
+    with evaluator.iterating(parts):  # a part's own `__iter__` runs between two items of `parts`
+        return make_iterator(evaluator, flatten(map_items(evaluator, items, partial(iterate, evaluator))))
 
 
 def product_pairs(evaluator: Evaluator, *iterables: Value, repeat: Value = smt.ONE) -> Value:

@@ -49,6 +49,7 @@ _HEAPQ_FUNCTIONS = (heapq.heapify, heapq.heappush, heapq.heappop)
 def call_library(evaluator: Evaluator, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
     """Evaluate `function(*args, **keywords)` for a library function or a class. Raises Unsupported."""
     require_no_numpy_booleans(evaluator, function, args, keywords)
+    evaluator.note_read(*args, *keywords.values())
     if is_numpy_function(function):
         return call_numpy(evaluator, function, args, keywords)
     if _is_among(function, _HEAPQ_FUNCTIONS):

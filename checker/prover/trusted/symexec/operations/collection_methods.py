@@ -106,16 +106,17 @@ def _call_dict_method(
         case "get", [key, default]:
             return get_or_default(entries, key, default)
         case "items", []:
-            return view_of(evaluator, owner, SymCollection(object, entries.branches))
+            items = SymCollection(object, entries.branches)
         case "keys", []:
-            return view_of(
-                evaluator, owner, SymCollection(sym.Keys, map_items(evaluator, entries, sym.key_of).branches)
-            )
+            items = SymCollection(sym.Keys, map_items(evaluator, entries, sym.key_of).branches)
         case "values", []:
-            return view_of(
-                evaluator, owner, SymCollection(object, map_items(evaluator, entries, sym.value_of).branches)
-            )
-    raise _unsupported_method(entries, name)
+            items = SymCollection(object, map_items(evaluator, entries, sym.value_of).branches)
+        case _:
+            raise _unsupported_method(entries, name)
+    view = view_of(evaluator, owner, items)
+    if is_defaultdict(owner):
+        evaluator.heap.defaultdict_views.add(view.origins[0].site)
+    return view
 
 
 def _set_operation(evaluator: Evaluator, op: type[ast.operator], value: SymCollection, other: Value) -> Value:

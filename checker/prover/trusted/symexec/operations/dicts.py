@@ -29,7 +29,8 @@ from ..encoding.shape_inference import infer_shape
 from ..encoding.shapes import Entries, arbitrary_value
 from ..errors import MissingShape, Unsupported
 from ..evaluator import Evaluator
-from ..introspection.classes import field_names, is_dict_record
+from ..introspection.classes import field_names, is_dict_record, user_method
+from ..state import Listing
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.heap import as_constant, find_ancestors
 from ..values.item_order import begins_with_variables, leaves
@@ -110,6 +111,10 @@ def _dict_of_unknown_size(evaluator: Evaluator, source: SymCollection, pairs: tu
 
 def _key_and_value(evaluator: Evaluator, branch: Branch) -> Branch:
     """Return the branch with its item unpacked into a pair, whose key must be hashable."""
+    # Python unpacks each pair between two insertions, where an `__iter__` of the user could see the dict half filled.
+    item = branch.item.value if isinstance(branch.item, sym.Maybe) else branch.item
+    if isinstance(item, SymTuple) and user_method(item.kind, "__iter__"):
+        raise Unsupported(f"{sym.describe(item)} is a pair of a dict", "write the pair as a tuple")
     with evaluator.assuming(branch.test):
         key, value = unpack(evaluator, branch.item, 2)
     require_hashable(key)
@@ -158,8 +163,23 @@ def with_all_keys(evaluator: Evaluator, value: Value, is_kept: bool = False) -> 
     found = sym.with_default(deduplicate(entries, evaluator.require), value.default)
     # Remember the result under the identity of this dict and its aliases (its `ancestors`). If a loop now goes through
     # the dict, `_item_or_default` requires that the body reads only these keys.
-    evaluator.all_keys |= dict.fromkeys(find_ancestors(value), found)
+    for site in find_ancestors(value):
+        others = [one for one in evaluator.listings.get(site, []) if one.origins != value.origins]
+        evaluator.listings[site] = [*others, Listing(value.origins, found, evaluator.path)]
     return found
+
+
+def _require_no_key_added_in_loop(evaluator: Evaluator, mapping: SymCollection, key: Value) -> None:
+    """Require that reading the key adds it to no defaultdict that a loop goes through, which is a RuntimeError.
+
+    The rows of a matrix have one site, so `mapping` may be any of the listed dicts. Either a listing of `mapping`
+    itself has the key, or all have it.
+    """
+    sites = find_ancestors(mapping)
+    if listings := [one for site, one in evaluator.iterated_dicts if site in sites]:
+        own = (smt.and_(x.path, sym.contains(x.entries, key)) for x in listings if x.origins == mapping.origins)
+        in_all = smt.and_(*(sym.contains(x.entries, key) for x in listings))
+        evaluator.require(smt.or_(in_all, *own), "reading adds no key to the dict of the loop")
 
 
 def _item_or_default(evaluator: Evaluator, mapping: SymCollection, key: Value) -> Value:
@@ -170,11 +190,8 @@ def _item_or_default(evaluator: Evaluator, mapping: SymCollection, key: Value) -
         wider = replace(keys, branches=(*keys.branches, Branch((), smt.TRUE, key)))
         if infer_shape(keys) != infer_shape(wider):
             evaluator.require(smt.FALSE, "a defaultdict is read only with the type of keys that are assigned in it")
-        # Python raises RuntimeError if a dict grows while a loop goes through it.
-        for site in find_ancestors(mapping) & evaluator.iterated_dicts.keys():
-            evaluator.require(
-                sym.contains(evaluator.iterated_dicts[site], key), "reading adds no key to the dict of the loop"
-            )
+        _require_no_key_added_in_loop(evaluator, mapping, key)
+        evaluator.note_added_keys(find_ancestors(mapping))
         # A key that is certainly there gives the stored object itself, which code may then change.
         is_mutable = sym.is_mutable(default_value(mapping.default))
         if is_mutable and mapping.branches and is_valid(smt.implies(evaluator.path, sym.contains(mapping, key))):

@@ -159,6 +159,8 @@ def builtin_members(evaluator: Evaluator, value: Value) -> Value:
         if value.spent or value.depth != evaluator.depth:
             raise Unsupported("an iterator is used twice, or after a variable changed", "put tuple(...) around it")
         value.spent = True
+        # Python runs the iterator's code only now, and that may read a defaultdict.
+        evaluator.note_added_keys(value.reads & evaluator.looked_up)
         return value.items
     if sym.is_a(value, dict):  # its keys; the kind `object` marks a collection that can only be searched and iterated
         return SymCollection(object, tuple(b._replace(item=sym.key_of(b.item)) for b in sym.branches(value)))

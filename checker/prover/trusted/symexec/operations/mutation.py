@@ -44,15 +44,27 @@ def call_collection_method(
         raise value.error
     takes_one_item = name in ("append", "add", "setdefault", "remove", "discard")  # and does not iterate it
     if name in MUTATING_METHODS and not takes_one_item:
-        _require_independent(value, *args)
+        require_independent(value, *args)
     if name == "sort" and sym.is_a(value, list) and not args and keywords.keys() <= {"key", "reverse"}:
-        set_contents(evaluator, value, evaluator.call(sorted, [value], keywords))
+        set_contents(evaluator, value, _sort_while_hidden(evaluator, value, keywords))
         return None
     if name in ("update", "subtract") and is_counter(value) and len(args) == 1 and not keywords:
         return _update_counter(evaluator, value, args[0], adds=name == "update")
     if name in MUTATING_METHODS and not keywords:
         return _call_mutating_method(evaluator, value, name, args)
     return call_reading_method(evaluator, value, name, args, keywords)
+
+
+def _sort_while_hidden(evaluator: Evaluator, items: Value, options: dict[str, Value]) -> Value:
+    """Return the contents of a list after `sort`. CPython empties the list meanwhile, so no code may read it."""
+    heap, own = evaluator.heap, find_ancestors(items)
+    before = heap.hidden, heap.hidden_error
+    heap.hidden |= {slot for slot, site in heap.sites.items() if not own.isdisjoint(site.ancestors)}
+    heap.hidden_error = "a list is read while it is sorted", "write `items[:] = sorted(items, key=...)`"
+    try:
+        return evaluator.call(sorted, [items], options)
+    finally:
+        heap.hidden, heap.hidden_error = before
 
 
 class ReadsTarget(Unsupported):
@@ -118,7 +130,7 @@ def delete_item(evaluator: Evaluator, owner: Value, key: Value) -> None:
 
 def change_collection(evaluator: Evaluator, target: Value, op: type[ast.operator], operand: Value) -> None:
     """Execute `target op= operand` for a list, a deque, a set or a dict."""
-    _require_independent(target, operand := evaluator.unwrap(operand))
+    require_independent(target, operand := evaluator.unwrap(operand))
     # A loop collects items in the target. One iteration does not see those of the others, so it may only add.
     if isinstance(target, Unreadable):
         target = write_only_contents(evaluator, target)
@@ -150,7 +162,7 @@ def insert_default(evaluator: Evaluator, mapping: Value, key: Value) -> None:
         )
 
 
-def _require_independent(target: Value, *operands: Value) -> None:
+def require_independent(target: Value, *operands: Value) -> None:
     """Raise ReadsTarget if iterating an operand runs code that reads the target, or an object that may be it.
 
     The items of an iterator are computed in advance here, whereas Python changes the target after each item.

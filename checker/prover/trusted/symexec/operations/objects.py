@@ -83,6 +83,8 @@ def _spend_iterators(evaluator: Evaluator, site: Site) -> None:
     """
     for iterator in evaluator.iterators:
         iterator.spent |= any(x.serial < iterator.sites_before for x in site.ancestors)
+    for ancestor in site.ancestors:  # the keys that were listed are out of date too
+        evaluator.listings.pop(ancestor, None)
 
 
 def adopt_slots(evaluator: Evaluator, slots: Variables, written: Collection[str]) -> None:

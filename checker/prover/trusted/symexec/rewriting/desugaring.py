@@ -23,6 +23,7 @@ from collections.abc import Iterator
 from copy import copy
 from typing import Any
 
+from ..values import Intrinsic
 from .buffer_idioms import rewrite_buffer_searches
 from .match_statements import build_assignment, build_call, match_to_ifs
 from .raise_rewriting import move_raises_out_of_loops
@@ -65,17 +66,24 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             [ast.If(ast.Compare(ast.Name(y), [ast.NotIn()], [owner]), [ast.Expr() as added], [])], [],
         ) if x == y and _is_place(owner, x) and ast.unparse(added) == f"{ast.unparse(owner)}.append({x})":  # fmt: skip
             # The empty loop leaves x as the original does. Using the items twice refuses an iterator, which might read
-            # the list while it grows.
+            # the list while it grows. The check refuses an object whose own `__iter__` might.
             yield build_assignment(name, items)
             yield ast.For(target, ast.Name(name, ast.Load()), [ast.Pass()], [])
             extend = ast.Attribute(owner, "extend", ast.Load())
             missing = build_call(_find_missing, owner, build_call(list, ast.Name(name, ast.Load())))
-            yield ast.Expr(ast.Call(extend, [missing], []))
+            check = build_call(Intrinsic("require_independent"), owner, ast.Name(name, ast.Load()))
+            steps: list[ast.stmt] = [ast.Expr(check), ast.Expr(ast.Call(extend, [missing], []))]
+            # Evaluating `d[k]` may add a key to a defaultdict, which a loop without items does not do.
+            if any(isinstance(part, ast.Subscript) for part in ast.walk(owner)):
+                steps = [ast.If(build_call(list, ast.Name(name, ast.Load())), steps, [])]
+            yield from steps
         # `while k < stop: ...; k += 1` becomes `for k in range(k, stop): ...`, and likewise with `<=`.
         case ast.While(
             ast.Compare(ast.Name(k) as start, [ast.Lt() | ast.LtE() as op], [stop]),
             [*body, ast.AugAssign(ast.Name(counted) as target, ast.Add(), ast.Constant(int(1)))], [],
         ) if k == counted and _is_counting_loop(k, stop, body):  # fmt: skip
+            if any(isinstance(part, ast.Call) for part in ast.walk(stop)):  # the user's own `len` might have an effect
+                yield ast.Expr(build_call(Intrinsic("require_builtins"), "len"))
             # The end of the range is `stop + 1` for `<=`, and `stop + 0` for `<`.
             stop = ast.BinOp(stop, ast.Add(), ast.Constant(int(isinstance(op, ast.LtE))))
             # The counter must not start as a Boolean, which `range` would make an int.
@@ -95,11 +103,14 @@ def rewrite_as_loop(node: ast.expr) -> ast.FunctionDef | None:
     match node:
         case ast.Call(ast.Attribute(owner, "update" | "extend") as method, [ast.GeneratorExp(item, [loop])], []):
             if all(_is_place(owner, x.id) for x in ast.walk(loop.target) if isinstance(x, ast.Name)):
-                body: ast.stmt = ast.Expr(ast.Call(method, [ast.List([item], ast.Load())], []))
+                name = "the collection that grows"  # Python evaluates it once, before the items
+                add = ast.Attribute(ast.Name(name, ast.Load()), method.attr, ast.Load())
+                body: ast.stmt = ast.Expr(ast.Call(add, [ast.List([item], ast.Load())], []))
                 for test in reversed(loop.ifs):
                     body = ast.If(test, [body], [])
                 empty = ast.arguments([], [], None, [], [], None, [])
-                found = ast.FunctionDef("", empty, [ast.For(loop.target, loop.iter, [body], [])], [], None, None)
+                steps = [build_assignment(name, owner), ast.For(loop.target, loop.iter, [body], [])]
+                found = ast.FunctionDef("", empty, steps, [], None, None)
                 return ast.fix_missing_locations(ast.copy_location(found, node))
     return None
 

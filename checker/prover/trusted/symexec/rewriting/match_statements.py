@@ -86,8 +86,10 @@ def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.st
         # For other classes, `__match_args__` names the fields of the positional patterns.
         case ast.MatchClass(kind, parts, names, named):
             fields = [*(_item(build_call(getattr, kind, "__match_args__"), i) for i in range(len(parts))), *names]
-            pairs = zip(fields, parts + named, strict=True)
-            items = [_pattern_test(x, build_call(getattr, subject, n), bindings) for n, x in pairs]
+            attributes = [build_call(getattr, subject, field) for field in fields]
+            items = [_pattern_test(x, value, bindings) for x, value in zip(parts + named, attributes, strict=True)]
+            # Python fetches all attributes before it tests any, also for `_`. A missing one is refused.
+            items.insert(0, build_call(_are_fetched, *attributes))
             return ast.BoolOp(ast.And(), [build_call(_is_instance, subject, kind, len(parts), tuple(names)), *items])
     raise _UnsupportedPattern
 
@@ -100,7 +102,13 @@ def _is_instance(subject: Any, kind: Any, positional: int, keywords: tuple[str, 
     if not isinstance(subject, (kind,)):
         return False
     assert not positional or (isinstance(kind.__match_args__, tuple) and positional <= len(kind.__match_args__))
-    assert not positional or not any(name in kind.__match_args__[:positional] for name in keywords)
+    names = (*kind.__match_args__[:positional], *keywords) if positional else keywords
+    assert all(names.count(name) == 1 for name in names)
+    return len(names) == positional + len(keywords)  # false only after a failed assertion; nothing is fetched then
+
+
+def _are_fetched(*attributes: Any) -> bool:
+    """Return True. The call serves to evaluate its arguments. It is executed symbolically."""
     return True
 
 

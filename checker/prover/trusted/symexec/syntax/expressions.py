@@ -68,7 +68,9 @@ def evaluate_test(evaluator: Evaluator, node: ast.expr) -> Term:
     """Return the formula "this expression is true"."""
     with evaluator.at_node(node):
         if not isinstance(node, ast.BoolOp):
+            first_site = evaluator.heap.count
             _note_read(evaluator, found := evaluator.resolve(evaluator.evaluate_node(node)))
+            _require_no_kept_view(evaluator, found, first_site)
             return truth_of(evaluator, found)
         is_and = isinstance(node.op, ast.And)
         # Python evaluates an operand only if the earlier ones have not decided the result.
@@ -103,26 +105,38 @@ def _evaluate_reference(evaluator: Evaluator, node: ast.expr) -> Value:
     An iterator's items are computed at once, but Python computes them later. So the iterator remembers in `reads` the
     objects that were read for it, and `xs.extend(iterator)` can be refused if xs is among them.
     """
-    first_read = len(evaluator.heap.reads)
+    first_read, first_site = len(evaluator.heap.reads), evaluator.heap.count
     require_eager(found := evaluator.evaluate_node(node))
     found = evaluator.resolve(evaluator.track(found))
     if isinstance(inner := found.value if isinstance(found, sym.Maybe) else found, OneShotIterator):
         inner.reads = inner.reads.union(evaluator.heap.reads[first_read:])
+    _require_no_kept_view(evaluator, inner, first_site)
     _note_read(evaluator, inner)
     return found
+
+
+def _require_no_kept_view(evaluator: Evaluator, value: Value, first_site: int) -> None:
+    """Refuse a value with a view of a defaultdict that is older than the expression, whose sites begin at `first_site`.
+
+    A view has arbitrary further keys, which covers one use at any time. Between two uses, any read might add a key.
+    """
+    older = {site for site in evaluator.heap.defaultdict_views if site.serial < first_site}
+    if older and any(not older.isdisjoint(site.ancestors) for site in find_sites(value)):
+        raise Unsupported("a view of a defaultdict is kept, and used later", "put list(...) or set(...) around it")
 
 
 def _note_read(evaluator: Evaluator, value: Value) -> None:
     """Log in `heap.reads` the sites of the objects that using the value may read, with their possible aliases.
 
-    A field of a record counts only when it is selected.
+    A field of a record counts only when it is selected, or when Python uses the whole record: comparisons, formatting
+    and the calls of a library log that themselves.
     """
     if isinstance(value, OneShotIterator):
         evaluator.heap.reads += value.reads
     elif isinstance(value, BoundMethod):
         _note_read(evaluator, value.receiver)
     elif sym.is_sequence(value) or isinstance(value, SymCollection):
-        evaluator.heap.reads += {ancestor for site in find_sites(value) for ancestor in site.ancestors}
+        evaluator.note_read(value)
 
 
 def evaluate_node(evaluator: Evaluator, node: ast.expr) -> Value:
@@ -253,7 +267,8 @@ def _evaluate_comparison(
         return compare_arrays(evaluator, type(ops[0]), *sides)
     with evaluator.read_only("in a chain of comparisons"):  # Python may not get to these operands
         sides += map(evaluator.evaluate, further)
-    # A chain is the conjunction of the comparisons between neighbours.
+    # A chain is the conjunction of the comparisons between neighbours, and so uses its inner operands twice.
+    _require_no_kept_view(evaluator, sym.tuple_of(*sides[1:-1]), evaluator.heap.count)
     return smt.and_(*map(partial(compare_operands, evaluator), map(type, ops), sides, sides[1:]))
 
 

@@ -47,6 +47,7 @@ Variables = dict[str, Value]
 LOST = "lost"
 """The `how` of a Write that has made its slot unreadable."""
 CHANGE_ADVICE = "change it in a plain statement or `for` loop, or change a copy.deepcopy"
+QUEUE_IS_HIDDEN = "the queue is used while the loop rotates it", BUFFER_LOOP
 COPY_ADVICE = "give each place a copy of its own, such as list(V), dict(V) or copy.deepcopy(M)"
 
 
@@ -243,8 +244,10 @@ class Heap:
         self.write_only: set[str] = set()
         """The slots of lists to which a loop appends. They hold only the items of the current iteration."""
         self.hidden = frozenset[str]()
-        """The slots that cannot be read now, because a rewritten loop keeps a queue in another state than Python does.
-        """
+        """The slots that cannot be read now, because Python has other contents in them: a list that is being sorted, or
+        the queue of a rewritten loop."""
+        self.hidden_error = QUEUE_IS_HIDDEN
+        """What is refused, and the advice, if code reads one of them."""
         self.barrier, self.barrier_reason = 0, ""
         """Sites with a serial number below `barrier` must not be changed now. The reason and the advice go into the
         error."""
@@ -253,6 +256,8 @@ class Heap:
         """The values in the exceptions that a handler may have caught, and so may format at a later time."""
         self.yielded: set[Site] = set()
         """The sites of the objects that a running generator has yielded. They must not be changed either."""
+        self.defaultdict_views: set[Site] = set()
+        """The sites of the views of defaultdicts. These change whenever code reads a missing key."""
         self.reads: list[Site] = []
         """The ancestors of the objects to which expressions have evaluated, in their order."""
         self._names = Counter[str]()
@@ -323,7 +328,7 @@ class Heap:
             return value
         origins = sym.origins_of(value)
         if any(not self.hidden.isdisjoint(one.site.initial) for one in origins if one.site):
-            return Unreadable(Unsupported("the queue is used while the loop rotates it", BUFFER_LOOP), origins)
+            return Unreadable(Unsupported(*self.hidden_error), origins)
         # The value may be one of several objects, so read each and merge them by the tests of their origins.
         if any(self._has_changed(one.site, memory) for one in origins if one.site):
             try:

@@ -27,7 +27,7 @@ from .. import values as sym
 from ..introspection.classes import user_method
 from ..introspection.definitions import find_definition
 from ..introspection.names import Definition, assigned_names, mentioned_names
-from .heap import Site, find_sites
+from .heap import Site, find_ancestors, find_sites
 from .representation import Branch, SymCollection, Transient, Value
 
 CAUGHT_ERROR = sym.Opaque("an exception")
@@ -142,7 +142,8 @@ class OneShotIterator(Transient):
 def find_lazy_reads(iterable: Value) -> frozenset[Site]:
     """Return the sites of the objects that code may read between two items of an iterable, with their possible aliases.
 
-    A user's own `__iter__` may read any part of its object. A built-in collection runs no code, and gives none.
+    A user's own `__iter__` may read any part of its object, and a view such as `d.values()` reads its dict. Any
+    other built-in collection gives none.
     """
     if isinstance(iterable, sym.Maybe):
         return find_lazy_reads(iterable.value)
@@ -150,7 +151,8 @@ def find_lazy_reads(iterable: Value) -> frozenset[Site]:
         return iterable.reads
     if isinstance(iterable, sym.SymTuple) and user_method(iterable.kind, "__iter__"):
         return frozenset(ancestor for site in find_sites(iterable) for ancestor in site.ancestors)
-    return frozenset()
+    ancestors = find_ancestors(iterable)
+    return ancestors if any(site.is_view for site in ancestors) else frozenset()
 
 
 @dataclass(eq=False)
