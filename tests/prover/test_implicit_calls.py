@@ -61,7 +61,12 @@ KEYS = (
     " def __getitem__(self, k): return self.d[k]\n"
 )
 EFFECT = "which Python calls implicitly"
+ORDERED_DICT = "from collections import OrderedDict, defaultdict, namedtuple\nBag = namedtuple('Bag', 'items')"
 REFUSED = [
+    (ORDERED_DICT, "OrderedDict(Bag((i, t)))", "has the attribute items"),
+    (ORDERED_DICT, "d = OrderedDict(); d.update(Bag((i, t)))", "has the attribute items"),
+    (ORDERED_DICT, "return (OrderedDict() | defaultdict(int))[i]", "may be an OrderedDict"),
+    (ORDERED_DICT, "d = OrderedDict({i: t}); dict.pop(d, i); return len(list(d.items()))", "a method of dict"),
     ("class C:\n def __init__(self): self.s = set()\n @property\n def seen(self): return self.s",
      "c = C(); c.seen |= {i}", "the attribute seen"),
     (f"{KEYS} def __iter__(self): return (x + 1 for x in self.L if x < 2)", "k = K(); k.L += k", "an iterator reads"),

@@ -13,7 +13,7 @@ Two context variables spare deeply nested code an argument. Each is set only wit
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, OrderedDict
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -105,6 +105,11 @@ class Translation:
     def uses_arrays(self) -> bool:
         """Whether the model creates NumPy arrays."""
         return np.integer in self.look_alikes
+
+    @property
+    def uses_ordered_dicts(self) -> bool:
+        """Whether the model creates an OrderedDict. Any value that looks like a plain dict may then be one."""
+        return OrderedDict in self.look_alikes
 
     def summary(self) -> object:
         """Return the facts under which code that was executed earlier may have to be refused."""

@@ -68,8 +68,10 @@ def call_library(evaluator: Evaluator, function: Value, args: list[Value], keywo
         return make_keyed_record(dict(zip(field_names(args[0].kind), args[0].items, strict=True)) | keywords)
     if type(function) is MethodDescriptorType and args and sym.is_a(args[0], function.__objclass__):
         receiver, *others = args  # as in `set.union(a, b)`
-        # `default` marks a Counter or a defaultdict, whose own method may differ from that of dict.
-        if getattr(receiver, "default", None):
+        # `default` marks a Counter or a defaultdict, whose own method may differ from that of dict. So may that of an
+        # OrderedDict.
+        may_be_ordered = evaluator.translation.uses_ordered_dicts and sym.is_a(receiver, dict)
+        if getattr(receiver, "default", None) or may_be_ordered:
             raise Unsupported(f"a method of dict is applied to {sym.describe(receiver)}", "call its own method")
         return evaluator.call_method(receiver, function.__name__, others, keywords)
     if isinstance(function, operator.itemgetter | operator.attrgetter) and len(args) == 1 and not keywords:

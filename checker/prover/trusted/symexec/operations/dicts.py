@@ -29,7 +29,7 @@ from ..encoding.shape_inference import infer_shape
 from ..encoding.shapes import Entries, arbitrary_value
 from ..errors import MissingShape, Unsupported
 from ..evaluator import Evaluator
-from ..introspection.classes import field_names, is_dict_record, user_method
+from ..introspection.classes import field_names, is_dict_record, is_record, user_method
 from ..state import Listing
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.heap import as_constant, find_ancestors
@@ -79,6 +79,12 @@ def to_dict(evaluator: Evaluator, value: Value) -> SymCollection:
         return replace(value)
     if isinstance(value, sym.Maybe):
         return to_dict(evaluator, evaluator.unwrap(value))
+    # An OrderedDict takes an object with `items` for a mapping, and not for a sequence of pairs.
+    is_object = isinstance(value, SymTuple) and is_record(value.kind) and not is_dict_record(value.kind)
+    has_items = is_object and (hasattr(value.kind, "items") or "items" in field_names(value.kind))
+    if has_items and evaluator.translation.uses_ordered_dicts:
+        what = f"{sym.describe(value)} has the attribute items, and may be made into an OrderedDict"
+        raise Unsupported(what, "put list(...) around it")
     found = evaluator.members(value)
     # Python would take an object with `keys` for a mapping, and not for a sequence of pairs.
     if hasattr(found.kind, "keys"):

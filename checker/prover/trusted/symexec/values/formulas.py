@@ -20,7 +20,7 @@ objects, Unsupported is raised.
 
 from __future__ import annotations
 
-from collections import Counter, OrderedDict
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations, compress, product
 from types import FunctionType
@@ -232,7 +232,7 @@ def _require_plain_equality(a: Value, b: Value) -> None:
     if is_array(a) or is_array(b):
         raise Unsupported("an array is compared as a part of another value", "compare arrays with np.array_equal")
     # An OrderedDict is represented as a plain dict, so in a model that creates one, any dict may be one.
-    may_be_ordered = OrderedDict in active_translation().look_alikes and is_a(a, dict) and is_a(b, dict)
+    may_be_ordered = active_translation().uses_ordered_dicts and is_a(a, dict) and is_a(b, dict)
     if may_be_ordered or any(isinstance(x, SymCollection) and x.default for x in (a, b)):
         raise Unsupported(f"{describe(a)} is compared with {describe(b)} as a whole", "compare them key by key")
 
