@@ -63,6 +63,8 @@ KEYS = (
 EFFECT = "which Python calls implicitly"
 ORDERED_DICT = "from collections import OrderedDict, defaultdict, namedtuple\nBag = namedtuple('Bag', 'items')"
 REFUSED = [
+    ("", "L = [i, t]; return '%s %s' % (L, L.pop(0))", "among the operands of %"),
+    ("def f(*xs, last): return len(xs)", "L = [i, t]; return f(*L, last=L.pop(0))", "in a keyword after"),
     (ORDERED_DICT, "OrderedDict(Bag((i, t)))", "has the attribute items"),
     (ORDERED_DICT, "d = OrderedDict(); d.update(Bag((i, t)))", "has the attribute items"),
     (ORDERED_DICT, "return (OrderedDict() | defaultdict(int))[i]", "may be an OrderedDict"),

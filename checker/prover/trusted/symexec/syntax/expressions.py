@@ -21,6 +21,7 @@ import __future__
 import ast
 from collections import deque
 from collections.abc import Sequence
+from contextlib import nullcontext
 from functools import partial, reduce
 from typing import Any
 
@@ -53,6 +54,9 @@ from .attributes import look_up_name, super_attribute
 from .comprehensions import evaluate_comprehension, evaluate_conditional
 
 _IDENTITY_AND_MEMBERSHIP = ast.Is | ast.IsNot | ast.In | ast.NotIn
+
+CALL_FIRST = "make that call in a statement before"
+"""The remedy for a call with an effect, where CPython does not work from left to right."""
 
 
 def evaluate(evaluator: Evaluator, node: ast.expr) -> Value:
@@ -235,6 +239,11 @@ def _evaluate_subscript(evaluator: Evaluator, node: ast.Subscript) -> Value:
 def _evaluate_operator(evaluator: Evaluator, node: ast.expr) -> Value:
     """Evaluate a unary, binary or Boolean operator, a comparison, or a conditional expression."""
     match node:
+        # CPython may compile `"%s %s" % (a, f())` like an f-string, and then formats `a` before it calls `f`.
+        case ast.BinOp(left, ast.Mod(), ast.Tuple([_, *later]) as right) if _has_call(later):
+            with evaluator.read_only("among the operands of %", CALL_FIRST):
+                operands = _evaluate_all(evaluator, left, right)
+            return evaluator.binary(ast.Mod, *operands)
         case ast.BinOp(left, op, right):
             return evaluator.binary(type(op), *_evaluate_all(evaluator, left, right))
         case ast.UnaryOp(ast.Not(), operand):
@@ -302,7 +311,10 @@ def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
     if function is print and any(keyword.arg == "file" for keyword in node.keywords):
         raise Unsupported("print has the keyword `file`", "leave it out, or write logging.warning(...)")
     args = _evaluate_arguments(evaluator, node.args)
-    keywords = {str(keyword.arg): evaluator.evaluate(keyword.value) for keyword in node.keywords}
+    # In `f(*xs, key=g())`, CPython takes the items of `xs` only after it has called `g`.
+    is_unpacked_late = [type(arg) for arg in node.args] == [ast.Starred] and _has_call(node.keywords)
+    with evaluator.read_only("in a keyword after *", CALL_FIRST) if is_unpacked_late else nullcontext():
+        keywords = {str(keyword.arg): evaluator.evaluate(keyword.value) for keyword in node.keywords}
     # If this call is itself consumed, tell the callee. The `getattr` takes the plain function out of a bound method.
     evaluator.consumed_function = getattr(function, "function", function) if node in evaluator.consumed_calls else None
     evaluator.consumed_calls.discard(node)
@@ -317,6 +329,11 @@ def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
         added = evaluator.obligations[first_obligation:]
         evaluator.obligations[first_obligation:] = [one for one in added if one.text != ONLY_ONE]
     return result
+
+
+def _has_call(nodes: Sequence[ast.AST]) -> bool:
+    """Return whether these expressions contain a call. Other code that they run implicitly may change no object."""
+    return any(isinstance(part, ast.Call) for node in nodes for part in ast.walk(node))
 
 
 def _check_numpy_keywords(evaluator: Evaluator, node: ast.Call, function: Value, keywords: dict[str, Value]) -> None:
