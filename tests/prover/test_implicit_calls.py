@@ -64,7 +64,10 @@ EFFECT = "which Python calls implicitly"
 ORDERED_DICT = "from collections import OrderedDict, defaultdict, namedtuple\nBag = namedtuple('Bag', 'items')"
 REFUSED = [
     ("", "L = [i, t]; return '%s %s' % (L, L.pop(0))", "among the operands of %"),
-    ("def f(*xs, last): return len(xs)", "L = [i, t]; return f(*L, last=L.pop(0))", "in a keyword after"),
+    ("def f(*xs, last): return len(xs)", "L = [i, t]; return f(*L, last=L.pop(0))", "after a lone"),
+    ("def f(*xs, last): return xs[0]", "x = 0; return f(*(x for _ in (0,)), last=(x := 1))", "after a lone"),
+    ("", "try: return {[i], *{0: ()}[1]}\nexcept KeyError: return 0", "a key is looked up"),
+    (f"{BOX} def __repr__(self): {GROWS} ''", "try: '%s %s' % (C(), {0: 1}[1])\nexcept KeyError: pass", "looked up"),
     (ORDERED_DICT, "OrderedDict(Bag((i, t)))", "has the attribute items"),
     (ORDERED_DICT, "d = OrderedDict(); d.update(Bag((i, t)))", "has the attribute items"),
     (ORDERED_DICT, "return (OrderedDict() | defaultdict(int))[i]", "may be an OrderedDict"),
@@ -216,6 +219,7 @@ def test_a_handler_of_a_parent_logger_is_refused(monkeypatch):
     ("import numpy as np", "return len(sorted(np.arange(n), reverse=True))"),
     ("import copy, numpy as np",
      "A = np.zeros((n, n), int)\ncopy.copy(A if t >= 0 else None)[0][0] = 1\nreturn A.tolist()"),
+    ("def f(a, b, last): return a - b + last", "L = [t]; return f(*Pair(i, t), last=L.pop(0)), '%d %d' % (i, sum(V))"),
     ("import typing", "def g(x: typing.Optional[Pair], y: list[int] | None): pass"),
 ])  # fmt: skip
 def test_implicit_code_without_effects_is_translated(definitions, body):

@@ -21,7 +21,7 @@ import __future__
 import ast
 from collections import deque
 from collections.abc import Sequence
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial, reduce
 from typing import Any
 
@@ -30,7 +30,7 @@ from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
 from ..evaluator import Evaluator
-from ..introspection.classes import field_names, is_dict_record
+from ..introspection.classes import field_names, is_dict_record, user_method
 from ..introspection.names import Definition, assigned_names, mentioned_names
 from ..introspection.none_tests import is_never_none, is_only_tested_for_none
 from ..introspection.type_expressions import require_plain_type
@@ -55,8 +55,8 @@ from .comprehensions import evaluate_comprehension, evaluate_conditional
 
 _IDENTITY_AND_MEMBERSHIP = ast.Is | ast.IsNot | ast.In | ast.NotIn
 
-CALL_FIRST = "make that call in a statement before"
-"""The remedy for a call with an effect, where CPython does not work from left to right."""
+MAX_SHORT_DISPLAY = 15
+"""Up to this many entries, CPython evaluates all of a set or dict display before it hashes any."""
 
 
 def evaluate(evaluator: Evaluator, node: ast.expr) -> Value:
@@ -158,12 +158,16 @@ def evaluate_node(evaluator: Evaluator, node: ast.expr) -> Value:
             return _evaluate_attribute(evaluator, node)
         case ast.Subscript():
             return _evaluate_subscript(evaluator, node)
-        case ast.Tuple(parts) | ast.List(parts) | ast.Set(parts):
+        case ast.Tuple(parts) | ast.List(parts):
             elements = list(map(partial(_evaluate_element, evaluator), parts))
-            row = concatenate(evaluator, list if isinstance(node, ast.List) else tuple, elements)
-            return to_set(evaluator, row, set) if isinstance(node, ast.Set) else row
+            return concatenate(evaluator, list if isinstance(node, ast.List) else tuple, elements)
+        case ast.Set(parts):
+            with _hashing_early(evaluator, parts):
+                elements = list(map(partial(_evaluate_element, evaluator), parts))
+            return to_set(evaluator, concatenate(evaluator, tuple, elements), set)
         case ast.Dict(keys, values) if not assigned_names([node]):
-            return _evaluate_dict(evaluator, keys, values)
+            with _hashing_early(evaluator, keys):
+                return _evaluate_dict(evaluator, keys, values)
         case ast.BinOp() | ast.UnaryOp() | ast.BoolOp() | ast.Compare() | ast.IfExp():
             return _evaluate_operator(evaluator, node)
         case ast.GeneratorExp() | ast.ListComp() | ast.SetComp() | ast.DictComp():
@@ -192,6 +196,16 @@ def _evaluate_all(evaluator: Evaluator, *nodes: ast.expr) -> list[Value]:
     """Evaluate operands from left to right. A later one may change the object of an earlier one."""
     values = list(map(evaluator.evaluate, nodes))
     return [*map(evaluator.resolve, values[:-1]), values[-1]]
+
+
+def _hashing_early(evaluator: Evaluator, keys: Sequence[ast.expr | None]) -> AbstractContextManager[None]:
+    """Return the context for the elements of a set or dict display. A key None stands for `**other`.
+
+    If the display is long or unpacks something, CPython hashes some keys before it evaluates the rest. They are hashed
+    afterwards here, so no `try` may catch an error in between, which would skip that check.
+    """
+    unpacks = any(key is None or isinstance(key, ast.Starred) for key in keys)
+    return evaluator.catching(None) if len(keys) > MAX_SHORT_DISPLAY or (unpacks and len(keys) > 1) else nullcontext()
 
 
 def _evaluate_field(evaluator: Evaluator, node: ast.FormattedValue) -> Value:
@@ -240,8 +254,9 @@ def _evaluate_operator(evaluator: Evaluator, node: ast.expr) -> Value:
     """Evaluate a unary, binary or Boolean operator, a comparison, or a conditional expression."""
     match node:
         # CPython may compile `"%s %s" % (a, f())` like an f-string, and then formats `a` before it calls `f`.
-        case ast.BinOp(left, ast.Mod(), ast.Tuple([_, *later]) as right) if _has_call(later):
-            with evaluator.read_only("among the operands of %", CALL_FIRST):
+        # Here `a` is formatted afterwards, so `f` may neither change it nor raise an error that a `try` catches.
+        case ast.BinOp(left, ast.Mod(), ast.Tuple([_, _, *_]) as right):
+            with evaluator.read_only("among the operands of %", "make that call in a statement before"):
                 operands = _evaluate_all(evaluator, left, right)
             return evaluator.binary(ast.Mod, *operands)
         case ast.BinOp(left, op, right):
@@ -310,11 +325,8 @@ def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
         evaluator.consumed_calls.add(node.args[0])
     if function is print and any(keyword.arg == "file" for keyword in node.keywords):
         raise Unsupported("print has the keyword `file`", "leave it out, or write logging.warning(...)")
-    args = _evaluate_arguments(evaluator, node.args)
-    # In `f(*xs, key=g())`, CPython takes the items of `xs` only after it has called `g`.
-    is_unpacked_late = [type(arg) for arg in node.args] == [ast.Starred] and _has_call(node.keywords)
-    with evaluator.read_only("in a keyword after *", CALL_FIRST) if is_unpacked_late else nullcontext():
-        keywords = {str(keyword.arg): evaluator.evaluate(keyword.value) for keyword in node.keywords}
+    args = _evaluate_arguments(evaluator, node)
+    keywords = {str(keyword.arg): evaluator.evaluate(keyword.value) for keyword in node.keywords}
     # If this call is itself consumed, tell the callee. The `getattr` takes the plain function out of a bound method.
     evaluator.consumed_function = getattr(function, "function", function) if node in evaluator.consumed_calls else None
     evaluator.consumed_calls.discard(node)
@@ -331,9 +343,14 @@ def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
     return result
 
 
-def _has_call(nodes: Sequence[ast.AST]) -> bool:
-    """Return whether these expressions contain a call. Other code that they run implicitly may change no object."""
-    return any(isinstance(part, ast.Call) for node in nodes for part in ast.walk(node))
+def _is_inert(node: ast.expr) -> bool:
+    """Return whether evaluating the expression evidently changes nothing. A property might read a defaultdict."""
+    match node:
+        case ast.Name() | ast.Constant() | ast.UnaryOp(operand=ast.Constant()) | ast.Tuple([]):
+            return True
+        case ast.Lambda(parameters):
+            return not parameters.defaults and not any(parameters.kw_defaults)
+    return False
 
 
 def _check_numpy_keywords(evaluator: Evaluator, node: ast.Call, function: Value, keywords: dict[str, Value]) -> None:
@@ -371,9 +388,19 @@ def _only_asks_for_existence(evaluator: Evaluator, node: ast.Call, args: list[Va
     return False
 
 
-def _evaluate_arguments(evaluator: Evaluator, nodes: Sequence[ast.expr]) -> list[Value]:
+def _evaluate_arguments(evaluator: Evaluator, call: ast.Call) -> list[Value]:
     """Evaluate the positional arguments of a call. An `*xs` of unknown length becomes one `StarArgument`."""
-    parts = (iterate(evaluator, _evaluate_element(evaluator, node)) for node in nodes)
+    match call.args:
+        # In `f(*xs, key=g())`, CPython takes the items of `xs` only after it has called `g`. They are taken first
+        # here, which gives the same for a tuple.
+        case [ast.Starred(source)] if not all(_is_inert(keyword.value) for keyword in call.keywords):
+            starred = evaluator.evaluate(source)
+            is_tuple = isinstance(starred, SymTuple | SymCollection) and issubclass(starred.kind, tuple)
+            if not is_tuple or user_method(starred.kind, "__iter__"):
+                raise Unsupported("a keyword after a lone * is computed", "assign its value to a variable before")
+            parts = [iterate(evaluator, starred)]
+        case nodes:
+            parts = [iterate(evaluator, _evaluate_element(evaluator, node)) for node in nodes]
     return [arg for part in parts for arg in (part.items if isinstance(part, SymTuple) else [StarArgument(part)])]
 
 
