@@ -63,6 +63,8 @@ KEYS = (
 EFFECT = "which Python calls implicitly"
 ORDERED_DICT = "from collections import OrderedDict, defaultdict, namedtuple\nBag = namedtuple('Bag', 'items')"
 REFUSED = [
+    ("", "L = []; x = t >= 0 and L; L.append(1); return 1 if x else 0", "has changed since"),
+    ("", "L = [i]; return all((t >= 0 and L, L.pop(0)))", "has changed since"),
     ("", "L = [i, t]; return '%s %s' % (L, L.pop(0))", "among the operands of %"),
     ("def f(*xs, last): return len(xs)", "L = [i, t]; return f(*L, last=L.pop(0))", "after a lone"),
     ("def f(*xs, last): return xs[0]", "x = 0; return f(*(x for _ in (0,)), last=(x := 1))", "after a lone"),
@@ -220,6 +222,8 @@ def test_a_handler_of_a_parent_logger_is_refused(monkeypatch):
     ("import copy, numpy as np",
      "A = np.zeros((n, n), int)\ncopy.copy(A if t >= 0 else None)[0][0] = 1\nreturn A.tolist()"),
     ("def f(a, b, last): return a - b + last", "L = [t]; return f(*Pair(i, t), last=L.pop(0)), '%d %d' % (i, sum(V))"),
+    ("", "L, M = [i], []; L.append(t); x = L and t > 0; M.append(1)\nif x: L.pop(0)\nreturn len(L)"),
+    ("from collections import defaultdict", "d = defaultdict(int); d[i] += len(d); return d.get(i, 5)"),
     ("import typing", "def g(x: typing.Optional[Pair], y: list[int] | None): pass"),
 ])  # fmt: skip
 def test_implicit_code_without_effects_is_translated(definitions, body):

@@ -76,7 +76,8 @@ def unsupported_call(function: Any) -> Unsupported:
     if module == "statistics":
         return Unsupported(f"statistics.{name} is called", STATISTIC_ADVICE)
     default = "compute its result with comprehensions, max, min, sum, any and all"
-    qualified = name if module == "builtins" else f"{module}.{name}"
+    is_symbolic = module.startswith("precede.checker.")  # `name` is then a description, such as "a number"
+    qualified = name if module == "builtins" or is_symbolic else f"{module}.{name}"
     return Unsupported(f"{qualified} is called", _ADVICE_BY_FUNCTION.get(name, default))
 
 

@@ -151,9 +151,12 @@ def change_collection(evaluator: Evaluator, target: Value, op: type[ast.operator
         raise Unsupported(what, "assign a new value")
 
 
-def insert_default(evaluator: Evaluator, mapping: Value, key: Value) -> None:
-    """Add the key to a defaultdict of mutable values, unless it is there: the caller may change its value."""
-    if is_defaultdict(mapping) and sym.is_mutable(value := default_value(mapping.default)):
+def insert_default(evaluator: Evaluator, mapping: Value, key: Value, even_if_immutable: bool = False) -> None:
+    """Add the key to a defaultdict of mutable values, unless it is there: the caller may change its value.
+
+    With `even_if_immutable`, this applies to any defaultdict.
+    """
+    if is_defaultdict(mapping) and (sym.is_mutable(value := default_value(mapping.default)) or even_if_immutable):
         set_contents(
             evaluator,
             mapping,

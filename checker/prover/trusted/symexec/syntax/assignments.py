@@ -101,7 +101,9 @@ def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.opera
                 operand = evaluator.evaluate(source)
             augment_items(evaluator, evaluator.resolve(owner), evaluator.resolve(key), op, operand)
             return
-        insert_default(evaluator, evaluator.resolve(owner), key)
+        # Reading a defaultdict adds the key now. For a number, that shows only to a right side that runs code.
+        runs_code = not isinstance(source, ast.Name | ast.Constant)
+        insert_default(evaluator, evaluator.resolve(owner), key, even_if_immutable=runs_code)
         owner = evaluator.resolve(owner)
         old = _read_item(evaluator, owner, key)
     elif isinstance(target, ast.Attribute):

@@ -314,7 +314,16 @@ def _short_circuit(evaluator: Evaluator, op: ast.boolop, parts: Sequence[ast.exp
     try:
         return sym.merge(needs_rest, rest, first)
     except Unsupported:
-        return sym.TruthOnly(smt.ite(needs_rest, sym.to_bool(rest), smt.constant(isinstance(op, ast.Or))))
+        test = smt.ite(needs_rest, sym.to_bool(rest), smt.constant(isinstance(op, ast.Or)))
+        return sym.TruthOnly(test, _list_slots(evaluator, first) + _list_slots(evaluator, rest))
+
+
+def _list_slots(evaluator: Evaluator, operand: Value) -> tuple[tuple[str, Value], ...]:
+    """Return the slots on which the truth of an operand depends, each with its present contents."""
+    if isinstance(operand, sym.TruthOnly):
+        return operand.slots
+    initial = (pair for site in find_sites(operand) for pair in site.initial.items())
+    return tuple((slot, evaluator.memory.get(slot, value)) for slot, value in initial)
 
 
 def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:

@@ -324,6 +324,11 @@ class Heap:
         If an object's contents are not known, that part becomes an Unreadable. The error is raised only when code uses
         the part, so code that ignores it is still accepted.
         """
+        if isinstance(value, sym.TruthOnly):
+            if any(memory.get(slot, x) is not x or slot in self.write_only for slot, x in value.slots):
+                what = "the result of `and` or `or` may be an object that has changed since"
+                return Unreadable(Unsupported(what, "put bool(...) around it"))
+            return value
         if not isinstance(value, SymTuple | SymCollection | Maybe | Unreadable):
             return value
         origins = sym.origins_of(value)

@@ -155,9 +155,14 @@ class Maybe:
 
 @dataclass(frozen=True)
 class TruthOnly:
-    """A value of which only the truthiness is known, such as `entries and t > 0`."""
+    """A value of which only the truthiness is known, such as `entries and t > 0`.
+
+    The value may be a mutable operand itself, whose truth can change. So `slots` has the name and the contents of each
+    slot (see `heap`) of the operands, and `test` is valid only while the slots keep these contents.
+    """
 
     test: Term
+    slots: tuple[tuple[str, Value], ...] = field(default=(), compare=False)
 
 
 class Transient:
@@ -402,7 +407,7 @@ def map_terms(value: Value, change: Callable[[Term], Term], of_origins: Callable
         return SymString(value.words, tuple(map(change, value.tests)))
     if isinstance(value, Transient) and not isinstance(value, FormattedString):
         raise Unsupported(f"{value.noun} is kept in a collection", "keep numbers, tuples and sets there")
-    return TruthOnly(change(value.test)) if isinstance(value, TruthOnly) else value
+    return replace(value, test=change(value.test)) if isinstance(value, TruthOnly) else value
 
 
 def terms_of(value: Value) -> list[Term]:
