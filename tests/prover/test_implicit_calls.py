@@ -63,6 +63,8 @@ KEYS = (
 EFFECT = "which Python calls implicitly"
 ORDERED_DICT = "from collections import OrderedDict, defaultdict, namedtuple\nBag = namedtuple('Bag', 'items')"
 REFUSED = [
+    ("", "L = []; x = t >= 0 and L; L += (1 for _ in (0, 1) if not x); return L", "an iterator reads"),
+    ("", "L = [i, t]; x = t >= 0 and L; L.sort(key=lambda v: v if x else 1 // 0)", "while it is sorted"),
     ("", "L = []; x = t >= 0 and L; L.append(1); return 1 if x else 0", "has changed since"),
     ("", "L = [i]; return all((t >= 0 and L, L.pop(0)))", "has changed since"),
     ("", "L = [i, t]; return '%s %s' % (L, L.pop(0))", "among the operands of %"),

@@ -139,7 +139,7 @@ def _note_read(evaluator: Evaluator, value: Value) -> None:
         evaluator.heap.reads += value.reads
     elif isinstance(value, BoundMethod):
         _note_read(evaluator, value.receiver)
-    elif sym.is_sequence(value) or isinstance(value, SymCollection):
+    elif sym.is_sequence(value) or isinstance(value, SymCollection | sym.TruthOnly):
         evaluator.note_read(value)
 
 
@@ -315,15 +315,9 @@ def _short_circuit(evaluator: Evaluator, op: ast.boolop, parts: Sequence[ast.exp
         return sym.merge(needs_rest, rest, first)
     except Unsupported:
         test = smt.ite(needs_rest, sym.to_bool(rest), smt.constant(isinstance(op, ast.Or)))
-        return sym.TruthOnly(test, _list_slots(evaluator, first) + _list_slots(evaluator, rest))
-
-
-def _list_slots(evaluator: Evaluator, operand: Value) -> tuple[tuple[str, Value], ...]:
-    """Return the slots on which the truth of an operand depends, each with its present contents."""
-    if isinstance(operand, sym.TruthOnly):
-        return operand.slots
-    initial = (pair for site in find_sites(operand) for pair in site.initial.items())
-    return tuple((slot, evaluator.memory.get(slot, value)) for slot, value in initial)
+        sites = tuple(find_sites(first, rest))
+        slots = tuple((slot, evaluator.memory.get(slot, x)) for site in sites for slot, x in site.initial.items())
+        return sym.TruthOnly(test, sites, slots)
 
 
 def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:

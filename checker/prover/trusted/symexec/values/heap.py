@@ -158,8 +158,11 @@ def find_objects(value: Value, place: str = "", within: Branch | None = None) ->
 
 
 def find_sites(*values: Value) -> list[Site]:
-    """Return the sites of all objects in the values."""
-    return list(dict.fromkeys(branch.item.site for value in values for _, branch in find_objects(value)))
+    """Return the sites of all objects in the values, and of those that a result of `and` or `or` may be."""
+    sites = [branch.item.site for value in values for _, branch in find_objects(value)]
+    parts = (part for value in values for part in sym.components(value))
+    sites += [site for part in parts if isinstance(part, sym.TruthOnly) for site in part.sites]
+    return list(dict.fromkeys(sites))
 
 
 def find_ancestors(value: Value) -> frozenset[Site]:
@@ -325,6 +328,8 @@ class Heap:
         the part, so code that ignores it is still accepted.
         """
         if isinstance(value, sym.TruthOnly):
+            if any(slot in self.hidden for slot, _ in value.slots):
+                return Unreadable(Unsupported(*self.hidden_error))
             if any(memory.get(slot, x) is not x or slot in self.write_only for slot, x in value.slots):
                 what = "the result of `and` or `or` may be an object that has changed since"
                 return Unreadable(Unsupported(what, "put bool(...) around it"))

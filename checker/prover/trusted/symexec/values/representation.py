@@ -157,11 +157,12 @@ class Maybe:
 class TruthOnly:
     """A value of which only the truthiness is known, such as `entries and t > 0`.
 
-    The value may be a mutable operand itself, whose truth can change. So `slots` has the name and the contents of each
-    slot (see `heap`) of the operands, and `test` is valid only while the slots keep these contents.
+    The value may be a mutable operand itself, whose truth can change. So `sites` are those of the operands (see
+    `heap`), and `slots` has the name and the contents of each of their slots. `test` is valid only while these stay.
     """
 
     test: Term
+    sites: tuple[Any, ...] = field(default=(), compare=False)
     slots: tuple[tuple[str, Value], ...] = field(default=(), compare=False)
 
 
