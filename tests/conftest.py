@@ -26,7 +26,7 @@ from tests.common.support.browser import start_browser, unavailable_reason
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-pytest_plugins = ["tests.common.support.tiers"]
+pytest_plugins = ["tests.common.support.tiers", "tests.common.support.sampling"]
 
 os.environ.setdefault("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1")
 """Java processes of tests are short: compiling their code twice takes a third of their time."""
@@ -53,13 +53,14 @@ def pytest_configure() -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Apply marks that name case ids, select a shard, and keep long tests that the command line names."""
+    """Apply marks that name case ids, draw samples, select a shard, and keep long tests that the command line names."""
     _restrict_marks_to_cases(items)
     for item in items:
         if any(map(item.get_closest_marker, SWEEP_KINDS)):
             item.add_marker("sweep")
         elif item.get_closest_marker("sweep"):
             item.add_marker("slow")  # so that the three kinds together are always the whole sweep
+    config.pluginmanager.getplugin("tests.common.support.sampling").select_samples(config, items)
     if shard := config.getoption("--shard"):
         _select_shard(config, items, shard)
     named = [argument for argument in config.args if "::" in argument]
