@@ -35,7 +35,7 @@ def choose_seeds(count: int) -> range:
 
 
 def draw_cases(values: Mapping[str, Set[object]], count: int, seed: int) -> set[str]:
-    """Return the ids of `count` cases, given the parameter values of each. Each next case has the most unseen values."""
+    """Return the ids of `count` cases, given their parameter values. Each next case has the most unseen values."""
     remaining = sorted(values)
     random.Random(seed).shuffle(remaining)
     if count >= len(remaining):
