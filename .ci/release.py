@@ -1,9 +1,9 @@
-"""Run the whole sweep on the commit that is checked out, and end with one summary.
+"""Run all tests, with the whole sweep, on the commit that is checked out, and end with one summary.
 
 Results are recorded as they come. After Ctrl-C the same command goes on, and repeats what has not passed. Shards write
 different files, so their results can be copied into one folder and summed up with --summary. Further arguments go to
-pytest; the summary then says that tests are missing. Exit code: 0 if every test of the sweep has passed or was skipped
-for an allowed reason, 1 if one failed, 3 if some were not run, and 2 if the results would mix commits.
+pytest; the summary then says that tests are missing. Exit code: 0 if every test has passed or was skipped for an
+allowed reason, 1 if one failed, 3 if some were not run, and 2 if the results would mix commits, seeds or efforts.
 """
 
 from __future__ import annotations
@@ -22,9 +22,10 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT))
 
 from tests.common.support.journal import read_journal  # noqa: E402
+from tests.common.support.sampling import EFFORT, SEED  # noqa: E402
 from tests.common.support.tiers import read_durations, write_durations  # noqa: E402
 
-PYTEST = (sys.executable, "-m", "pytest", "-q", "-m", "sweep", "-p", "no:cacheprovider")
+PYTEST = (sys.executable, "-m", "pytest", "-q", "-m", "", "-p", "no:cacheprovider")
 ENVIRONMENT = os.environ | {"CI": "true", "PYTHONHASHSEED": "0", "PYTHONPATH": str(ROOT)}
 """Skips are as strict as in CI, and a test has the same id in every shard."""
 
@@ -36,18 +37,19 @@ def refuse(reason: str) -> NoReturn:
 
 
 def find_commit() -> str:
-    """Return the commit that is checked out. Exit if the files differ from it."""
+    """Return the commit that is checked out, with the seed and effort. Exit if the files differ from the commit."""
     status = subprocess.run(["git", "status", "--porcelain"], capture_output=True, text=True)
     if status.returncode or status.stdout:
         refuse("results belong to one commit: run this in a git checkout without uncommitted changes")
-    return subprocess.check_output(["git", "rev-parse", "HEAD"], text=True).strip()
+    commit = subprocess.check_output(["git", "rev-parse", "HEAD"], text=True)[:12]
+    return f"{commit} (seed {SEED}, effort {EFFORT:g})"
 
 
 def read_results(folder: Path, commit: str) -> dict[str, dict[str, Any]]:
     """Return the latest result of each test in the folder. Exit if any is from another commit."""
     entries = [entry for file in sorted(folder.glob("*.ndjson")) for entry in read_journal(file)]
     if other := next((entry["commit"] for entry in entries if entry["commit"] != commit), None):
-        refuse(f"{folder} has results of commit {other[:12]}, not {commit[:12]}: delete it, or give another --results")
+        refuse(f"{folder} has results of commit {other}, not {commit}: delete it, or give another --results")
     return {entry["test"]: entry for entry in entries}
 
 
@@ -63,10 +65,12 @@ def run_tests(journal: Path, commit: str, arguments: list[str]) -> None:
 
 
 def list_tests(selection: list[str]) -> list[str]:
-    """Return the ids of the sweep's tests. Exit with 1 if pytest cannot collect them."""
+    """Return the ids of the tests, and say how many cases were not drawn. Exit with 1 if they cannot be collected."""
     done = subprocess.run([*PYTEST, "--collect-only", *selection], capture_output=True, text=True, env=ENVIRONMENT)
     if done.returncode:
-        sys.exit(f"{done.stdout}{done.stderr}the sweep could not be collected")
+        sys.exit(f"{done.stdout}{done.stderr}the tests could not be collected")
+    if undrawn := re.search(r"^\d+ generated cases not drawn.*", done.stdout, re.MULTILINE):
+        print(undrawn[0], flush=True)
     return [line for line in done.stdout.partition("\n\n")[0].splitlines() if "::" in line]
 
 
@@ -90,7 +94,7 @@ def record_durations(tests: list[str], results: dict[str, dict[str, Any]]) -> No
 
 
 def main() -> int:
-    """Run or sum up the sweep, and return the exit code."""
+    """Run or sum up the tests, and return the exit code."""
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
     parser.add_argument("--shard", metavar="K/N", help="run only the K-th of N parts")
     parser.add_argument("--results", type=Path, default=Path("build/release"), help="default: build/release")
@@ -111,7 +115,7 @@ def main() -> int:
     results = read_results(options.results, commit)
     if options.record:
         record_durations(tests, results)
-    return summarise(tests, results, f"commit {commit[:12]}" + (f", shard {options.shard}" if options.shard else ""))
+    return summarise(tests, results, f"commit {commit}" + (f", shard {options.shard}" if options.shard else ""))
 
 
 if __name__ == "__main__":

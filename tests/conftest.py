@@ -1,8 +1,9 @@
 """Pytest configuration: selection of slow tests, and the shared browser and Spark session.
 
-A long test has one of the marks `slow`, `external` and `fuzz`, and with it the mark `sweep`. `@pytest.mark.slow` marks
-a whole test; `@pytest.mark.slow("ID")` and `pytest.param(..., marks=pytest.mark.slow)` mark one case. Marked tests run
-with `pytest -m sweep`, and whenever they are named: `pytest PATH::TEST`. Shared code is in the package `tests.common`.
+A long test has one of the marks `slow`, `external` and `fuzz`, and with it the mark `sweep`. A test whose recorded
+duration is long gets `slow` by itself (`tests.common.support.tiers`). `@pytest.mark.slow` marks a whole test;
+`@pytest.mark.slow("ID")` and `pytest.param(..., marks=pytest.mark.slow)` mark one case. Marked tests run with `pytest
+-m sweep`, and whenever they are named: `pytest PATH::TEST`. Shared code is in the package `tests.common`.
 """
 
 from __future__ import annotations
@@ -20,13 +21,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from precede.checker.core.bounds import Bounds
-from tests.common.support import shared_spark
+from tests.common.support import sampling, shared_spark, tiers
 from tests.common.support.browser import start_browser, unavailable_reason
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
-
-pytest_plugins = ["tests.common.support.tiers", "tests.common.support.sampling"]
 
 os.environ.setdefault("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1")
 """Java processes of tests are short: compiling their code twice takes a third of their time."""
@@ -40,8 +39,10 @@ SWEEP_KINDS = ("slow", "external", "fuzz")
 SIZE_FIELDS = ("processes", "sends")
 
 
-def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add --shard and --validate-json."""
+def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
+    """Add our plugins, --shard and --validate-json."""
+    pluginmanager.register(tiers)
+    pluginmanager.register(sampling)
     parser.addoption("--validate-json", action="store_true", help="validate every JSON document that a test builds")
     parser.addoption("--shard", metavar="K/N", help="run only the K-th of N parts of the selected tests")
 
@@ -60,7 +61,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker("sweep")
         elif item.get_closest_marker("sweep"):
             item.add_marker("slow")  # so that the three kinds together are always the whole sweep
-    config.pluginmanager.getplugin("tests.common.support.sampling").select_samples(config, items)
+    sampling.select_samples(config, items)
+    tiers.mark_long_tests(items)
     if shard := config.getoption("--shard"):
         _select_shard(config, items, shard)
     named = [argument for argument in config.args if "::" in argument]

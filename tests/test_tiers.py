@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.common.support.sampling import draw_cases
 from tests.common.support.tiers import fill_budget
 
 ROOT = Path(__file__).parent.parent
@@ -19,14 +20,34 @@ def test_a_budget_goes_to_many_functions_before_many_cases_of_one():
     assert fill_budget(durations, 72) == set(durations)
 
 
+def test_a_sample_has_every_value_before_it_repeats_one_and_other_seeds_reach_all_cases():
+    cases = {f"{model}-{bound}": {model, bound} for model in "abc" for bound in "123"}
+    samples = [draw_cases(cases, 3, seed) for seed in range(20)]
+    assert {"".join(sorted("".join(sample))) for sample in samples} == {"---123abc"}
+    assert set().union(*samples) == set(cases)
+    assert samples[0] == draw_cases(dict(reversed(cases.items())), 3, 0)
+
+
+@pytest.mark.slow
+def test_a_budget_takes_marked_and_new_tests_first_and_begins_with_the_longest_file(project, tmp_path):
+    project("pass", "pass", "pass")
+    (tmp_path / "test_vital.py").write_text("import pytest\n@pytest.mark.every_change\ndef test_0(): pass\n")
+    (tmp_path / "tests").mkdir()
+    records = ["50 test_vital.py::test_0", "5 test_some.py::test_0", "20 test_some.py::test_1"]
+    (tmp_path / "tests" / "durations.txt").write_text("\n".join(records))
+    command = [sys.executable, "-m", "pytest", "-q", "--collect-only", "--budget", "60"]
+    listing = subprocess.check_output(command, cwd=tmp_path, env=os.environ | {"PYTHONPATH": str(ROOT)}, text=True)
+    assert re.findall(r"\S+::\S+", listing) == ["test_vital.py::test_0", "test_some.py::test_0", "test_some.py::test_2"]
+
+
 @pytest.fixture
 def project(tmp_path):
     """A function that commits long tests with the given bodies to a new repository."""
 
     def commit(*bodies):
         tests = [f"@pytest.mark.sweep\ndef test_{number}(): {body}\n" for number, body in enumerate(bodies)]
-        (tmp_path / "test_some.py").write_text("import os, pytest\ndef test_quick(): assert False\n" + "".join(tests))
-        settings = "[pytest]\nmarkers = sweep\naddopts = -p tests.common.support.tiers\n"
+        (tmp_path / "test_some.py").write_text("import os, pytest\n" + "".join(tests))
+        settings = "[pytest]\nmarkers = sweep\n every_change\naddopts = -p tests.common.support.tiers\n"
         (tmp_path / "pytest.ini").write_text(settings)
         (tmp_path / ".gitignore").write_text("build/\n__pycache__/\n*.mark\n")
         identity = ["-c", "user.name=test", "-c", "user.email=test@localhost"]
@@ -52,7 +73,7 @@ def test_ci_fails_where_an_oracle_is_missing(project, tmp_path, ci, summary):
     command = [sys.executable, "-m", "pytest", "-q", "-m", "sweep", "--continue-on-collection-errors"]
     environment = os.environ | {"CI": ci, "PYTHONPATH": str(ROOT)}
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
-    assert done.stdout.splitlines()[-1].replace(", 1 deselected", "").startswith(summary)
+    assert done.stdout.splitlines()[-1].startswith(summary)
 
 
 @pytest.mark.slow

@@ -58,6 +58,9 @@ jobs:
           sudo apt-get install -y --no-install-recommends rabbitmq-server
       - run: python -m venv .venv && .venv/bin/pip install -c .ci/constraints.txt -e '.[test,docs]'
       - run: .venv/bin/python .ci/release.py --shard ${{ matrix.shard }}/12
+        env:
+          # Each week draws other cases of the generated tests. A run that is started by hand is the release's.
+          PRECEDE_TEST_SEED: ${{ github.event_name == 'schedule' && github.run_number || 0 }}
 
   smoke:
     name: Main commands on ${{ matrix.os }}

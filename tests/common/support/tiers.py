@@ -1,4 +1,4 @@
-"""A pytest plugin that selects a part of the sweep by recorded durations, and lets no test be skipped unnoticed."""
+"""A pytest plugin that selects and orders tests by recorded durations, and lets no test be skipped unnoticed."""
 
 from __future__ import annotations
 
@@ -10,8 +10,15 @@ from pathlib import Path
 
 import pytest
 
-DURATIONS_FILE = Path(__file__).parents[2] / "durations.txt"
-"""Lines of seconds and the id of a long test that has passed. `.ci/release.py --record` writes them."""
+ROOT = Path(__file__).parents[3]
+DURATIONS_FILE = ROOT / "tests" / "durations.txt"
+"""Lines of seconds and the id of a test that has passed. `.ci/release.py --record` writes them."""
+
+UNRECORDED_SECONDS = 0.5
+"""Quicker tests are not recorded, and a test without a record counts as this long. So CI runs every new test."""
+
+QUICK_SECONDS = 2.0
+"""A test whose record is longer belongs to the sweep even without a mark."""
 
 ALLOWED_SKIPS = (
     "PRECEDE_HDFS_JARS is not set",
@@ -36,8 +43,9 @@ def read_durations(file: Path = DURATIONS_FILE) -> dict[str, float]:
 
 
 def write_durations(durations: Mapping[str, float], file: Path = DURATIONS_FILE) -> None:
-    """Write the seconds of these tests, in the order of their ids."""
-    file.write_text("".join(f"{durations[test]:.1f} {test}\n" for test in sorted(durations)), "utf-8")
+    """Write the seconds of these tests, except the quickest, in the order of their ids."""
+    tests = sorted(test for test, seconds in durations.items() if seconds >= UNRECORDED_SECONDS)
+    file.write_text("".join(f"{durations[test]:.1f} {test}\n" for test in tests), "utf-8")
 
 
 def fill_budget(durations: Mapping[str, float], budget_seconds: float) -> set[str]:
@@ -59,6 +67,15 @@ def fill_budget(durations: Mapping[str, float], budget_seconds: float) -> set[st
     return chosen
 
 
+def mark_long_tests(items: list[pytest.Item]) -> None:
+    """Move the tests into the sweep whose recorded duration is too long for the README's command."""
+    recorded = read_durations()
+    for item in items:
+        if recorded.get(item.nodeid, 0) > QUICK_SECONDS and not item.get_closest_marker("sweep"):
+            item.add_marker("slow")
+            item.add_marker("sweep")
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add --budget."""
     text = "run only the selected tests whose recorded durations fit into so many seconds"
@@ -67,12 +84,23 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Apply --budget to the tests that all other options have selected."""
+    """Apply --budget to the tests that all other options have selected, and begin with the longest files.
+
+    Tests with the mark `every_change` get their part of the budget first. With the longest files at the end, one worker
+    would run alone for minutes.
+    """
+    recorded = read_durations(config.rootpath / DURATIONS_FILE.relative_to(ROOT))
+    seconds = {item.nodeid: recorded.get(item.nodeid, UNRECORDED_SECONDS) for item in items}
     if (budget := config.getoption("--budget")) is not None:
-        recorded = read_durations()
-        chosen = fill_budget({item.nodeid: recorded[item.nodeid] for item in items if item.nodeid in recorded}, budget)
+        chosen = {item.nodeid for item in items if item.get_closest_marker("every_change")}
+        others = {test: seconds[test] for test in seconds.keys() - chosen}
+        chosen |= fill_budget(others, budget - sum(seconds[test] for test in sorted(chosen)))
         config.hook.pytest_deselected(items=[item for item in items if item.nodeid not in chosen])
         items[:] = [item for item in items if item.nodeid in chosen]
+    totals = Counter[Path]()
+    for item in items:
+        totals[item.path] += recorded.get(item.nodeid, 0)
+    items.sort(key=lambda item: -totals[item.path])
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
