@@ -11,6 +11,7 @@ import pytest
 from precede.checker.audit.order.execution_analysis import analyse_execution
 from precede.checker.audit.tables import DELIVER, SEND, events_from_columns
 from tests.common.oracles.audit_reference import Reference, random_run
+from tests.common.support.sampling import choose_seeds
 
 
 def events_table(events):
@@ -60,8 +61,8 @@ def compute_clocks(events):
 
 @pytest.mark.slow
 def test_exactly_the_receipts_that_advance_a_clock_are_inferred():
-    overtaken = 0
-    for seed in range(300):
+    overtaken, seeds = 0, choose_seeds(300)
+    for seed in seeds:
         events = random_run(seed, processes=2 + seed % 4, messages=8)
         log, advancing_receipts = compute_clocks(events)
         found = analyse_log(log)
@@ -69,7 +70,7 @@ def test_exactly_the_receipts_that_advance_a_clock_are_inferred():
         assert not found.problem_counts and found.by_clocks
         overtaken += len(Reference(events).early())
         assert found.verdict in ("synchronous", "causal")
-    assert overtaken > 100  # and clocks alone show none of them
+    assert overtaken > len(seeds) / 3  # and clocks alone show none of them
 
 
 def test_simultaneous_receipts_are_distinguished_from_a_relayed_message():

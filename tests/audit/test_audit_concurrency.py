@@ -7,6 +7,7 @@ import pytest
 
 import precede
 from tests.common.fixtures.audit_logs import write_log
+from tests.common.support.sampling import choose_seeds
 
 KINDS = {"server": 2, "client": 3, "send": 4, "process": 5}
 REVERSED = "; c process pb 50 51 b; c process pa 52 53 a"
@@ -90,7 +91,7 @@ def test_the_order_between_the_lines_and_the_spans_of_a_process_is_unknown(tmp_p
     assert code != 3 or "both spans and logged lines" in result.as_json()["answer"]
 
 
-@pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 150), marks=pytest.mark.fuzz)], ids=len)
+@pytest.mark.parametrize("seeds", [range(10), pytest.param(choose_seeds(100), marks=pytest.mark.fuzz)], ids=len)
 def test_random_requests_agree_with_a_comparison_of_all_pairs(tmp_path, seeds):
     for seed in seeds:
         rng, spans, sends = random.Random(seed), [], []

@@ -10,6 +10,7 @@ from precede.checker.audit.readers.console_records import parse_console_line
 from precede.checker.audit.readers.records import Skipped
 from precede.checker.audit.readers.vocabulary import Vocabulary
 from tests.common.fixtures.audit_logs import write_log
+from tests.common.support.sampling import SEED, scale_budget
 
 KINESIS_START = 49 * 10**54
 FORMS = {
@@ -123,9 +124,9 @@ def test_an_audit_of_the_console_consumer_suggests_the_option(tmp_path):
 
 @pytest.mark.fuzz
 def test_a_damaged_line_gives_a_record_of_strings_or_none():
-    rng, words = random.Random(0), Vocabulary(ignores_payloads=True)
+    rng, words = random.Random(SEED), Vocabulary(ignores_payloads=True)
     lines = [form.format(key="k", partition=0, number=1, long=2, time=3) for _, _, form in FORMS.values()]
-    for _ in range(5000):
+    for _ in range(scale_budget(5000)):
         first, second = rng.choices(lines, k=2)
         line = first[: rng.randrange(len(first))] + second[rng.randrange(len(second)) :]
         record = parse_console_line(line.replace("\n", " "), words)

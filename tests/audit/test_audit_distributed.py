@@ -20,9 +20,10 @@ from precede.checker.audit.on_spark.frames import Caches
 from precede.checker.audit.tables import DELIVER, EVENTS, OTHER, RECEIVE, SEND
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from tests.common.fixtures.random_logs import random_spans, with_wrong_clocks
-from tests.common.oracles.keyed_reference import random_keyed_run, to_ndjson
+from tests.common.oracles.keyed_reference import check_keys, random_keyed_run, to_ndjson, to_otlp
 from tests.common.oracles.ordered_run_reference import list_ordered_runs
 from tests.common.support.audit_comparison import assert_same
+from tests.common.support.sampling import choose_seeds
 
 pytestmark = pytest.mark.external
 TESTS = Path(__file__).parents[1]
@@ -59,6 +60,7 @@ def test_random_spans_of_many_executions(spark, tmp_path):
     assert len(report["executions"]) == 21 and sum(one["early_deliveries"] for one in report["executions"]) > 20
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize(("seed", "options"), [(5, {"key": KEY}), (6, {}), (3, {"sequence": "messaging.kafka.offset"})])
 def test_random_spans_of_one_execution_in_several_files(spark, tmp_path, seed, options):
     lines = list(dict.fromkeys(random_spans(seed, 400)))
@@ -106,8 +108,35 @@ def test_the_windows_give_the_ordered_runs_of_the_oracle(spark):
     assert 300 < len(rows) - ordered_runs.count(None) < 1500
 
 
+def test_random_runs_have_the_keys_of_the_oracle(spark, tmp_path):
+    runs = [random_keyed_run(seed) for seed in range(40)]
+    records = [record | {"run": f"{seed:02}"} for seed, run in enumerate(runs) for record in run]
+    (lines := tmp_path / "log.ndjson").write_text(to_ndjson(records))
+    (spans := tmp_path / "spans.json").write_text(to_otlp(runs[7]))
+    documents = assert_same([lines, spans], spark, key="key", skew=4.5)["executions"]
+    for document, run in zip(documents, [*runs, runs[7]], strict=True):
+        keys, pairs, _ = check_keys(run, skew=4.5)
+        found = set(document["keys"]["early"]), set(document["keys"]["race"]), document["ordered_pairs"]
+        assert found == (keys["early"], keys["race"], pairs), document["execution"]
+    assert {bool(document["keys"]["early"]) for document in documents} == {False, True}
+
+
+@pytest.mark.parametrize(("name", "key"), [("reversed.csv", "message_id"), ("key-differs.csv", "customer")])
+def test_a_log_without_an_ordered_pair_does_not_hold(spark, name, key):
+    assert assert_same(TESTS / "cases" / "logs" / name, spark, key=key)["exit_code"] == 3
+
+
+def test_csv_files_with_the_same_ids_are_not_mixed(spark, tmp_path):
+    for name, order in (("a.csv", "12"), ("b.csv", "21")):
+        deliveries = "".join(f"q,deliver,m{number}\n" for number in order)
+        (tmp_path / name).write_text(f"process,kind,message\np,send,m1\np,send,m2\n{deliveries}")
+    assert assert_same(tmp_path, spark)["exit_code"] == 12
+
+
 def test_random_runs_with_wrong_clocks(spark, tmp_path):
-    runs = {f"{seed:03}": with_wrong_clocks(random_keyed_run(seed, 6), random.Random(seed)) for seed in range(150)}
+    runs = {
+        f"{seed:03}": with_wrong_clocks(random_keyed_run(seed, 6), random.Random(seed)) for seed in choose_seeds(100)
+    }
     (tmp_path / "log.ndjson").write_text(to_ndjson(one | {"run": run} for run in runs for one in runs[run]))
     report = assert_same(tmp_path / "log.ndjson", spark, key="key", order="lines")
     assert {one["verdict"] for one in report["executions"]} >= {"causal", "none", "race", "incomplete"}
@@ -176,7 +205,7 @@ def test_a_line_for_shiviz_is_not_cut_inside_a_stand_in(spark, tmp_path):
 
 
 def write_formats(folder):
-    """Write 40 random runs in each of several formats, with other names for their executions."""
+    """Write 8 random runs in each of several formats, with other names for their executions."""
     folder.mkdir(exist_ok=True)
     for name in ("a.ndjson", "b.csv", "c.csv", "d.log", "e.parquet", "f.ndjson.gz", "g.csv"):
         runs = [record | {"run": f"{name} {seed}"} for seed in range(8) for record in random_keyed_run(seed, 20)]

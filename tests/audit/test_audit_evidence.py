@@ -12,7 +12,6 @@ from precede.checker.api.log_audit import AuditOptions
 from precede.checker.audit.follow import stream
 from precede.checker.audit.order.evidence import CAUSES
 from precede.checker.audit.tables import PARTS
-from precede.checker.spark.session import spark_session
 from precede.checker.support.formats.audit import AUDIT
 from tests.common.fixtures.audit_logs import write_log
 from tests.common.fixtures.audit_spans import B_THEN_A, CREATED, ORDERED_PAIR, A, B, span
@@ -241,14 +240,6 @@ def test_a_stored_holds_without_evidence_is_audited_again(tmp_path, text, option
     for taken in (reused, 1):
         found = precede.audit(log, out=out, **options).as_json()
         assert (found["exit_code"], found["taken_from_out"], found["executions_total"]) == (code, taken, 1)
-
-
-@pytest.mark.external
-def test_spark_gives_the_same_answers():
-    with spark_session("test", "local[1]", 2**30, {}) as spark:
-        for name, key in (("reversed.csv", "message_id"), ("key-differs.csv", "customer")):
-            on_spark, local = (precede.audit(CASES / name, key=key, spark=one).as_json() for one in (spark, None))
-            assert (on_spark["exit_code"], on_spark["answer"]) == (3, local["answer"])
 
 
 @pytest.mark.parametrize("field", ["key", "partition_key", "order_id", "account_id", "partition", "colour"])

@@ -16,6 +16,7 @@ from precede.checker.audit.tables import DELIVER, KIND_NAMES, SEND
 from tests.common.fixtures.audit_formats import LINE_WRITERS
 from tests.common.fixtures.audit_logs import TRIANGLE, write_log
 from tests.common.oracles.audit_reference import Reference, random_run
+from tests.common.support.sampling import choose_seeds
 
 
 def follow_text(text, size=100, window=100):
@@ -29,7 +30,7 @@ def follow_text(text, size=100, window=100):
 @pytest.mark.slow
 @pytest.mark.parametrize("has_destinations", [True, False])
 def test_the_monitor_agrees_with_the_reference_for_any_interleaving(has_destinations):
-    for seed in range(150):
+    for seed in choose_seeds(150):
         events = random_run(seed, lost=0.1 * has_destinations, self_addressed=seed % 3 == 0)
         lines = [
             Event(line, f"p{p}", KIND_NAMES.index(kind), m, [f"p{q}" for q in d or () if has_destinations])

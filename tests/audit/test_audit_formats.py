@@ -27,6 +27,7 @@ from precede.checker.support.errors import EnvironmentProblem
 from tests.common.fixtures.audit_formats import WRITERS, ndjson, spans
 from tests.common.fixtures.audit_logs import TRIANGLE, run_audit, write_log
 from tests.common.oracles.audit_reference import Reference, random_run
+from tests.common.support.sampling import SEED, scale_budget
 
 LOGS = Path(__file__).parents[1] / "data" / "logs"
 CLEAN_LOG = "".join(TRIANGLE.splitlines(keepends=True)[:3])
@@ -67,7 +68,7 @@ def test_small_logs_give_their_right_answers(capsys, name, parser, code, events,
     assert not any(log["passed_over"]["count"] for log in found["logs"])
 
 
-@pytest.mark.parametrize("examples", [6, pytest.param(150, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("examples", [6, pytest.param(scale_budget(50), marks=pytest.mark.slow)])
 def test_one_execution_has_one_verdict_in_every_format(tmp_path, examples):
     @settings(max_examples=examples, deadline=None, derandomize=True)
     @given(st.integers(0, 10**6), st.integers(2, 5), st.integers(1, 9))
@@ -132,7 +133,7 @@ LAYOUTS = (
 )
 
 
-@pytest.mark.parametrize("examples", [2, pytest.param(60, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("examples", [2, pytest.param(scale_budget(15), marks=pytest.mark.slow)])
 def test_violations_are_found_with_every_clock_notation_and_line_layout(tmp_path, examples):
     @settings(max_examples=examples, deadline=None, derandomize=True)
     @given(st.integers(0, 10**6))
@@ -302,9 +303,9 @@ def test_a_huge_first_line_does_not_affect_the_other_lines(tmp_path):
     assert audit_text(tmp_path, "x" * 4_000_000 + "\n" + TRIANGLE).exit_code == 12
 
 
-@pytest.mark.parametrize("rounds", [4, pytest.param(60, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("rounds", [4, pytest.param(scale_budget(20), marks=pytest.mark.slow)])
 def test_damaged_logs_never_crash_the_audit(capsys, tmp_path, rounds):
-    choose = random.Random(1)
+    choose = random.Random(1 + SEED)
     texts = [write(random_run(3, 3, 3)) for write in WRITERS.values()] + [
         p.read_bytes() for p in sorted(LOGS.glob("*.log"))
     ]

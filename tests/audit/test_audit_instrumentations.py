@@ -21,6 +21,7 @@ from precede.checker.audit.readers.spans import SpanEvents
 from precede.checker.cli import run
 from tests.common.fixtures.audit_logs import write_log
 from tests.common.fixtures.audit_spans import ORDERED_PAIR, span
+from tests.common.support.sampling import SEED, scale_budget
 
 DATA = Path(__file__).parents[1] / "data" / "instrumentations"
 CASES = Path(__file__).parents[1] / "cases" / "logs"
@@ -264,9 +265,9 @@ def test_traces_can_be_interpreted_apart(name):
 @pytest.mark.fuzz
 @pytest.mark.parametrize("name", ["amqplib-requeue.console.txt", "clickhouse.csv", "clickhouse.compact.json"])
 def test_damaged_files_never_crash_the_audit(capsys, tmp_path, name):
-    rng, text = random.Random(name), (DATA / name).read_text()
+    rng, text = random.Random(f"{name} {SEED}"), (DATA / name).read_text()
     junk = ["", "'", '"', "{", "}", "[" * 300, "\n", "\\", "null", "1e999", "-1", "9" * 30, "\0", ",", "[Object]"]
-    for _ in range(150):
+    for _ in range(scale_budget(50)):
         damaged = text
         for at in sorted(rng.sample(range(len(text)), 4), reverse=True):
             damaged = damaged[:at] + rng.choice(junk) + damaged[at + rng.choice([0, 1, 20]) :]

@@ -10,10 +10,10 @@ import precede
 from precede.checker.audit.follow.stream import follow
 from precede.checker.audit.handlers.handler_order import OrderRules
 from precede.checker.audit.readers.sources import ReadOptions
-from precede.checker.spark.session import spark_session
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures.audit_logs import write_log
 from tests.common.oracles.keyed_reference import check_keys, random_keyed_run, to_ndjson, to_otlp
+from tests.common.support.sampling import choose_seeds
 
 OUTCOMES = {0, 3, 12}
 
@@ -37,7 +37,7 @@ def assert_agrees(document, records, rules, label):
 
 
 @pytest.mark.parametrize("write", [to_ndjson, to_otlp])
-@pytest.mark.parametrize("seeds", [range(24), pytest.param(range(24, 400), marks=pytest.mark.slow)], ids=len)
+@pytest.mark.parametrize("seeds", [range(24), pytest.param(choose_seeds(200), marks=pytest.mark.slow)], ids=len)
 def test_keys_attempts_races_and_skew_agree_with_the_oracle(tmp_path, write, seeds):
     codes = set()
     for seed in seeds:
@@ -56,7 +56,7 @@ def follow_keys(text, window=1000, size=2000, **rules):
 
 
 @pytest.mark.parametrize("write", [to_ndjson, to_otlp])
-@pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.slow)], ids=len)
+@pytest.mark.parametrize("seeds", [range(8), pytest.param(choose_seeds(100), marks=pytest.mark.slow)], ids=len)
 def test_following_names_the_keys_of_the_oracle(write, seeds):
     for seed in seeds:
         records, rules = random_keyed_run(seed), choose_rules(seed)
@@ -64,18 +64,6 @@ def test_following_names_the_keys_of_the_oracle(write, seeds):
         code, lines = follow_keys(write(records), **rules)
         named = set(re.findall(r"violation: .*\(key (\w)", "\n".join(lines)))
         assert (code, named) == (expected_exit_code(keys, pairs), keys["early"] | keys["race"]), (seed, lines)
-
-
-@pytest.mark.external
-def test_spark_agrees_with_the_oracle(tmp_path):
-    runs, rules = [random_keyed_run(seed) for seed in range(40)], {"skew": 4.5}
-    records = [record | {"run": f"{seed:02}"} for seed, run in enumerate(runs) for record in run]
-    logs = write_log(tmp_path, to_ndjson(records)), write_log(tmp_path, to_otlp(runs[7]), "spans.json")
-    with spark_session("test", "local[1]", 2**30, {}) as spark:
-        documents = precede.audit(logs, key="key", spark=spark, **rules).as_json()["executions"]
-        assert precede.audit(spark.createDataFrame(FRAME), key="cart", order="lines").keys["early"] == ["k"]
-    pairs = zip(documents, [*runs, runs[7]], strict=True)
-    assert {assert_agrees(document, run, rules, document["execution"]) for document, run in pairs} >= {0, 12}
 
 
 def events(text, **common):

@@ -114,21 +114,21 @@ def test_a_killed_audit_leaves_complete_parts_and_resumes(logs, tmp_path):
 
 
 @pytest.mark.external
-@pytest.mark.parametrize("moment", ["audit.json", "parts/part-000001.parquet"], ids=["starts", "audits"])
-def test_a_killed_audit_on_spark_leaves_complete_parts_and_resumes(logs, tmp_path, moment):
-    """Send SIGKILL to the driver and its Java process, once the audit has begun or Spark has audited two batches."""
+def test_a_killed_audit_on_spark_leaves_complete_parts_and_resumes(logs, tmp_path):
+    """Send SIGKILL to the driver once the audit has begun, and to the next one when it has audited two batches."""
     out = tmp_path / "out"
     code = "from precede.checker.audit.on_spark import executions; executions.MAX_BATCH_EXECUTIONS = 2\n"
     code += "from precede.checker.cli import main; main()"
     spark = ["--master", "local[2]", "--memory", "1G"]
     command = [sys.executable, "-c", code, "audit", *map(str, logs), "--out", str(out), *spark]
-    child = subprocess.Popen(command, start_new_session=True)
-    while child.poll() is None and not list(out.glob(moment)):
-        time.sleep(0.02)
-    os.killpg(child.pid, signal.SIGKILL)
-    assert child.wait() == -signal.SIGKILL, "it had not come to its end"
+    for written in ("audit.json", "parts/part-000001.parquet"):
+        child = subprocess.Popen(command, start_new_session=True)
+        while child.poll() is None and not (out / written).exists():
+            time.sleep(0.02)
+        os.killpg(child.pid, signal.SIGKILL)
+        assert child.wait() == -signal.SIGKILL, "it had not come to its end"
     found, documents = run_audit(logs, out, master="local[2]", memory=2**30)
-    assert (found.resumed >= 4) == moment.startswith("parts") and found.resumed < found.executions
+    assert 4 <= found.resumed < found.executions
     assert documents == run_audit(logs)[1]
     assert not list(out.glob(".*"))
 
@@ -158,12 +158,3 @@ def test_a_corrupt_part_file_is_refused(logs, tmp_path):
     next(out.glob("parts/*")).write_bytes(b"PAR1")
     with pytest.raises(EnvironmentProblem, match="cannot be read"):
         run_audit(logs[2:], out)
-
-
-@pytest.mark.external
-def test_spark_reads_a_folder_of_csv_files(tmp_path):
-    for name, order in (("a.csv", "12"), ("b.csv", "21")):
-        deliveries = "".join(f"q,deliver,m{number}\n" for number in order)
-        (tmp_path / name).write_text(f"process,kind,message\np,send,m1\np,send,m2\n{deliveries}")
-    result, documents = run_audit([tmp_path], master="local[1]")
-    assert result.exit_code == 12 and documents == run_audit([tmp_path])[1]

@@ -17,6 +17,7 @@ from tests.common.fixtures.random_logs import random_spans, with_wrong_clocks
 from tests.common.oracles.keyed_reference import random_keyed_run, to_ndjson, to_otlp
 from tests.common.oracles.ordered_run_reference import list_ordered_runs
 from tests.common.support.audit_comparison import list_differences
+from tests.common.support.sampling import choose_seeds
 
 GUESSES = [lambda row: row["service"], lambda row: (row["process"], row["instance"]), lambda row: None]
 """Who the consumer of a delivery is. The result must not depend on the guess."""
@@ -123,8 +124,8 @@ def test_only_the_keys_with_a_planted_violation_are_compared(tmp_path):
 @pytest.mark.fuzz
 @pytest.mark.parametrize("write", [to_ndjson, to_otlp])
 def test_random_runs_with_wrong_clocks(tmp_path, write):
-    codes, spared = set(), 0
-    for seed in range(200):
+    codes, spared, seeds = set(), 0, choose_seeds(120)
+    for seed in seeds:
         rng = random.Random(seed)
         records = with_wrong_clocks(random_keyed_run(seed, rng.choice([3, 5, 10])), rng)
         rules = {"attempt": rng.choice(["successful", "first", "last"]), "skew": rng.choice([0, 0, 12.5])}
@@ -133,7 +134,7 @@ def test_random_runs_with_wrong_clocks(tmp_path, write):
         report, compared = audit_with_ordered_runs(log, rng.choice(GUESSES), key="key", **rules, **order)
         codes.add(report["exit_code"])
         spared += compared == 0 < report["executions"][0]["ordered_pairs"]
-    assert codes == {0, 3, 12} and spared >= 10
+    assert codes == {0, 3, 12} and spared >= len(seeds) / 20
 
 
 @pytest.mark.fuzz

@@ -40,6 +40,7 @@ def write(path: Path, records):
 
 
 @pytest.mark.external
+@pytest.mark.sample(2)
 @pytest.mark.parametrize(
     ("seed", "suffix", "files", "options"),
     [

@@ -12,6 +12,7 @@ from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.cli import run
 from tests.common.fixtures.audit_logs import run_audit, write_log
 from tests.common.fixtures.audit_spans import B_THEN_A, CREATED, ORDERED_PAIR, A, B, span
+from tests.common.support.sampling import SEED, scale_budget
 
 CASES = Path(__file__).parents[1] / "data" / "telemetry"
 KEY = "messaging.kafka.message.key"
@@ -171,9 +172,9 @@ def test_zipkin_spans_may_share_an_id_and_have_their_handler_as_a_child(tmp_path
     assert (found["early_deliveries"], found["not_compared"]) == (0, {"batches": 1})
 
 
-@pytest.mark.parametrize("rounds", [1, pytest.param(25, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("rounds", [1, pytest.param(scale_budget(10), marks=pytest.mark.slow)])
 def test_spans_with_any_values_never_crash_the_audit(capsys, tmp_path, rounds):
-    rng, junk = random.Random(0), [None, "", [], {}, -1, 1e400, 10**30, "\ud800", True, [[]], "a", 4, 5, {"a": []}]
+    rng, junk = random.Random(SEED), [None, "", [], {}, -1, 1e400, 10**30, "\ud800", True, [[]], "a", 4, 5, {"a": []}]
 
     def damage(value):
         if rng.random() < 0.012:

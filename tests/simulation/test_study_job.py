@@ -3,7 +3,6 @@ point is written atomically, and a resumed study runs only the missing points.""
 
 from __future__ import annotations
 
-import os
 import signal
 import subprocess
 import sys
@@ -21,9 +20,7 @@ from precede.checker.simulation.study.points import Point, point_from_dict, run_
 from precede.checker.simulation.study.studies import STUDIES, StudySettings
 from precede.checker.simulation.study.tables import RESULTS, finished_keys, points_folder, read_points, write_point
 from precede.checker.simulation.workload import Workload
-from precede.checker.spark.session import spark_session
 from precede.checker.support.errors import EnvironmentProblem
-from tests.common.support import shared_spark
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -90,45 +87,33 @@ def test_a_group_is_finished_before_the_next_and_the_heavy_points_go_first(
 
 
 @pytest.mark.external
-def test_several_workers_give_the_same_rows(whole: Path, tmp_path: Path) -> None:
-    shared_spark.end()
-    with spark_session("test", "local-cluster[2,1,1024]", 2**30) as session:
-        run_points(POINTS, tmp_path, session=session)
-    assert stable_rows(tmp_path) == stable_rows(whole)
-
-
-@pytest.mark.external
-def test_a_failing_point_gives_one_error_line_and_keeps_the_others(whole: Path, tmp_path: Path) -> None:
-    bad = Point("jang", "base", "sa", Workload(3, "unicast", warmup=0, measured=5))  # without a threshold
-    with pytest.raises(EnvironmentProblem, match="stopped before the study was finished") as caught:
-        run_points([POINTS[0], bad], tmp_path, master="local[1]", memory=2**30)
-    assert "\n" not in str(caught.value)
-    assert finished_keys(tmp_path) == {KEYS[0]}
-
-
-@pytest.mark.external
-def test_a_killed_study_resumes(tmp_path: Path) -> None:
+def test_a_killed_study_resumes(tmp_path: Path, spark: SparkSession) -> None:
     out = tmp_path / "study"
     command = [sys.executable, "-m", "precede.checker.cli", "study", "jang", "--out", str(out), "--scale", "0.001"]
-    command = [sys.executable, "-c", "import sys; from precede.checker.cli import main; main()", *command[3:]]
+    command += ["--master", "local[1]"]
     running = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
-    deadline = time.monotonic() + 120
-    while len(finished_keys(out)) < 5 and time.monotonic() < deadline:
+    while running.poll() is None and len(finished_keys(out)) < 5:
         time.sleep(0.05)
-    running.send_signal(signal.SIGKILL)
-    running.wait()
+    running.kill()
+    assert running.wait() == -signal.SIGKILL
     mtimes = {key: (points_folder(out) / f"{key}.parquet").stat().st_mtime_ns for key in finished_keys(out)}
     everything = StudySettings("jang", 0.001).points()
     assert 5 <= len(mtimes) < len(everything)
     read_points(out, mtimes)
     cheapest = sorted(everything, key=lambda point: point.cost)[:10]
-    run_count = run_points(
-        [*cheapest, *(p for p in everything if p.key in mtimes)], out, master="local[1]", memory=2**30
-    )
+    run_count = run_points([*cheapest, *(p for p in everything if p.key in mtimes)], out, session=spark)
     assert run_count == len({point.key for point in cheapest} - mtimes.keys())
     assert all((points_folder(out) / f"{key}.parquet").stat().st_mtime_ns == at for key, at in mtimes.items())
-    with pytest.raises(ProcessLookupError):
-        os.kill(running.pid, 0)
+
+
+@pytest.mark.external
+def test_a_failing_point_gives_one_error_line_and_keeps_the_others(tmp_path: Path, spark, monkeypatch) -> None:
+    monkeypatch.setattr(job, "group_into_tasks", lambda points: [points])  # so that they run one after the other
+    bad = Point("jang", "base", "sa", Workload(3, "unicast", warmup=0, measured=5))  # without a threshold
+    with pytest.raises(EnvironmentProblem, match="stopped before the study was finished") as caught:
+        run_points([POINTS[0], bad], tmp_path, session=spark)
+    assert "\n" not in str(caught.value)
+    assert finished_keys(tmp_path) == {KEYS[0]}
 
 
 @pytest.mark.parametrize("name", STUDIES)

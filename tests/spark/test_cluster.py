@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from precede import check
 from precede.checker.audit import log_generator
 from precede.checker.simulation.study.points import run_point
 from precede.checker.simulation.study.study_folder import load_rows
@@ -21,6 +22,8 @@ from tests.common.support.hdfs_servers import JARS, hdfs
 from tests.common.support.spark_clusters import LOOPBACK, cluster, run_precede
 
 pytestmark = pytest.mark.external
+
+COMPARED_FIELDS = ("verdict", "distinct_states", "transitions", "depth", "properties", "local_states", "packets")
 
 
 @pytest.fixture(scope="module")
@@ -76,11 +79,14 @@ def test_an_audit_gives_the_same_result_as_one_process(on_cluster: list[str], to
 
 
 def test_an_exploration_begun_alone_is_finished_by_the_cluster(on_cluster: list[str], top: StoragePath) -> None:
-    command = ["explore", "rst", "--sends", "2", "--out", top / "rst", "--json", "-"]
-    run_command(3, *command, "--max-states", "200")
-    assert json.loads(run_command(0, *command, *on_cluster))["distinct_states"] == 484
-    sql = "SELECT count(DISTINCT high) AS n, sum(ways) AS steps FROM states"
-    assert run_command(0, "query", top / "rst", sql, "--csv", "-") == "n,steps\n484,801\n"
+    command = ["explore", "null", "--sends", "2", "--property", "CausalOrder", "--out", top / "null", "--json", "-"]
+    run_command(3, *command, "--max-states", "5")
+    done = run_precede(*map(str, command), *on_cluster)
+    assert (done.returncode, done.stderr) == (12, "")
+    found, expected = json.loads(done.stdout), check("null", sends=2, property="CausalOrder", engine="states").as_json()
+    assert {name: found[name] for name in COMPARED_FIELDS} == {name: expected[name] for name in COMPARED_FIELDS}
+    query = ["query", top / "null", "SELECT count(DISTINCT high) AS n FROM states", "--csv", "-"]
+    assert run_command(0, *query) == run_command(0, *query, *on_cluster) == f"n\n{expected['distinct_states']}\n"
 
 
 def test_one_exploration_writes_at_a_time(top: StoragePath) -> None:

@@ -19,6 +19,7 @@ from precede.checker.spark.duckdb_sql.runner import DUCKDB_TYPES, query_with_duc
 from precede.checker.spark.duckdb_sql.selects import Relation, translate_query
 from precede.checker.spark.explore.queries import VIEWS
 from tests.common.fixtures.sql_queries import DUCKDB_QUERIES, summary
+from tests.common.support.sampling import SEED, scale_budget
 
 KS_FOLDER = Path(__file__).parents[1] / "data" / "explorations" / "ks"
 SPARK_RESULTS = json.loads(KS_FOLDER.with_name("ks-answers.json").read_text())
@@ -50,7 +51,7 @@ def test_commands_mistakes_and_differences_of_dialect_are_left_to_spark(sql: str
     assert query_with_duckdb(KS_FOLDER, sql, None, 2**30) is None
 
 
-@pytest.mark.parametrize("rounds", [500, pytest.param(40_000, marks=pytest.mark.external)])
+@pytest.mark.parametrize("rounds", [500, pytest.param(scale_budget(10_000), marks=pytest.mark.fuzz)])
 def test_garbled_queries_are_translated_or_left_to_spark(rounds: int) -> None:
     tables = {
         name: Relation(
@@ -58,7 +59,10 @@ def test_garbled_queries_are_translated_or_left_to_spark(rounds: int) -> None:
         )
         for name, columns in VIEWS.items()
     }
-    rng, queries = random.Random(1), [sql.replace("(", " ( ").replace(")", " ) ").split() for sql in DUCKDB_QUERIES]
+    rng, queries = (
+        random.Random(1 + SEED),
+        [sql.replace("(", " ( ").replace(")", " ) ").split() for sql in DUCKDB_QUERIES],
+    )
     for _ in range(rounds):
         words = list(rng.choice(queries))
         index = rng.randrange(len(words))

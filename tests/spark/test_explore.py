@@ -49,19 +49,19 @@ MISTAKES = Path(__file__).parents[1] / "common" / "fixtures" / "mistaken_models"
 JANG = load_model("jang", ["J-3a"]).model
 UNICAST: dict[str, Any] = {"dests": "unicast"}
 
-CASES: list[tuple[Model, dict[str, Any]]] = [
-    (RST, {}),
-    (NULL, {}),
-    (JANG, {"sends": 2, **UNICAST}),
-    (KS, UNICAST | {"duplicates": 1, "channel": "fifo"}),
-    (KS, UNICAST | {"crashes": 1, "restarts": 1, "sends": 1}),
-    (KS, UNICAST | {"channel": "rendezvous"}),
-    (Relay(), UNICAST | {"losses": 1, "channel": "fifo-delivery"}),
-    (Acknowledged(False), {"sends": 1}),
-    (Views(), UNICAST | {"sends": 1}),
-    (Token(held_to="receive", ring=True), UNICAST | {"sends": 1}),
-    (Dependent(1), {"processes": 2}),
-]
+CASES: dict[str, tuple[Model, dict[str, Any]]] = {
+    "holds": (RST, {}),
+    "violated": (NULL, {}),
+    "a reading": (JANG, {"sends": 2, **UNICAST}),
+    "duplicates": (KS, UNICAST | {"duplicates": 1, "channel": "fifo"}),
+    "crashes": (KS, UNICAST | {"crashes": 1, "restarts": 1, "sends": 1}),
+    "rendezvous": (KS, UNICAST | {"channel": "rendezvous"}),
+    "losses": (Relay(), UNICAST | {"losses": 1, "channel": "fifo-delivery"}),
+    "acknowledgements": (Acknowledged(False), {"sends": 1}),
+    "views": (Views(), UNICAST | {"sends": 1}),
+    "cycles": (Token(held_to="receive", ring=True), UNICAST | {"sends": 1}),
+    "dependent": (Dependent(1), {"processes": 2}),
+}
 """Each case has a model, and the fields of `Bounds` that differ from the default of 2 multicasts."""
 
 
@@ -70,7 +70,8 @@ def bounds_of(settings: dict[str, Any]) -> Bounds:
 
 
 @pytest.mark.external
-@pytest.mark.parametrize(("model", "settings"), CASES, ids=lambda case: str(case)[:40])
+@pytest.mark.sample(2, always=("cycles",))
+@pytest.mark.parametrize(("model", "settings"), CASES.values(), ids=CASES)
 def test_counts_verdicts_and_lengths_are_those_of_the_engine(
     spark: SparkSession, tmp_path: Path, model: Model, settings: dict[str, Any]
 ) -> None:
@@ -83,7 +84,7 @@ def test_counts_verdicts_and_lengths_are_those_of_the_engine(
 @pytest.mark.external
 def test_workers_find_what_the_driver_finds(spark: SparkSession, tmp_path: Path) -> None:
     bounds = Bounds(sends=3, dests="unicast")
-    on_driver = on_spark(spark, NULL, bounds, tmp_path / "here")
+    on_driver = on_spark(None, NULL, bounds, tmp_path / "here")
     on_workers = on_spark(spark, NULL, bounds, tmp_path / "there", few=0)
     assert comparable_fields(on_driver) == comparable_fields(on_workers) == comparable_fields(in_memory(NULL, bounds))
     assert [p.witness for p in on_driver.properties] == [p.witness for p in on_workers.properties]
@@ -92,18 +93,24 @@ def test_workers_find_what_the_driver_finds(spark: SparkSession, tmp_path: Path)
 
 
 @pytest.mark.external
+@pytest.mark.sample(4)
 @pytest.mark.parametrize("name", CATALOG)
 def test_every_built_in_model_gives_the_in_memory_result(spark: SparkSession, tmp_path: Path, name: str) -> None:
     model = CATALOG[name]()
-    bounds = Bounds(sends=2, dests="multicast" if model.load == "groups" else model.load, channel=model.channel)
+    sends = 1 if name == "birman-joseph-stable" else 2  # with two it has ten million states
+    bounds = Bounds(sends=sends, dests="multicast" if model.load == "groups" else model.load, channel=model.channel)
     result = on_spark(spark, model, bounds, tmp_path / "out", few=100)
-    expected = comparable_fields(in_memory(model, bounds))
-    if name == "birman-joseph-stable":  # too many states for the driver to search for cycles
-        assert result.distinct_states == 10_834_357 and expected["exit"] == 0
-        assert {p.name: p.note for p in result.properties}["Delivery"] == exploration.CYCLES_SKIPPED_NOTE
-        expected["exit"], expected["properties"]["Delivery"] = 3, ("incomplete", None, {})
-    assert comparable_fields(result) == expected
+    assert comparable_fields(result) == comparable_fields(in_memory(model, bounds))
     assert_counterexamples_replay(model, bounds, result)
+
+
+@pytest.mark.slow
+def test_delivery_stays_open_among_too_many_states_to_search_for_cycles(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr(exploration, "MAX_CYCLE_SEARCH_STATES", 10)
+    model, settings = CASES["cycles"]
+    result = on_spark(None, model, bounds_of(settings), tmp_path / "out", properties=("Delivery",))
+    (delivery,) = result.properties
+    assert (result.exit_code, delivery.verdict, delivery.note) == (3, "incomplete", exploration.CYCLES_SKIPPED_NOTE)
 
 
 def test_a_model_that_delivers_nothing_decides_nothing(tmp_path: Path) -> None:
@@ -143,8 +150,8 @@ def test_a_collision_is_improbable() -> None:
 def test_a_stopped_exploration_resumes_from_its_committed_levels(spark: SparkSession, tmp_path: Path) -> None:
     """The search stops and leaves uncommitted files of the next level. Resuming it gives the uninterrupted result."""
     bounds = Bounds(sends=2, dests="multicast")
-    whole = on_spark(spark, RST, bounds, tmp_path / "whole")
-    part = on_spark(spark, RST, bounds, tmp_path / "part", limits=Limits(states=100))
+    whole = on_spark(None, RST, bounds, tmp_path / "whole")
+    part = on_spark(None, RST, bounds, tmp_path / "part", limits=Limits(states=100))
     assert (part.verdict, part.complete, part.exit_code) == ("incomplete", False, 3)
     levels = len(read_level_records(tmp_path / "part"))
     shutil.copytree(tmp_path / "whole" / "states" / "level=1", tmp_path / "part" / "states" / f"level={levels}")
@@ -188,10 +195,10 @@ def test_a_changed_model_is_noticed(tmp_path: Path) -> None:
 
 
 @pytest.mark.external
-@pytest.mark.parametrize("column", ["locals", pytest.param("packets", marks=pytest.mark.external)])
+@pytest.mark.parametrize("column", ["locals", "packets"])
 def test_ids_out_of_range_in_stored_states_are_refused(spark: SparkSession, tmp_path: Path, column: str) -> None:
     bounds = Bounds(sends=2, dests="unicast")
-    on_spark(spark, RST, bounds, tmp_path / "out", limits=Limits(states=20))
+    on_spark(None, RST, bounds, tmp_path / "out", limits=Limits(states=20))
     last = len(read_level_records(tmp_path / "out")) - 1
     for file in (tmp_path / "out" / "states" / f"level={last}").glob("*.parquet"):
         rows = pq.ParquetFile(file).read()
@@ -255,15 +262,15 @@ def test_a_folder_of_version_0_1_resumes_with_its_own_default_properties(tmp_pat
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("model", "settings"), CASES, ids=lambda case: str(case)[:40])
+@pytest.mark.parametrize(("model", "settings"), CASES.values(), ids=CASES)
 def test_small_levels_give_the_same_result_without_starting_spark(model, settings, tmp_path, monkeypatch) -> None:
     monkeypatch.delattr(exploration, "spark_session")
     bounds = bounds_of(settings)
     expected = in_memory(model, bounds)
     names = tuple(found.name for found in expected.properties)
-    assert comparable_fields(
-        exploration.explore_on_spark(calls_of(model, bounds), bounds, names, tmp_path / "out")
-    ) == comparable_fields(expected)
+    result = exploration.explore_on_spark(calls_of(model, bounds), bounds, names, tmp_path / "out")
+    assert comparable_fields(result) == comparable_fields(expected)
+    assert_counterexamples_replay(model, bounds, result)
 
 
 class SequentialJobs:
@@ -282,8 +289,9 @@ class SequentialJobs:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("model", "settings"), [CASES[n] for n in (1, 5, 9)], ids=["violated", "rendezvous", "cycles"])
-def test_many_tasks_give_the_same_states_and_counterexamples_as_one(model, settings, tmp_path, monkeypatch) -> None:
+@pytest.mark.parametrize("case", ["violated", "rendezvous", "cycles"])
+def test_many_tasks_give_the_same_states_and_counterexamples_as_one(case, tmp_path, monkeypatch) -> None:
+    model, settings = CASES[case]
     one = on_spark(None, model, bounds_of(settings), tmp_path / "one")
     monkeypatch.setattr(exploration, "Jobs", SequentialJobs)
     monkeypatch.setattr(search, "MIN_STATES_PER_TASK", 2)

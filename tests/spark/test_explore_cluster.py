@@ -1,9 +1,7 @@
-"""Tests of `precede explore` on a standalone Spark cluster. It gives the result of `precede check`, or a one-line error
-if the cluster is misconfigured."""
+"""Tests that `precede explore` gives a one-line error on a standalone Spark cluster that is misconfigured."""
 
 from __future__ import annotations
 
-import json
 import shutil
 import signal
 import subprocess
@@ -18,45 +16,6 @@ from tests.common.support.spark_clusters import can_shadow, cluster, run_precede
 pytestmark = pytest.mark.external
 
 PROBLEM_ARGUMENTS = ["null", "--sends", "2", "--property", "CausalOrder"]
-COMPARED_FIELDS = (
-    "verdict",
-    "exit_code",
-    "distinct_states",
-    "transitions",
-    "depth",
-    "properties",
-    "local_states",
-    "packets",
-)
-
-
-def test_two_workers_give_the_same_result_as_check(tmp_path: Path) -> None:
-    results = {}
-    with cluster(tmp_path) as url:
-        for name, problem in {"violated": PROBLEM_ARGUMENTS, "holds": ["rst", "--sends", "2"]}.items():
-            spark_file, check_file = tmp_path / f"{name}-there.json", tmp_path / f"{name}-here.json"
-            out = tmp_path / name
-            done = run_precede(
-                "explore", *problem, "--out", str(out), "--master", url, "--memory", "512M", "--json", str(spark_file)
-            )
-            assert done.stderr == ""
-            run_precede("check", *problem, "--engine", "states", "--json", str(check_file))
-            results[name] = [json.loads(file.read_text()) for file in (spark_file, check_file)]
-        counted = run_precede(
-            "query",
-            str(tmp_path / "holds"),
-            "SELECT count(*) AS n FROM states",
-            "--master",
-            url,
-            "--memory",
-            "512M",
-            "--csv",
-            "-",
-        )
-    for name, (spark, states) in results.items():
-        assert spark["verdict"] == name
-        assert {key: spark[key] for key in COMPARED_FIELDS} == {key: states[key] for key in COMPARED_FIELDS}
-    assert counted.stdout == f"n\n{results['holds'][1]['distinct_states']}\n"
 
 
 def test_a_folder_that_workers_cannot_see_gives_a_one_line_error(tmp_path: Path) -> None:

@@ -3,13 +3,13 @@ a cluster of separate processes."""
 
 from __future__ import annotations
 
-import os
-import signal
 import subprocess
 import sys
 import time
+from contextlib import nullcontext, suppress
 from pathlib import Path
 
+import psutil
 import pytest
 
 from precede.checker.core.bounds import Bounds
@@ -18,7 +18,6 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import select_properties
 from precede.checker.search.explicit import explore
 from precede.checker.spark.explore.exploration import explore_on_spark
-from precede.checker.spark.explore.folder import read_level_records
 from precede.checker.spark.explore.jobs import SPARK_SETTINGS
 from precede.checker.spark.session import spark_session
 from tests.common.oracles.spark_comparison import comparable_fields
@@ -33,8 +32,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.loading import load_model
 from precede.checker.spark.explore.exploration import explore_on_spark
 loaded, bounds = load_model("rst"), Bounds(sends=2, dests="unicast")
-explore_on_spark(ModelCalls(loaded, bounds), bounds, ("CausalOrder",), Path(sys.argv[1]), master="local[2]",
-                 memory=2**30, few=int(sys.argv[2]))
+explore_on_spark(ModelCalls(loaded, bounds), bounds, ("CausalOrder",), Path(sys.argv[1]), master="local[2]", few=0)
 """
 
 
@@ -47,8 +45,6 @@ def test_a_cluster_of_two_workers_gives_the_same_result(tmp_path: Path) -> None:
     """Two executors, each in its own process, expand the larger levels of the search."""
     properties = select_properties((), load_model("rst").model, "rst")
     with spark_session("tests", "local-cluster[2,1,1024]", 2**30, SPARK_SETTINGS) as session:
-        from contextlib import nullcontext
-
         result = explore_on_spark(
             rst_calls(), BOUNDS, properties, tmp_path / "out", few=20, start=lambda: nullcontext(session)
         )
@@ -57,47 +53,35 @@ def test_a_cluster_of_two_workers_gives_the_same_result(tmp_path: Path) -> None:
     assert result.labels == in_memory.labels
 
 
-@pytest.mark.external
-@pytest.mark.parametrize("few", [0, 20])
-def test_a_repeatedly_killed_driver_reaches_the_same_result(tmp_path: Path, few: int) -> None:
-    """The driver gets SIGKILL after growing delays, to hit every phase of a level. `few` sets the size of the levels
-    that the driver expands without workers."""
-    out, kills, delay = tmp_path / "out", 0, 4.0
-    while kills < 30:
-        run = subprocess.Popen([sys.executable, "-c", DRIVER_SCRIPT, str(out), str(few)], start_new_session=True)
-        try:
-            assert run.wait(timeout=delay) == 0
-            break
-        except subprocess.TimeoutExpired:
-            os.killpg(run.pid, signal.SIGKILL)
-            run.wait()
-            kills, delay = kills + 1, delay + 1.3
-    result = explore_on_spark(rst_calls(), BOUNDS, ("CausalOrder",), out, master="local[2]", memory=2**30)
-    assert kills and comparable_fields(result) == comparable_fields(explore(rst_calls(), BOUNDS, ("CausalOrder",)))
+def kill_python_workers(driver: subprocess.Popen[bytes]) -> None:
+    workers = [one for one in psutil.Process(driver.pid).children(recursive=True) if is_python_worker(one)]
+    assert workers
+    for worker in workers:
+        with suppress(psutil.NoSuchProcess):
+            worker.kill()
+
+
+def is_python_worker(process: psutil.Process) -> bool:
+    try:
+        return "pyspark.daemon" in process.cmdline()
+    except psutil.NoSuchProcess:
+        return False
 
 
 @pytest.mark.external
-def test_a_worker_that_is_killed_is_replaced(tmp_path: Path) -> None:
-    """Up to three of Spark's Python worker processes are killed during the search."""
-    run = subprocess.Popen([sys.executable, "-c", DRIVER_SCRIPT, str(tmp_path / "out"), "0"], start_new_session=True)
-    killed = 0
-    while run.poll() is None:
-        time.sleep(1.5)
-        for pid in descendants(run.pid):
-            command = Path(f"/proc/{pid}/cmdline").read_bytes() if Path(f"/proc/{pid}").exists() else b""
-            if b"pyspark.daemon" in command and killed < 3 and read_level_records(tmp_path / "out"):
-                os.kill(pid, signal.SIGKILL)
-                killed += 1
-                break
-    result = explore_on_spark(rst_calls(), BOUNDS, ("CausalOrder",), tmp_path / "out", master="local[2]", memory=2**30)
-    assert killed and comparable_fields(result) == comparable_fields(explore(rst_calls(), BOUNDS, ("CausalOrder",)))
-
-
-def descendants(pid: int) -> list[int]:
-    """Return the ids of a process's children, their children, and so on."""
-    found: list[int] = []
-    for line in subprocess.run(["ps", "-eo", "pid,ppid"], capture_output=True, text=True).stdout.splitlines()[1:]:
-        child, parent = map(int, line.split())
-        if parent == pid:
-            found += [child, *descendants(child)]
-    return found
+def test_a_search_reaches_the_same_result_after_its_driver_and_its_workers_were_killed(tmp_path: Path) -> None:
+    """The driver is killed while a level is written, and when one has been committed. Then the workers are killed."""
+    out = tmp_path / "out"
+    for written, kill in (
+        ("states/level=2", subprocess.Popen.kill),
+        ("levels/00003.json", subprocess.Popen.kill),
+        ("states/level=5", kill_python_workers),
+    ):
+        with subprocess.Popen([sys.executable, "-c", DRIVER_SCRIPT, str(out)]) as driver:
+            while driver.poll() is None and not (out / written).exists():
+                time.sleep(0.01)
+            assert driver.poll() is None
+            kill(driver)
+    result = explore_on_spark(rst_calls(), BOUNDS, ("CausalOrder",), out)
+    assert any(note.startswith("resumed at level") for note in result.notes)
+    assert comparable_fields(result) == comparable_fields(explore(rst_calls(), BOUNDS, ("CausalOrder",)))

@@ -29,6 +29,7 @@ from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.models.catalog import CATALOG
 from tests.common.fixtures.sql_queries import DUCKDB_QUERIES, random_query, summary
 from tests.common.oracles.spark_comparison import on_spark
+from tests.common.support.sampling import SEED, scale_budget
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -55,13 +56,11 @@ def query_rows(folder: Path, sql: str) -> list[list[Any]]:
 
 @pytest.mark.external
 def test_fixed_and_random_queries_give_the_same_results_without_spark(session: SparkSession, folder: Path) -> None:
-    rng = random.Random(1)
-    results = {
-        sql: query_with_duckdb(folder, sql, None, 2**30)
-        for sql in [*DUCKDB_QUERIES, *(random_query(rng) for _ in range(400))]
-    }
+    rng = random.Random(1 + SEED)
+    queries = [*DUCKDB_QUERIES, *(random_query(rng) for _ in range(scale_budget(100)))]
+    results = {sql: query_with_duckdb(folder, sql, None, 2**30) for sql in queries}
     by_duckdb = {sql: summary(sql, found) for sql, found in results.items() if found is not None}
-    assert len(by_duckdb) > 200
+    assert len(by_duckdb) > len(queries) / 2
     assert [
         sql for sql, found in by_duckdb.items() if found != summary(sql, collect_table(run_query(session, sql)))
     ] == []

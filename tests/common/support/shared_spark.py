@@ -9,6 +9,7 @@ from __future__ import annotations
 from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING
+from unittest.mock import patch
 
 from xdist.scheduler import LoadScopeScheduling
 
@@ -34,6 +35,7 @@ _sessions: list[SparkSession] = []
 
 def session(top: Path, temporary: Path) -> SparkSession:
     """Return the session, starting it on first use. `top` is the folder of its default file system."""
+    from precede.checker.audit.on_spark.job import LOCAL_SETTINGS
     from precede.checker.spark.explore.jobs import SPARK_SETTINGS
     from precede.checker.spark.session import spark_session
 
@@ -44,6 +46,8 @@ def session(top: Path, temporary: Path) -> SparkSession:
             "spark.hadoop.fs.defaultFS": "viewfs://elsewhere/",
             f"spark.hadoop.fs.viewfs.mounttable.elsewhere.link./{root}": f"file://{top}/{root}",
         }
+        # With small logs, an audit's time is that of starting its tasks.
+        _running.enter_context(patch.dict(LOCAL_SETTINGS, {"spark.sql.shuffle.partitions": "3"}))
         _sessions.append(_running.enter_context(spark_session("tests", "local[2]", 2**30, SPARK_SETTINGS | settings)))
     return _sessions[0]
 
