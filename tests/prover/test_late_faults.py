@@ -11,7 +11,7 @@ from textwrap import indent
 import pytest
 
 from precede.checker.core.properties import UserProperty
-from precede.checker.prover.trusted.smt.solver import is_valid
+from precede.checker.prover.trusted.smt.solver import check_implication
 from precede.checker.prover.trusted.symexec.context import ignoring_bookkeeping
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.introspection.log_handlers import require_plain_logger
@@ -51,7 +51,8 @@ def test_a_wrong_model_is_refused_or_has_an_obligation_that_fails(row):
         with pytest.raises(Unsupported, match=rf"line \d+: {re.escape(row['refused'])}"):
             translate(row)
     else:
-        assert any(x.text == row["obligation"] and not is_valid(x.formula) for x in translate(row).receive.obligations)
+        formulas = [one.formula for one in translate(row).receive.obligations if one.text == row["obligation"]]
+        assert False in [check_implication((), formula, resource_limit=1_000_000).follows for formula in formulas]
 
 
 @pytest.mark.parametrize(("count", "message"), [

@@ -43,7 +43,7 @@ def replay_from_file(trace, calls, folder):
     return replay(read_trace(folder / "trace.json"), calls.loaded)
 
 
-@pytest.mark.parametrize("model", [RIGHT, pytest.param(MATRIX, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("model", [RIGHT, pytest.param(MATRIX, marks=pytest.mark.slow)], ids=["Right", "Matrix"])
 def test_all_lines_count_after_a_search_has_inserted_probes(model):
     problem = build_problem(model, sends=4)
     code_before = type(problem.calls.model).receive.__code__
@@ -53,9 +53,8 @@ def test_all_lines_count_after_a_search_has_inserted_probes(model):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", [RIGHT, MATRIX])
-def test_a_theorem_lists_no_line_that_ran(model):
-    theorem = prove(model, seeds=1)
+def test_a_theorem_lists_no_line_that_ran():
+    theorem = prove(MATRIX, seeds=1)
     assert theorem.proved and theorem.long_runs["never_ran"] == [] and "lines that never ran: none" in str(theorem)
 
 

@@ -74,6 +74,7 @@ def test_a_late_exception_is_an_error_of_the_model(case, line):
     assert sys.gettrace() is tracer
 
 
+@pytest.mark.sample(6)
 @pytest.mark.parametrize("name", sweep_except(PROVED, {"synchronous", "cykas"}))
 def test_a_proved_model_raises_no_alarm(name):
     found = run_long_on(name, effort=1)

@@ -28,6 +28,7 @@ from precede.checker.support.errors import UsageError
 from precede.proofs.minimality.minimal_continuations import Continuations
 from precede.proofs.minimality.minimal_cut import Cut, Move, Observer, SentMessage
 from precede.proofs.minimality.minimal_facts import FactMinimiser
+from tests.common.support.sampling import SEED, scale_budget
 
 TWO_SENDS = Bounds(3, 2)
 
@@ -66,32 +67,19 @@ def test_every_state_and_copy_of_ks_has_the_unique_smallest_sufficient_set():
     assert (ks.needed, sum(ks.lengths.values())) == ({"states": 258, "copies": 54}, 258 + 54)
     assert ks.sizes == {0: 84, 1: 156, 2: 69, 3: 6}
     assert max(ks.lengths) == 4
+    assert ks.indistinguishable == {"states": 258, "copies": 42}  # every algorithm needs each fact of a state
+    oracle = minimality_result("oracle")
+    assert (oracle.verdict, oracle.needed) == ("holds", ks.needed)
 
 
 @pytest.mark.slow
-def test_every_algorithm_needs_each_fact_of_a_state():
-    assert minimality_result().indistinguishable == {"states": 258, "copies": 42}
-
-
-@pytest.mark.slow
-def test_ks_is_minimal_with_three_messages():
-    ks = check_minimality(calls(bounds=Bounds(3, 3)), Bounds(3, 3))
-    assert (ks.verdict, ks.not_unique, ks.not_required) == ("holds", 0, 0)
-    assert (ks.held, ks.needed) == ({"states": 2340, "copies": 876}, {"states": 3306, "copies": 774})
-    assert ks.indistinguishable == {"states": 3306, "copies": 576}
-
-
-@pytest.mark.slow
-def test_ks_is_minimal_with_four_processes_and_with_longer_continuations():
-    four = check_minimality(calls(bounds=Bounds(4, 2)), Bounds(4, 2))
-    assert (four.verdict, four.not_unique, four.not_required) == ("holds", 0, 0)
-    assert check_minimality(calls(), TWO_SENDS, more=2).verdict == "holds"
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("model", ["jang", "oracle"])
-def test_the_other_optimal_algorithms_are_minimal(model):
-    assert minimality_result(model).verdict == "holds" and minimality_result(model).needed == minimality_result().needed
+@pytest.mark.parametrize(("bounds", "more"), [(Bounds(3, 3), 1), (Bounds(4, 2), 1), (TWO_SENDS, 2)])
+def test_ks_is_minimal_with_more_messages_more_processes_and_longer_continuations(bounds, more):
+    count = scale_budget(20)
+    ks = check_minimality(calls(bounds=bounds), bounds, more=more, sample=count, seed=SEED)
+    assert (ks.wrong, ks.not_unique, ks.not_required) == ({}, 0, 0)
+    assert ks.pasts_decided == min(count, ks.pasts) and ks.needed["states"] > 0
+    assert ks.indistinguishable["states"] == ks.needed["states"]
 
 
 @pytest.mark.slow

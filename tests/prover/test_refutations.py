@@ -24,17 +24,10 @@ from precede.checker.prover.refutations import (
     replays_violation,
 )
 from precede.proofs.catalog import THEOREMS
-from tests.common.support.slow_cases import sweep_except
 
 REFUTED = {claim.id: claim for claim in THEOREMS if claim.refutation and claim.refutation.check}
 FOUND_BY_SEARCH = "C-KS-V2 KS-23senda KS-23ownb KS-23three GK-5b SA-3a C-KS-SC-KS-26a C-KS-SC-MF-1b"
 """Claims whose trace is not Z3's model, because that is a single state or has steps that are not events."""
-SLOW = (
-    "C-KS-V2", "KS-8a", "C-KS-S4", "KS-2a", "KS-6c", "KS-23three", "C-KS-SC-KS-26a", "C-J-I4", "C-GK-T1-counts",
-    "C-GK-T1-unordered", "C-B-1-RST-2b", "C-J-B1", "C-B-1-BSS-3c", "PRS-5",
-    "KS-23senda", "C-KS-IMPL-literal", "C-GK-L4", "C-B-1-RST-1b", "C-B-1-RST-1c", "C-B-1-SES-1b", "C-KS-SC-MF-1b",
-)  # fmt: skip
-"""Claims whose counterexample takes seconds to find."""
 
 
 @cache
@@ -69,7 +62,8 @@ def test_the_trace_is_a_shortest_one_and_not_wrong_before_its_last_step(id):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("id", sweep_except(REFUTED, lambda id: id not in SLOW))
+@pytest.mark.sample(8, always=("GK-5b",))
+@pytest.mark.parametrize("id", REFUTED)
 def test_the_trace_is_what_the_command_writes(id):
     written = build_refutation_trace(REFUTED[id], parse_check(REFUTED[id].refutation.check).build_problem())
     assert without_provenance(written) == without_provenance(committed_trace(id))

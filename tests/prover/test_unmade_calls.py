@@ -17,7 +17,7 @@ from precede.checker.prover.long_runs import run_long
 from precede.checker.support.errors import ModelError
 
 FILE = Path(__file__).parent.parent / "cases" / "prove" / "fifo_order.py"
-IN_ORDER, NOT_DIRECT, NEVER_WAITS = (f"{FILE}:{name}" for name in ("InOrder", "NotDirect", "NeverWaits"))
+IN_ORDER = f"{FILE}:InOrder"
 
 
 def sample(model, **options):
@@ -27,9 +27,9 @@ def sample(model, **options):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("model", "properties"), [(IN_ORDER, ()), (NOT_DIRECT, ()), (NEVER_WAITS, ["Delivery"])])
-def test_sampled_runs_ignore_a_packet_that_the_channel_holds_back(model, properties):
-    samples = sample(model, properties=properties)
+@pytest.mark.parametrize(("name", "properties"), [("InOrder", ()), ("NotDirect", ()), ("NeverWaits", ["Delivery"])])
+def test_sampled_runs_ignore_a_packet_that_the_channel_holds_back(name, properties):
+    samples = sample(f"{FILE}:{name}", properties=properties)
     assert samples.calls > 100 and not samples.violations
 
 
@@ -39,9 +39,9 @@ def test_sampled_runs_report_a_call_that_the_channel_allows(channel):
         sample(IN_ORDER, channel=channel)
 
 
-@pytest.mark.parametrize("model", [IN_ORDER, pytest.param(NEVER_WAITS, marks=pytest.mark.slow)])
-def test_long_runs_offer_only_what_the_channel_allows(model):
-    problem = build_problem(model)
+@pytest.mark.parametrize("name", ["InOrder", pytest.param("NeverWaits", marks=pytest.mark.slow)])
+def test_long_runs_offer_only_what_the_channel_allows(name):
+    problem = build_problem(f"{FILE}:{name}")
     found = run_long(problem.calls, problem.properties, effort=0.2)
     assert found.violation is None and max(run.backlog for run in found.runs) > 10
 
@@ -49,7 +49,7 @@ def test_long_runs_offer_only_what_the_channel_allows(model):
 @pytest.mark.slow
 def test_a_model_that_asserts_fifo_order_is_proved():
     """The induction assumes the order of the channel for an assertion, too."""
-    assert prove(IN_ORDER, seeds=1).verdict == "proved"
+    assert prove(IN_ORDER, sends=2, seeds=1).verdict == "proved"
 
 
 @pytest.mark.slow
