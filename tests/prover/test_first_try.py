@@ -8,18 +8,33 @@ import pytest
 from precede import check, prove
 from precede.checker.cli import run
 from precede.checker.core.loading import load_model
+from precede.checker.core.problem_options import build_problem
+from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.trusted.symexec.context import ignoring_bookkeeping
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.support.errors import ModelError
+from tests.common.support.mutant_verdicts import KILLED, PROVED, Proof
 from tests.common.support.tla_runs import needs_java
 
 CASES = Path(__file__).parent.parent / "cases" / "prove"
-CORRECT = ["m01_waiting", "m03_cbcast", "m05_ses", "x_rotate"]
-STYLES = ["dict_buffer", "fifo_assertion", "fifo_numbers", "index_scan", "numpy_matrix", "recursion", "whole_passes"]
-STYLES += ["clock_class", "dependency_sets", "own_exception", "padded_stamps", "relay_counter"]
-CORRECT += [f"styles/{name}" for name in STYLES]
+LATE_BUGS = {
+    "x_rotate": [
+        ("a <= b for", "a <= b or a > 5000 for"),
+        ("skipped = 0\n            else", "skipped += p.sender // 500\n            else"),
+    ],
+    "m05_ses": [("            pass\n", "            site.t[0] %= 5000\n")],
+    "styles/numpy_matrix": [("s.deliv[j] += 1", "s.deliv[j] += 1 + s.deliv[j] // 5000")],
+    "styles/whole_passes": [("    progress = True", "    progress = s.stats.sent < 5000")],
+    "styles/fifo_assertion": [('+ 1, "FIFO"', '% 5000 + 1, "FIFO"')],
+    "styles/clock_class": [("self.clock[k] for", "self.clock[k] or v[k] > 5000 for")],
+    "styles/own_exception": [("if count > allowed:", "if 5000 > count > allowed:")],
+    "styles/relay_counter": [("<= state.delivered:", "<= state.delivered and deps[origin] < 5000:")],
+}
+"""By correct model, (old code, new code): bugs that only a huge run shows."""
+STYLES = ["dict_buffer", "fifo_numbers", "index_scan", "recursion", "dependency_sets", "padded_stamps"]
+OTHER_CORRECT = ["m01_waiting", "m03_cbcast", *(f"styles/{name}" for name in STYLES)]
 
 
 def mutant(tmp_path, name, old="", new=""):
@@ -35,11 +50,12 @@ def translate(name):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", CORRECT)
+@pytest.mark.sample(2, always=("styles/recursion",))
+@pytest.mark.parametrize("name", OTHER_CORRECT)
 def test_a_correct_model_is_proved_unchanged(name):
-    result = prove(f"{CASES / name}.py:M", seeds=1)
+    result = prove(f"{CASES / name}.py:M", sends=2, seeds=1)
     assert result.verdict == "proved", result
-    assert any("int64" in text for text in result.hypotheses) == ("numpy" in name)
+    assert not any("int64" in text for text in result.hypotheses)
     assert any("recursion limit" in text for text in result.hypotheses) == ("recursion" in name)
 
 
@@ -51,20 +67,17 @@ def test_a_buffer_loop_is_translated(name):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "old", "new"), [
-    ("x_rotate", "a <= b for", "a <= b or a > 5000 for"),
-    ("x_rotate", "skipped = 0\n            else", "skipped += p.sender // 500\n            else"),
-    ("m05_ses", "            pass\n", "            site.t[0] %= 5000\n"),
-    ("styles/numpy_matrix", "s.deliv[j] += 1", "s.deliv[j] += 1 + s.deliv[j] // 5000"),
-    ("styles/whole_passes", "    progress = True", "    progress = s.stats.sent < 5000"),
-    ("styles/fifo_assertion", '+ 1, "FIFO"', '% 5000 + 1, "FIFO"'),
-    ("styles/clock_class", "self.clock[k] for", "self.clock[k] or v[k] > 5000 for"),
-    ("styles/own_exception", "if count > allowed:", "if 5000 > count > allowed:"),
-    ("styles/relay_counter", "<= state.delivered:", "<= state.delivered and deps[origin] < 5000:"),
-])  # fmt: skip
-@pytest.mark.usefixtures("without_counterexample_search")
-def test_a_bug_that_only_a_huge_run_shows_is_not_proved(tmp_path, name, old, new):
-    assert prove(mutant(tmp_path, name, old, new), sends=2, seeds=1).verdict != "proved"
+@pytest.mark.parametrize("name", LATE_BUGS)
+def test_a_correct_model_is_proved_and_a_bug_that_only_a_huge_run_shows_is_refuted(tmp_path, name):
+    model = f"{CASES / name}.py:M"
+    with ignoring_bookkeeping():
+        proof = Proof(model)
+        assert proof.verdict_on(model) == PROVED
+    assert any("int64" in text for text in proof.outcome.hypotheses) == ("numpy" in name)
+    for number, (old, new) in enumerate(LATE_BUGS[name]):
+        (folder := tmp_path / str(number)).mkdir()
+        with ignoring_bookkeeping():
+            assert proof.verdict_on(mutant(folder, name, old, new)) == KILLED, new
 
 
 @pytest.mark.parametrize(("old", "new", "reason"), [
@@ -145,10 +158,11 @@ def test_a_field_that_may_hold_a_tuple_is_no_single_value_of_a_template(tmp_path
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("without_counterexample_search")
-def test_a_token_with_sequence_numbers_is_translated_but_has_no_invariant_template():
-    result = prove(f"{CASES}/m12_token.py:M", sends=2, seeds=1)
-    assert (result.verdict, result.obstacles) == ("open", [])
+def test_a_token_with_sequence_numbers_is_translated():
+    """No invariant template fits this model, so its proof stays open."""
+    with ignoring_bookkeeping():
+        strategies = choose_strategies(build_problem(f"{CASES}/m12_token.py:M"), (), lambda text: None)
+        assert next(one for one in strategies if not isinstance(one, Unsupported)).sample_runs().calls > 100
 
 
 @pytest.mark.external

@@ -1,23 +1,15 @@
 """Mutation test of the prover on models whose loops deliver or send several messages in one step.
 
-A mutant is the model with one small change to its source. If `check` finds a run in which a mutant violates a property,
-Z3 must not prove that property from the invariant of the original model.
+A mutant is the model with one small change to its source. If it violates a property in some run, one of its
+verification conditions must have a counterexample, given the invariant of the original.
 """
-
-import inspect
-from collections import Counter, defaultdict
 
 import pytest
 
-from precede import check, prove
-from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.trusted.symexec.errors import Unsupported
-from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
-from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
-from precede.checker.support.errors import ModelError
 from precede.models.catalog import CATALOG
 from tests.common.fixtures import provable_loops
-from tests.prover.test_model_mutants import is_implied, mutants, source_of, with_bounded_loops
+from tests.common.support.model_mutants import find_surviving_mutants, source_of, write_model
+from tests.common.support.mutant_verdicts import KILLED, PROVED, Proof
 
 RARE_BUGS = {
     "isolated-buffers": [
@@ -40,47 +32,14 @@ RARE_BUGS = {
 
 
 @pytest.mark.slow
+@pytest.mark.sample(1, always=tuple(RARE_BUGS))
 @pytest.mark.parametrize("name", ["Walrus", "Helpers", "Matrix", *RARE_BUGS])
-def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
-    original = CATALOG.get(name) or getattr(provable_loops, name)
-    source = source_of(name) if name in CATALOG else inspect.getsource(provable_loops)
-    found, uses, counts = prove(original, sends=2, seeds=1).result, defaultdict(dict), Counter()
-    assert found.verdict == "proved"
-    for condition, used in found.uses.items():
-        uses[condition.step, condition.text][used] = None
-
-    def write_model(text):
-        (file := tmp_path / f"changed{len(list(tmp_path.iterdir()))}.py").write_text(text)
-        return f"{file}:{original.__name__}"
-
-    def is_proved(text, wanted):
-        """Return whether the original's invariant is inductive for the source `text` and implies the property
-        `wanted`."""
-        bounds = found.question.bounds
-        conditions = NetworkConditions(
-            translate_with_loops(build_problem(write_model(text)).calls.model, bounds.dests), bounds
-        )
-        goals = [goal for each in dict.fromkeys([wanted, "CausalOrder"]) for goal in conditions.goals[each]]
-        return all(
-            any(is_implied(conditions, one, some) for some in uses.get((one.step, one.text), [found.invariant]))
-            for one in [
-                *goals,
-                *(kept for conjunct in found.invariant for kept in conditions.preservation_conditions(conjunct)),
-            ]
-        )
-
-    assert is_proved(source, "Delivery")
+def test_wrong_mutants_are_killed(name, tmp_path):
+    model = CATALOG.get(name) or getattr(provable_loops, name)
+    proof, source, verdicts = Proof(model), source_of(model), {}
+    assert proof.verdict_on(model) == PROVED
     for wanted, old, new in RARE_BUGS.get(name, ()):
-        assert source.count(old) == 1 and not is_proved(source.replace(old, new), wanted), new
-    for change, text in mutants(source):
-        if inspect.getsource(original) not in text:
-            terminating_source = with_bounded_loops(text)
-            try:
-                result = check(write_model(terminating_source), sends=3, engine="states", max_states=20_000)
-                for wanted in [each for each, one in result.properties.items() if one.verdict == "violated"][:1]:
-                    assert not is_proved(text, wanted), change
-                    counts["refuted and not proved"] += 1
-            except (ModelError, Unsupported) as error:
-                counts[type(error).__name__] += 1
-    print(name, dict(counts))
-    assert counts["refuted and not proved"] > 0
+        assert source.count(old) == 1
+        verdicts[new] = proof.verdict_on(write_model(tmp_path, source.replace(old, new), model), [wanted])
+    verdicts |= find_surviving_mutants(proof, model, tmp_path, 2 if name in RARE_BUGS else 6)
+    assert {change: verdict for change, verdict in verdicts.items() if verdict != KILLED} == {}

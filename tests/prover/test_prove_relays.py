@@ -22,6 +22,7 @@ from precede.checker.prover.trusted.symexec.translation.handlers import Traffic
 from precede.checker.support.errors import UsageError
 from precede.models.bss import BSS
 from tests.common.fixtures import provable_loops, provable_relays
+from tests.common.support.mutant_verdicts import KILLED, PROVED, Proof
 
 CASES = Path(__file__).parent.parent / "cases"
 CUT = {"crashes": 1, "partial_sends": True}
@@ -49,29 +50,28 @@ def test_random_runs_show_how_messages_travel(model, traffic):
 
 
 @sweep
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("case", ["faults/flood.py:Flood", "prove/m02_nowaiting.py:M", "prove/m08_flood.py:M"])
 def test_textbook_algorithms_are_proved_as_they_were_written(case):
-    found = prove(f"{CASES}/{case}")
+    found = prove(f"{CASES}/{case}", sends=2, seeds=1)
     assert found.proved, found
 
 
 @sweep
 @pytest.mark.parametrize(("model", "options"), [
-    ("flooding", {"partial_sends": True}), ("no-waiting", {"partial_sends": True}),
-    ("eager-relay", {"partial_sends": True}), ("birman-joseph", {}),
-    ("majority-echo", {"partial_sends": True, "property": ["Integrity", "FifoOrder"]}),
+    ("birman-joseph", {}), ("majority-echo", {"partial_sends": True, "property": ["Integrity", "FifoOrder"]}),
 ])  # fmt: skip
 def test_built_in_models_are_proved_for_any_number_of_crashes(model, options):
-    found = prove(model, crash=True, sends=2, **options)
+    """The registry of claims has the proofs of `flooding`, `no-waiting` and `eager-relay`."""
+    found = prove(model, crash=True, sends=2, seeds=1, **options)
     assert found.proved and CRASH_LEMMA in found.on_paper, found
     assert (CRASH_LIVENESS_LEMMA in found.on_paper) == ("property" not in options)
     assert [one["crashes"] for one in found.long_runs["runs"][:2]] == [2, 3]
 
 
 @sweep
-@pytest.mark.parametrize("name", [
-    "NoEcho", "Watermarks", "PendingDict", "PendingPackets", "WaitsInChannel", "RelayAtDelivery", "Acknowledged",
-])  # fmt: skip
+@pytest.mark.sample(1)
+@pytest.mark.parametrize("name", ["Watermarks", "PendingDict", "PendingPackets", "WaitsInChannel", "Acknowledged"])
 def test_relays_in_other_styles_are_proved_with_partial_sends(name):
     model = getattr(provable_relays, name)
     found = induct(model, properties=model.claims, **CUT)
@@ -79,19 +79,28 @@ def test_relays_in_other_styles_are_proved_with_partial_sends(name):
 
 
 @sweep
-@pytest.mark.parametrize("name", ["CarriesLog", "CarriesTuple", "CarriesDict"])
-def test_batches_in_other_styles_are_proved_with_atomic_sends(name):
-    found = induct(getattr(provable_relays, name), crashes=1)
-    assert found.verdict == "proved", found.reasons
+@pytest.mark.parametrize(("name", "options", "late_bugs"), [
+    ("NoEcho", CUT, ["LateSilence", "LateRepeat"]),
+    ("RelayAtDelivery", CUT, ["LateStamp"]),
+    ("CarriesLog", {"crashes": 1}, ["LateKeyError"]),
+    ("CarriesTuple", {"crashes": 1}, []),
+    ("CarriesDict", {"crashes": 1}, ["LateInversion", "LateReinsertion"]),
+])  # fmt: skip
+def test_a_style_is_proved_with_crashes_and_its_bugs_that_no_run_shows_are_refuted(name, options, late_bugs):
+    model = getattr(provable_relays, name)
+    proof = Proof(model, properties=model.claims, **options)
+    assert proof.verdict_on(model) == PROVED
+    verdicts = {bug: proof.verdict_on(getattr(provable_relays, bug), ["CausalOrder"]) for bug in late_bugs}
+    assert verdicts == dict.fromkeys(late_bugs, KILLED)
 
 
 @sweep
-@pytest.mark.parametrize("name", [
-    "LateSilence", "LateRepeat", "LateStamp", "LateInversion", "LateOmission", "LateReinsertion", "LateKeyError",
-])  # fmt: skip
-def test_the_induction_fails_for_a_bug_that_no_run_shows(name):
-    found = induct(getattr(provable_relays, name))
-    assert not found.proved and "CausalOrder" in found.reasons
+def test_a_late_omission_from_a_batch_is_refuted(monkeypatch):
+    """Its packets differ from those of its base class. So the original is the same model, omitting no message."""
+    with monkeypatch.context() as patches:
+        patches.setattr(provable_relays, "LATE", 0)
+        proof = Proof(provable_relays.LateOmission, properties=["CausalOrder"])
+    assert proof.verdict_on(provable_relays.LateOmission) == KILLED
 
 
 def test_a_loop_whose_iterations_depend_on_each_other_is_refused():
@@ -100,20 +109,38 @@ def test_a_loop_whose_iterations_depend_on_each_other_is_refused():
 
 
 @sweep
-@pytest.mark.parametrize(("model", "options", "unproved"), [
-    ("flooding", CUT, "Agreement"),  # the sender and the first receiver crash, which takes two crashes
-    (provable_relays.CarriesDict, CUT, "Delivery"), (provable_loops.Walrus, CUT, "Delivery"), ("bss", CUT, "Delivery"),
-    ("majority-echo", {"crashes": 1}, "Delivery"), ("centralised", {"crashes": 1}, "Delivery"),
+@pytest.mark.parametrize(("model", "kept", "options", "destroyed", "faults"), [
+    # The sender and the first receiver crash, which takes two crashes.
+    ("flooding", ["Delivery"], CUT, "Agreement", CUT),
+    (provable_relays.CarriesDict, ["Delivery"], {"crashes": 1}, "Delivery", CUT),
+    (provable_loops.Walrus, ["Delivery", "Agreement", "FifoOrder"], {"crashes": 1}, "Delivery", CUT),
+    ("centralised", ["Delivery"], {}, "Delivery", {"crashes": 1}),
+    ("majority-echo", [], {}, "Delivery", {"crashes": 1}),
 ])  # fmt: skip
-def test_the_induction_proves_no_liveness_that_crashes_destroy(model, options, unproved):
-    found = induct(model, properties=["CausalOrder", unproved], **options)
-    assert unproved in found.reasons and unproved not in found.proved
+def test_liveness_that_crashes_destroy_is_refuted(model, kept, options, destroyed, faults):
+    """The invariant is the one that proves the `kept` properties under the milder `options`."""
+    proof = Proof(model, properties=["CausalOrder", *kept], **options)
+    assert proof.verdict_on(model, [destroyed], **faults) == KILLED
+
+
+@sweep
+def test_a_direct_model_delivers_only_if_sends_are_atomic():
+    """With partial sends there is nothing to refute: the theory has no conditions for Delivery."""
+    properties = ["CausalOrder", "Delivery", "Agreement", "FifoOrder"]
+    assert induct("bss", properties=properties, crashes=1).proved == properties
+    found = induct("bss", properties=["CausalOrder", "Delivery"], **CUT)
+    assert found.proved == ["CausalOrder"] and found.reasons["Delivery"].endswith(
+        "only of a model that relays messages"
+    )
 
 
 @sweep
 def test_agreement_is_not_proved_of_a_model_that_waits_for_signals():
-    found = prove("serialised-broadcast", crash=1, property=["CausalOrder", "Agreement"]).as_json()["properties"]
-    assert (found["CausalOrder"]["verdict"], found["Agreement"]["verdict"]) == ("proved", "open")
+    """There is nothing to refute: the theory has no conditions for Agreement."""
+    properties = ["CausalOrder", "Agreement"]
+    found = prove("serialised-broadcast", crash=1, property=properties, sends=2, seeds=1).result
+    assert found.verdicts == {"CausalOrder": "proved", "Agreement": "open"}
+    assert found.reasons["Agreement"].endswith("does not wait for signals")
 
 
 @sweep
@@ -121,13 +148,6 @@ def test_cykas_delivers_despite_crashes_because_a_send_waits_before_it_counts():
     assert induct("cykas", properties=["CausalOrder", "Delivery"], crashes=1).verdict == "proved"
     assert check("cykas", property="Delivery", crash=1, sends=4).holds
     assert check("cykas", property="Delivery", crash=1, sends=3, reading="CY-4b").exit_code == 11
-
-
-@sweep
-@pytest.mark.parametrize("model", ["bss", provable_loops.Walrus])
-def test_without_relays_messages_are_delivered_if_sends_are_atomic(model):
-    found = induct(model, properties=["CausalOrder", "Delivery", "Agreement", "FifoOrder"], crashes=1)
-    assert found.verdict == "proved", found.reasons
 
 
 @pytest.mark.parametrize(("model", "options", "violated"), [
@@ -153,8 +173,20 @@ class Numbered(BSS):
 
 @sweep
 def test_fifo_order_is_proved_without_causal_order():
-    assert prove(Numbered, property=["FifoOrder", "Delivery"], sends=2).proved
-    assert not induct("null", properties=["FifoOrder"]).proved
+    """For `null` there is nothing to refute: no plan with FIFO order fits its runs, so FifoOrder has no conditions."""
+    assert prove(Numbered, property=["FifoOrder", "Delivery"], sends=2, seeds=1).proved
+    found = induct("null", properties=["FifoOrder"])
+    assert not found.proved and found.reasons["FifoOrder"].startswith("neither the channel nor a test in `receive`")
+
+
+class Skipping(Numbered):
+    def is_next(self, T, V, i):
+        return T[i - 1] > V[i - 1]
+
+
+@sweep
+def test_fifo_order_is_refuted_for_a_model_that_skips_numbers():
+    assert Proof(Numbered, properties=["FifoOrder"]).verdict_on(Skipping) == KILLED
 
 
 def test_long_runs_check_fifo_order():

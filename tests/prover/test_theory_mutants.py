@@ -4,40 +4,25 @@ A mutant is a model with one wrong edit. Each must be killed, which means that Z
 verification conditions. A solver that gives up fails the test.
 """
 
-import inspect
-import sys
 from typing import NamedTuple
 
 import pytest
+import z3
 
 from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base.causal_pasts import CausalPastStrategy
 from precede.checker.prover.invariants.base.event_clocks import EventClockStrategy
 from precede.checker.prover.invariants.base.strategy import Strategy
 from precede.checker.prover.invariants.ghost_counters.strategy import GhostCounterStrategy
 from precede.checker.prover.invariants.network.strategy import DeltaStrategy, NetworkStrategy
 from precede.checker.prover.invariants.order_free import OrderFreeStrategy
-from precede.checker.prover.invariants.outcome import Outcome
-from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.invariants.weak_order.strategy import WeakOrderStrategy
 from precede.checker.prover.long_runs import run_long
-from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
-from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
-from precede.checker.prover.trusted.symexec.translation.batches import translate_batch_method
-from precede.checker.prover.trusted.symexec.translation.delta_encoding import add_decoded_values
-from precede.checker.prover.trusted.symexec.translation.prompt_protocol import translate_prompt
-from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
-from precede.checker.prover.trusted.theories.base.conditions import DirectConditions
-from precede.checker.prover.trusted.theories.base.event_clocks import EventConditions
-from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostConditions
-from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
-from precede.checker.prover.trusted.theories.order_free import OrderFreeConditions
-from precede.checker.prover.trusted.theories.weak_order.conditions import WeakConditions
 from precede.models.catalog import CATALOG
 from tests.cases.prove import total_order
 from tests.common.fixtures.provable_loops import Walrus
-from tests.common.support.mutant_verdicts import KILLED, PROVED, UNDECIDED, verdict_on
+from tests.common.support.model_mutants import source_of, write_model
+from tests.common.support.mutant_verdicts import KILLED, PROVED, UNDECIDED, Proof
 from tests.prover.test_event_clocks import Stamps
 
 
@@ -90,65 +75,27 @@ CASES = {
 }  # fmt: skip
 
 
-def conditions_of(problem, strategy):
-    """Return a model's conditions in the theory, and under the plan, with which `strategy` proved the original."""
-    model, bounds = problem.calls.model, problem.bounds
-    match strategy:
-        case WeakOrderStrategy():
-            return WeakConditions(translate_direct(model), bounds, strategy.weak_search.plan, Outcome(problem, 1).names)
-        case OrderFreeStrategy():
-            (own,) = (each for each in choose_strategies(problem, (), print) if type(each) is OrderFreeStrategy)
-            return OrderFreeConditions(own.encoding, bounds, Outcome(problem, 1).names)
-        case GhostCounterStrategy():
-            return GhostConditions(translate_prompt(model, bounds.dests), bounds)
-        case DeltaStrategy():
-            _, protocol = add_decoded_values(
-                model, translate_protocol(model, bounds.dests), bounds.dests, bounds.channel
-            )
-            return NetworkConditions(protocol, bounds)
-        case NetworkStrategy():
-            translate = translate_with_loops if strategy.encoding.loops else translate_protocol
-            traffic = strategy.encoding.traffic
-            translator = [translate_batch_method] if traffic.batches else []
-            return NetworkConditions(translate(model, bounds.dests, *translator, traffic=traffic), bounds)
-    return (EventConditions if isinstance(strategy, EventClockStrategy) else DirectConditions)(
-        translate_direct(model), bounds
-    )
-
-
-def prove_original(case):
-    """Prove the unchanged model with the case's strategy. Return the strategy and the outcome."""
-    found = Outcome(build_problem(case.model, sends=2, **case.options), 1)
-    strategy = next(
-        strategy
-        for strategy in choose_strategies(theorem._without_faults(found.question), (), lambda text: None)
-        if type(strategy) is case.kind
-    )
-    found.proved, found.invariant = theorem._ProofAttempt(found, (), 1, None, strategy.on_progress)._prove_by_induction(
-        strategy, strategy.sample_runs()
-    )
-    assert found.verdict == "proved", found.reasons
-    return strategy, found
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_wrong_models_are_killed_and_the_original_is_proved(name, tmp_path):
     case = CASES[name]
-    strategy, found = prove_original(case)
-    assert verdict_on(conditions_of(found.question, strategy), found.names, found) == PROVED
-    source = inspect.getsource(sys.modules[case.model.__module__]).replace("from .", "from precede.models.")
-    for number, (old, new) in enumerate(case.mutations):
-        (file := tmp_path / f"mutant{number}.py").write_text(source.replace(old, new))
-        problem = build_problem(f"{file}:{case.model.__name__}", **case.options)
+    proof = Proof(case.model, case.kind, **case.options)
+    assert proof.verdict_on(case.model) == PROVED
+    for old, new in case.mutations:
+        mutant = write_model(tmp_path, source_of(case.model).replace(old, new), case.model)
+        problem = build_problem(mutant, **case.options)
         assert run_long(problem.calls, problem.properties, effort=20).violation, f"no bug: {old} -> {new}"
-        assert verdict_on(conditions_of(problem, strategy), found.names, found) == KILLED, f"{old} -> {new}"
+        assert proof.verdict_on(mutant) == KILLED, f"{old} -> {new}"
 
 
 @pytest.mark.slow
-def test_a_solver_that_gives_up_kills_nothing():
-    strategy, found = prove_original(CASES["clocks"])
-    assert verdict_on(conditions_of(found.question, strategy), found.names, found, attempts=()) == UNDECIDED
+def test_a_solver_that_gives_up_kills_nothing(monkeypatch, tmp_path):
+    case = CASES["clocks"]
+    proof = Proof(case.model, case.kind)
+    mutant = write_model(tmp_path, source_of(case.model).replace(*case.mutations[0]), case.model)
+    monkeypatch.setattr(z3.Solver, "check", lambda self, *assumptions: z3.unknown)
+    monkeypatch.setattr(z3.Solver, "reason_unknown", lambda self: "gave up")
+    assert proof.verdict_on(mutant) == UNDECIDED
 
 
 def test_every_proof_strategy_has_mutants():

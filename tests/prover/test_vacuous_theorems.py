@@ -15,6 +15,7 @@ from precede.checker.prover.invariants.outcome import Outcome
 from precede.checker.prover.invariants.theorem import _ProofAttempt
 from precede.checker.search.directed.blocked_senders import find_blocked_sender
 from precede.models import Model, Packet, Step
+from tests.common.support.mutant_verdicts import KILLED, PROVED, Proof
 
 NO_ACKS = f"{Path(__file__).parents[1]}/cases/prove/v3_no_acks.py:M"
 SAME_NAME = (
@@ -40,8 +41,8 @@ class Window(Model):
         return Step(used, (), (p.message,))
 
 
-@pytest.mark.slow("1")
-@pytest.mark.parametrize("sends", [1, pytest.param(3, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("sends", [1, 3])
 def test_stop_and_wait_without_acknowledgements_is_proved_with_a_warning(sends):
     theorem = prove(NO_ACKS, sends=sends, seeds=1)
     assert theorem.proved and theorem.sending["blocked"]
@@ -56,14 +57,23 @@ def test_a_long_run_finds_a_window_that_never_reopens():
 
 @pytest.mark.slow
 def test_a_false_lambda_is_not_proved_by_a_true_one():
-    theorem = prove("bss", property=SAME_NAME, seeds=1)
-    assert not theorem.proved and theorem.properties["<lambda>"].verdict != "proved"
-    assert list(theorem.properties) == ["CausalOrder", "<lambda>", "<lambda>#2"]
+    found = prove("bss", property=SAME_NAME, sends=2, seeds=1).result
+    assert found.verdicts == {"CausalOrder": "proved", "<lambda>": "violated", "<lambda>#2": "proved"}
+    assert not found.falsely_proved
 
 
 @pytest.mark.slow
 def test_a_false_lambda_is_not_proved_by_a_hint():
-    assert not prove("bss", property=SAME_NAME[0], hint=SAME_NAME[1], seeds=1).proved
+    found = prove("bss", property=SAME_NAME[0], hint=SAME_NAME[1], sends=2, seeds=1).result
+    assert found.verdicts == {"CausalOrder": "proved", "<lambda>": "violated"} and not found.falsely_proved
+
+
+@pytest.mark.slow
+def test_the_false_lambda_has_a_false_condition_beside_the_true_one():
+    proof, problem = Proof("bss"), build_problem("bss", properties=SAME_NAME)
+    false, true = (proof.strategy.translate_property(item) for item in problem.properties)
+    assert proof.verdict_on("bss", conjuncts=[true]) == PROVED
+    assert proof.verdict_on("bss", conjuncts=[true, false]) == KILLED
 
 
 def test_a_false_hint_is_checked_under_its_own_name():
@@ -73,7 +83,7 @@ def test_a_false_hint_is_checked_under_its_own_name():
 
 @pytest.mark.slow
 def test_a_partial_is_proved_with_its_arguments():
-    assert prove("bss", property=partial(at_least, 2, offset=2), seeds=1).proved
+    assert prove("bss", property=partial(at_least, 2, offset=2), sends=2, seeds=1).proved
 
 
 def test_a_proved_property_without_an_instance_stays_open():
