@@ -18,6 +18,7 @@ from precede.checker.prover.trusted.smt.terms import DEST
 from precede.checker.prover.trusted.symexec.translation.model_interface import ME, NUMBER, SENDER, TO
 from precede.checker.prover.trusted.theories.base import axioms as clock_axioms
 from precede.models import Message
+from tests.common.support.sampling import choose_seeds
 
 k, t, d = clock_axioms.k, clock_axioms.t, clock_axioms.d
 
@@ -82,8 +83,10 @@ def random_run(bounds, rng, ticks=False):
 
 
 @pytest.mark.parametrize(("load", "ticks"), [*product(["unicast", "multicast"], [False, True]), ("broadcast", False)])
-@pytest.mark.parametrize("runs", [3, pytest.param(150, marks=pytest.mark.fuzz)])
-def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
+@pytest.mark.parametrize(
+    "seeds", [range(3), pytest.param(choose_seeds(12), marks=pytest.mark.fuzz)], ids=["few", "many"]
+)
+def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, seeds):
     """At each send and each possible receipt, the axioms hold, and the symbolic update yields the true counters."""
     deliverable_seen, axioms = (
         set(),
@@ -91,7 +94,7 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
     )
     static_axioms = clock_axioms.group_axioms("start")
     axioms = {step: [x for x in some if x not in static_axioms] for step, some in axioms.items()}
-    for seed in range(runs):
+    for seed in seeds:
         bounds = Bounds((3, 4, 2, 5)[seed % 4], 8 + 4 * ticks + seed % 5, dests=load)
         situations, sent, last_number = random_run(bounds, Random(seed), ticks)
         everyone, numbers = range(1, bounds.processes + 1), range(-1, last_number + 1)

@@ -44,6 +44,7 @@ from precede.checker.prover.trusted.theories.base.axioms import (
 )
 from precede.checker.prover.trusted.theories.network import axioms as network_axioms
 from precede.checker.prover.trusted.theories.network.axioms import KNOWN
+from tests.common.support.model_proofs import has_small_model
 
 P, N = smt.PROCESS, smt.INT
 HAS_SEND = smt.Symbol("the past of q has the send of k.t", (P, P, N), smt.BOOL)
@@ -171,9 +172,8 @@ def test_counts_describe_the_pasts_of_every_causally_ordered_run(step):
 
 @pytest.mark.slow
 def test_counts_do_not_describe_pasts_after_an_early_delivery():
-    assert unproved_goals(
-        [ADDRESSES, *VECTORS, *GUARDS["receive"]], preservation_goals("receive")[5:6], [1_000_000]
-    ) == [0]
+    is_broken = and_(ADDRESSES, *VECTORS, *GUARDS["receive"], not_(preservation_goals("receive")[5]))
+    assert has_small_model(is_broken) and not has_small_model(and_(is_broken, IS_DUE))
 
 
 def recursion(k, t, d):

@@ -1,15 +1,16 @@
 """Tests of proofs for models that send only the changed entries of a matrix (delta encoding).
 
 A proof may treat the matrix that the receiver rebuilds as if the packet carried it, but only if the receiver is certain
-to rebuild that value. The subclasses here have bugs that appear only at message 1000 or with 50 processes. The verdict
-"open" means neither proved nor refuted. The base classes are correct models: `ChangedOnly` sends changed entries,
-`Rebuilt` also rebuilds each sender's matrix at the receiver, and `GroupsAll` counts messages per group of processes.
+to rebuild that value. The subclasses here have bugs that appear only at message 1000 or with 50 processes. The base
+classes are correct models: `ChangedOnly` sends changed entries, `Rebuilt` also rebuilds each sender's matrix at the
+receiver, and `GroupsAll` counts messages per group of processes.
 """
 
 import pytest
 
-from precede import prove
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.network.delta_templates import SENT, _would_transmit
+from precede.checker.prover.long_runs import run_long
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.symexec.encoding.cells import Cell
 from precede.checker.prover.trusted.symexec.translation.delta_encoding import add_decoded_values
@@ -19,6 +20,7 @@ from precede.checker.prover.trusted.symexec.translation.protocol import translat
 from precede.checker.prover.trusted.symexec.values import Branch
 from tests.common.fixtures.provable_groups import GroupsAll
 from tests.common.fixtures.provable_habits import ChangedOnly, Rebuilt
+from tests.common.support.model_proofs import find_late_queries, is_late_bug_refuted, is_proved
 
 
 class ForgetsAtSend(Rebuilt):
@@ -85,7 +87,14 @@ class SmallGroupsOnly(GroupsAll):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", [SkipsLate, RebuiltSkipsLate, SmallGroupsOnly])
-@pytest.mark.usefixtures("without_counterexample_search")
-def test_a_bug_that_only_large_runs_show_stays_open(model):
-    assert prove(model, sends=2).result.verdicts["CausalOrder"] == "open"
+@pytest.mark.parametrize(("wrong", "correct"), [(SkipsLate, ChangedOnly), (RebuiltSkipsLate, Rebuilt)])
+def test_a_bug_that_only_large_runs_show_makes_a_condition_false(wrong, correct):
+    assert is_late_bug_refuted(wrong, correct, "CausalOrder")
+
+
+@pytest.mark.slow
+def test_a_bug_in_large_groups_breaks_the_proof_and_is_refuted_by_a_long_run():
+    """A small scope cannot express groups, so here the refutation is a run."""
+    assert not all(map(is_proved, find_late_queries(SmallGroupsOnly, GroupsAll, "CausalOrder")))
+    problem = build_problem(SmallGroupsOnly)
+    assert run_long(problem.calls, problem.properties).violation

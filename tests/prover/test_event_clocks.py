@@ -1,17 +1,16 @@
 """Tests of `prove` for models whose clocks tick at deliveries as well as at sends.
 
-`SES` is the algorithm of Schiper, Eggli and Sandoz; with `ticks="b"` its clock also ticks at deliveries. The verdict
-"open" means neither proved nor refuted.
+`SES` is the algorithm of Schiper, Eggli and Sandoz; with `ticks="b"` its clock also ticks at deliveries.
 """
 
 import pytest
 
-from precede import prove
 from precede.checker.prover.invariants.base.event_clocks import counts_events
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.models import Model, Step
 from precede.models.ses import SES
 from tests.common.fixtures.provable_counters import copies
+from tests.common.support.model_proofs import is_late_bug_refuted, require_proof
 
 
 class Stamps(Model):
@@ -63,9 +62,11 @@ def test_messages_are_numbered_as_events_only_if_the_model_cannot_notice():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("model", "verdict"), [
-    (SES(ticks="b"), "proved"), (Stamps, "proved"), (Numbering, "proved"), (Wrapping, "open"),
-])  # fmt: skip
-@pytest.mark.usefixtures("without_counterexample_search")
-def test_correct_event_clocks_are_proved_and_a_wrapping_one_is_not(model, verdict):
-    assert prove(model).verdict == verdict
+@pytest.mark.parametrize("model", [SES(ticks="b"), Stamps, Numbering], ids=["SES", "Stamps", "Numbering"])
+def test_correct_event_clocks_are_proved(model):
+    require_proof(model)
+
+
+@pytest.mark.slow
+def test_a_wrapping_clock_makes_a_condition_false():
+    assert is_late_bug_refuted(Wrapping, Stamps, "CausalOrder")

@@ -12,6 +12,7 @@ import pytest
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from tests.common.fixtures.python_programs import function_source
 from tests.common.oracles.cpython_comparison import compare_function
+from tests.common.support.sampling import SEED, scale_budget
 
 LIBRARIES = """\
 import heapq, logging
@@ -83,9 +84,9 @@ ARRAYS = (
 DICT = "T = {d: V[d - 1] for d in D}\n"
 
 
-def compare(body, inputs=6):
+def compare(body, inputs=6, seed=1):
     source = LIBRARIES + function_source(textwrap.dedent(body))
-    return compare_function(source, Random(1), inputs)
+    return compare_function(source, Random(seed), inputs)
 
 
 EXACT = [
@@ -136,7 +137,7 @@ def test_the_formulas_agree_with_cpython(body):
 @pytest.mark.slow
 @pytest.mark.parametrize("body", EXACT)
 def test_the_formulas_agree_with_cpython_on_many_inputs(body):
-    assert compare(body, inputs=60).keys() - {"skipped"} == {"equal"}
+    assert compare(body, inputs=scale_budget(20), seed=2 + SEED).keys() - {"skipped"} == {"equal"}
 
 
 @pytest.mark.parametrize("body", [

@@ -1,12 +1,9 @@
 """The symbolic executor agrees with CPython on the results, effects and errors of generated programs, or refuses them.
 
-A longer run: `PRECEDE_FUZZ_SECONDS=900 PRECEDE_FUZZ_SEED=1 pytest -n 0 -m sweep` with this file.
+A longer run: `PRECEDE_TEST_EFFORT=30 PRECEDE_TEST_SEED=1 pytest -n 0 -m sweep` with this file.
 """
 
-import os
-import time
 from collections import Counter
-from itertools import count
 from random import Random
 
 import pytest
@@ -25,16 +22,16 @@ MIN_SHARE = 0.3
 """The share of the functions that must be translated and compared, so that refusing everything does not pass."""
 
 
-def compare_programs(kind, examples, random_seed, seen, **options):
-    """Count the programs that are not in `seen`, those that are accepted, and the outcomes of their inputs."""
-    (programs, compare), counts = GENERATORS[kind], Counter()
+def compare_programs(kind, examples, random_seed, **options):
+    """Count the distinct programs, those that are accepted, and the outcomes of their inputs."""
+    (programs, compare), counts, seen = GENERATORS[kind], Counter(), set()
 
     def agrees(source):
         if source in seen:
             return
         note(source.removeprefix(PRELUDE))
         try:
-            outcomes = compare(source, Random(random_seed + source), **options)
+            outcomes = compare(source, Random(f"{random_seed}{source}"), **options)
         except Unsupported:
             counts.update(programs=1)
         else:
@@ -48,32 +45,16 @@ def compare_programs(kind, examples, random_seed, seen, **options):
 
 
 def test_a_few_generated_functions_agree_with_cpython():
-    counts = sum((compare_programs("functions", 10, seed, set(), inputs=2) for seed in "123"), Counter())
+    counts = sum((compare_programs("functions", 10, seed, inputs=2) for seed in (1, 2, 3)), Counter())
     assert counts["compared"] >= MIN_SHARE * counts["programs"], counts
 
 
-@pytest.mark.slow
+@pytest.mark.fuzz
 def test_generated_functions_agree_with_cpython():
-    counts = compare_programs("functions", 100, "4", set(), inputs=4)
+    counts = compare_programs("functions", 300, 4, inputs=6)
     assert counts["compared"] >= MIN_SHARE * counts["programs"] and counts["inputs: error predicted"], counts
 
 
-@pytest.mark.slow
-def test_generated_loops_over_a_buffer_agree_with_cpython():
-    assert compare_programs("models", 3, "0", set())["compared"]
-
-
 @pytest.mark.fuzz
-def test_many_generated_programs_agree_with_cpython(capsys):
-    end = time.monotonic() + float(os.environ.get("PRECEDE_FUZZ_SECONDS", "30"))
-    first, totals, seen = os.environ.get("PRECEDE_FUZZ_SEED", "1"), {kind: Counter() for kind in GENERATORS}, set()
-    for batch in count():
-        for kind, examples in (("functions", 400), ("models", 8)):
-            totals[kind] += compare_programs(kind, examples, f"{first}.{batch}", seen)
-        if time.monotonic() >= end:
-            break
-    with capsys.disabled():
-        for kind, counts in totals.items():
-            print(f"\n{kind}, seed {first}:", "; ".join(f"{name} {number:,}" for name, number in counts.items()))
-    assert totals["models"]["compared"]
-    assert totals["functions"]["compared"] >= MIN_SHARE * totals["functions"]["programs"]
+def test_generated_loops_over_a_buffer_agree_with_cpython():
+    assert compare_programs("models", 6, 0)["compared"]

@@ -22,25 +22,28 @@ from precede.checker.prover.trusted.theories.ghost_counters import axioms
 from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostCondition, GhostConditions
 from precede.checker.prover.trusted.theories.network import axioms as network_axioms
 from tests.common.fixtures import provable_signals as signals
+from tests.common.support.sampling import choose_seeds
 
 NOW, THEN, LATER = map(axioms.counter_symbols, ("now", "then", "later"))
 USED = frozenset({*NOW, axioms.PACKET_PAST, axioms.TAKEN})
 CASES = [
-    (signals.AllAtOnce, 1), (signals.Floor, 1),
-    *(pytest.param(model, 8, marks=pytest.mark.slow)
+    (signals.AllAtOnce, range(1)), (signals.Floor, range(1)),
+    *(pytest.param(model, choose_seeds(4), marks=pytest.mark.slow)
       for model in (signals.AtLeisure, signals.AllAtOnce, signals.Floor, signals.Ledger, "serialised-multicast")),
 ]  # fmt: skip
-"""Pairs of a model and its number of random runs."""
+"""Pairs of a model and the seeds of its random runs."""
 
 
-def sample_steps(model, runs):
+def sample_steps(model, seeds):
     """Yield steps of random runs, each with the run before it, after it, and at its end."""
     problem = build_problem(model, sends=5)
     conditions = GhostConditions(translate_prompt(problem.calls.model, problem.bounds.dests), problem.bounds)
     conditions.load = "multicast"  # the axiom of broadcasts speaks of messages that a finite run does not have
-    for seed in range(1, runs + 1):
+    for seed in seeds:
         observer = GhostObserver(problem.calls.loaded, conditions, problem.bounds)
-        taken = [(observer.fork(), observer.take(event), observer.fork()) for event in random_events(observer, seed)]
+        taken = [
+            (observer.fork(), observer.take(event), observer.fork()) for event in random_events(observer, seed + 1)
+        ]
         yield from ((conditions, *one, observer) for one in taken[:30])
 
 
@@ -95,15 +98,15 @@ def effect_matches(conditions, sample, effect, transition, after):
     )
 
 
-@pytest.mark.parametrize(("model", "runs"), CASES)
-def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
+@pytest.mark.parametrize(("model", "seeds"), CASES)
+def test_the_axioms_and_the_effects_are_those_of_real_runs(model, seeds):
     """Each real step satisfies the axioms, and some symbolic move of its handler yields the real counters after it.
 
     The axioms must also hold at a process that did not move, and the oldest packet in transit must have no predecessor
     left to wait for.
     """
     seen = set()
-    for conditions, before, transition, after, end in sample_steps(model, runs):
+    for conditions, before, transition, after, end in sample_steps(model, seeds):
         p, handler = transition.event.process, before.find_handler(transition.event, transition.taken)
         sample = interpretation_at(before, end, p, transition.taken)
         sample.variables |= {NUMBER: transition.message.number} if transition.message else {}

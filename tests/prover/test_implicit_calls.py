@@ -43,7 +43,8 @@ def test_a_late_fault_in_implicit_code_is_refused_with_its_line(name):
 @pytest.mark.usefixtures("without_counterexample_search")
 @pytest.mark.parametrize("name", ["Correct", *LATE_FAULTS])
 def test_only_the_model_without_a_late_fault_is_proved(name):
-    assert (prove(f"{FILE}:{name}", sends=2, seeds=1).verdict == "proved") == (name == "Correct")
+    found = prove(f"{FILE}:{name}", sends=2, seeds=1)
+    assert found.verdict == ("proved" if name == "Correct" else "outside the subset"), found
 
 
 BOX = "class C:\n def __init__(self, x=0): self.x = x\n"

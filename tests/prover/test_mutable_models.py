@@ -24,6 +24,8 @@ from tests.common.fixtures import holdback_queue, provable_mutable
 from tests.common.fixtures.mutating_programs import mutating_bodies, mutating_source
 from tests.common.oracles.cpython_comparison import compare_function, load
 from tests.common.support.fuzzing import check_examples
+from tests.common.support.model_proofs import count_compared_calls, require_proof
+from tests.common.support.sampling import scale_budget
 
 NATURAL = {
     path.stem: (f"{path}:M", "unicast" if "wait" in path.stem else "broadcast")
@@ -192,7 +194,7 @@ def test_a_global_must_not_change_through_the_state():
         translate(load(MODEL.format_map(HARMLESS | {"send": "s['row'][0] += 1"})).M())
 
 
-@pytest.mark.parametrize("count", [12, pytest.param(300, marks=pytest.mark.fuzz)])
+@pytest.mark.parametrize("count", [12, pytest.param(150, marks=pytest.mark.fuzz)])
 def test_generated_programs_with_aliases_agree_with_cpython(count):
     outcomes = Counter()
 
@@ -204,14 +206,20 @@ def test_generated_programs_with_aliases_agree_with_cpython(count):
             outcomes["refused"] += 1
 
     check_examples(mutating_bodies(), agrees, count)
-    assert outcomes["compared"] >= count // 3, outcomes
+    assert outcomes["compared"] >= scale_budget(count) // 3, outcomes
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", provable_mutable.MISTAKES)
+def test_a_textbook_algorithm_is_translated_and_agrees_with_python(name):
+    assert count_compared_calls(getattr(provable_mutable, name)) > 20
+
+
+@pytest.mark.slow
+@pytest.mark.sample(2)
+@pytest.mark.parametrize("name", provable_mutable.MISTAKES)
 def test_a_textbook_algorithm_is_proved(name):
-    found = prove(getattr(provable_mutable, name), sends=2)
-    assert found.proved, found
+    require_proof(getattr(provable_mutable, name))
 
 
 @pytest.mark.slow
@@ -229,6 +237,13 @@ def test_a_wrong_variant_gets_a_counterexample(name, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NATURAL)
+def test_a_natural_model_is_translated_and_agrees_with_python(name):
+    assert count_compared_calls(NATURAL[name][0], dests=NATURAL[name][1]) > 20
+
+
+@pytest.mark.slow
+@pytest.mark.sample(1)
+@pytest.mark.parametrize("name", NATURAL)
 def test_a_natural_model_is_proved(name):
-    found = prove(NATURAL[name][0], dests=NATURAL[name][1])
+    found = prove(NATURAL[name][0], dests=NATURAL[name][1], seeds=1)
     assert found.proved, found

@@ -7,6 +7,7 @@ import pytest
 from precede import prove
 from precede.checker.prover.invariants import theorem
 from precede.models import Model, Packet, Step
+from tests.common.support.model_proofs import has_late_counterexample, record_unproved_queries
 
 SEQUENCER = Path(__file__).parents[1] / "cases" / "prove" / "total_order.py"
 FAR = 1_000_000
@@ -97,6 +98,13 @@ def prove_verdicts(model, *properties):
     return document["exit_code"], {name: found["verdict"] for name, found in document["properties"].items()}
 
 
+def require_open_for_a_late_bug(model, item, name):
+    """Assert that the property `item`, called `name`, stays open, and that a false condition is the reason."""
+    with record_unproved_queries() as queries:
+        assert prove_verdicts(model, item) == (3, {name: "open"})
+    assert any(map(has_late_counterexample, queries))
+
+
 @pytest.mark.slow
 def test_a_property_of_a_sequencer_is_proved_without_causal_order():
     name = f"{SEQUENCER}:counts_are_natural"
@@ -124,7 +132,7 @@ def test_the_report_names_a_lemma_that_was_proved():
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["FifoOrder", "Integrity"])
 def test_nothing_is_proved_from_a_lemma_that_is_not(name):
-    assert prove_verdicts(LateDisorder, name) == (3, {name: "open"})
+    require_open_for_a_late_bug(LateDisorder, name, name)
 
 
 @pytest.mark.slow
@@ -133,14 +141,17 @@ def test_nothing_is_proved_from_a_lemma_that_is_not(name):
     [
         (is_natural, 0, "proved"),
         (carries_natural, 0, "proved"),
-        (is_small, 3, "open"),
-        (carries_small, 3, "open"),
-        (has_short_past, 3, "open"),
         (is_below_two, 12, "violated"),
     ],
 )
 def test_a_property_of_a_model_without_order_gets_its_own_verdict(function, exit_code, verdict):
     assert prove_verdicts(IndirectCounting, function) == (exit_code, {function.__name__: verdict})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("function", [is_small, carries_small, has_short_past])
+def test_a_property_that_fails_late_stays_open_in_a_model_without_order(function):
+    require_open_for_a_late_bug(IndirectCounting, function, function.__name__)
 
 
 @pytest.mark.slow
@@ -172,4 +183,4 @@ def test_a_sequencer_that_fails_late_is_not_proved(old, new, tmp_path):
     path = tmp_path / "late.py"
     path.write_text(SEQUENCER.read_text().replace(old, new))
     name = f"{path}:counts_are_natural"
-    assert prove_verdicts(f"{path}:M", name) == (3, {name: "open"})
+    require_open_for_a_late_bug(f"{path}:M", name, name)

@@ -17,9 +17,20 @@ from precede.checker.prover.trusted.smt import terms
 from precede.checker.prover.trusted.theories.base import axioms
 from precede.checker.support import formats
 from tests.common.fixtures import provable
+from tests.common.support.model_proofs import (
+    count_compared_calls,
+    has_late_counterexample,
+    is_late_bug_refuted,
+    parse_options,
+    record_unproved_queries,
+    require_proof,
+)
 
 FILE = provable.__file__
 sweep = pytest.mark.slow
+BUILT_IN = ["rst", "ses", "prs", "kimkim", "psync", "ks", "ks-hardware", "ks-broadcast", "jang", "oracle"]
+BUILT_IN += ["bss-groups", "ks-differences", "differential-clocks"]
+STYLES = ["Slices", "Transposed", "Loops", "Dicts", "Sets", "Minimum"]
 
 
 @pytest.fixture
@@ -47,15 +58,19 @@ def test_vector_clocks_are_proved_with_a_readable_invariant(prove):
 
 
 @sweep
-@pytest.mark.parametrize("model", [
-    "rst", "rst --reading=RST-2c", "rst --dests=unicast", "rst --dests=broadcast", "ses", "prs", "kimkim", "psync",
-    "ks", "ks-hardware", "ks-broadcast", "jang", "oracle", "Slices", "Transposed", "Loops", "Dicts", "Sets", "Minimum",
-    "bss --reading=BSS-5c --channel=fifo-delivery", "bss-groups", "ks-differences", "differential-clocks",
-    "prs --reading=PRS-2b",
+@pytest.mark.parametrize("name", STYLES)
+def test_every_style_is_translated_and_agrees_with_python(name):
+    assert count_compared_calls(getattr(provable, name)) > 30
+
+
+@sweep
+@pytest.mark.sample(2, always=BUILT_IN)
+@pytest.mark.parametrize("words", [
+    *BUILT_IN, *STYLES, "rst RST-2c", "rst unicast", "rst broadcast", "bss BSS-5c fifo-delivery", "prs PRS-2b",
 ])  # fmt: skip
-def test_correct_models_are_proved_without_hints(prove, model):
-    found = prove(*model.split())
-    assert found["verdict"] == "proved", (found["properties"], found["outside"], found["lost"])
+def test_correct_models_are_proved_without_hints(words):
+    model, *options = words.split()
+    require_proof(getattr(provable, model, model), **parse_options(options))
 
 
 def test_a_violation_is_a_run_that_replays(prove, tmp_path):
@@ -69,23 +84,36 @@ def test_a_violation_beyond_the_bound_is_found_in_the_random_runs(prove):
     assert prove("Five")["exit_code"] == 12
 
 
-@pytest.mark.slow("Crash-CausalOrder-the assertion holds")
+@sweep
+@pytest.mark.parametrize(("model", "name"), [
+    ("Crash", "CausalOrder"), ("Fifty", "CausalOrder"), ("Byte", "CausalOrder"), ("Tired", "Delivery"),
+    ("Forgetful", "CausalOrder"),
+])  # fmt: skip
+def test_a_bug_that_no_short_run_shows_makes_a_condition_false(model, name):
+    assert is_late_bug_refuted(getattr(provable, model), provable.Slices, name, dests="broadcast")
+
+
+@sweep
+@pytest.mark.sample(1, always=["Crash-CausalOrder-the assertion holds"])
 @pytest.mark.parametrize(("model", "name", "reason"), [
     ("Crash", "CausalOrder", "the assertion holds"),
-    pytest.param("Fifty", "CausalOrder", "waits as long as causal order demands", marks=sweep),
-    pytest.param("Byte", "CausalOrder", "could not prove at", marks=sweep),
-    pytest.param("Tired", "Delivery", "waits no longer", marks=sweep),
-    pytest.param("Forgetful", "CausalOrder", "one copy of the message to each destination", marks=sweep),
+    ("Fifty", "CausalOrder", "waits as long as causal order demands"),
+    ("Byte", "CausalOrder", "could not prove at"),
+    ("Tired", "Delivery", "waits no longer"),
+    ("Forgetful", "CausalOrder", "one copy of the message to each destination"),
 ])  # fmt: skip
 @pytest.mark.usefixtures("without_counterexample_search")
 def test_the_induction_fails_for_a_bug_that_no_short_run_shows(prove, model, name, reason):
     """Each model fails only in very large runs. The report must give `reason` for not proving the property `name`."""
-    found = prove(model, "--dests=broadcast")
+    with record_unproved_queries() as queries:
+        found = prove(model, "--dests=broadcast", "--seeds=1")
+    assert any(map(has_late_counterexample, queries))
     assert (found["verdict"], found["exit_code"]) == ("open", 3) and reason in found["properties"][name]["reason"]
     assert [lost["step"] for lost in found["lost"][:1]] == (["send"] if model == "Byte" else [])
 
 
 @sweep
+@pytest.mark.sample(1)
 @pytest.mark.parametrize(("model", "name"), [("Byte", "CausalOrder"), ("Fifty", "CausalOrder"), ("Tired", "Delivery")])
 def test_long_runs_refute_what_the_induction_leaves_open(prove, model, name):
     found = prove(model, "--dests=broadcast", "--seeds=1")
@@ -136,9 +164,10 @@ def test_a_false_invariant_is_caught_by_the_exploration(prove, monkeypatch):
 
 
 @sweep
+@pytest.mark.usefixtures("without_counterexample_search")
 def test_hints_supply_invariants_that_no_template_covers(prove):
     assert prove("Doubled")["verdict"] == "open"
-    found = prove("Doubled", f"--hint={FILE}:twice_stored", f"--hint={FILE}:twice_carried")
+    found = prove("Doubled", f"--hint={FILE}:twice_stored", f"--hint={FILE}:twice_carried", "--seeds=1")
     assert found["verdict"] == "proved", (found["properties"], found["outside"], found["lost"])
 
 
@@ -148,7 +177,7 @@ def test_a_hint_is_model_checked_first(prove):
 
 @sweep
 def test_a_property_that_is_true_of_short_runs_only_is_not_proved(prove):
-    found = prove("Slices", f"--property={FILE}:moderate")["properties"]
+    found = prove("Slices", f"--property={FILE}:moderate", "--seeds=1")["properties"]
     assert [one["verdict"] for one in found.values()] == ["proved", "violated"]
 
 

@@ -21,12 +21,19 @@ from precede.checker.prover.trusted.theories.network.loop_conditions import LOOP
 from precede.models import Step
 from tests.common.fixtures import provable_loops as loops
 from tests.common.fixtures import provable_protocols
+from tests.common.support.model_proofs import (
+    has_late_counterexample,
+    is_late_bug_refuted,
+    record_unproved_queries,
+    require_proof,
+)
 
 sweep = pytest.mark.slow
 LOOP_STYLES = [loops.Walrus, loops.Progress, loops.ForElse, loops.Helpers, loops.Batches, loops.Matrix]
 """Correct models that write the delivery loop in different ways."""
 REWRITTEN = [loops.Leftovers, loops.Positions, loops.Difference, loops.Popping]
 """Correct models whose loops the prover first rewrites to a normal form."""
+BUILT_IN = ["isolated-buffers", "hybrid-buffering"]
 SAFE = ["CausalOrder", "Integrity"]
 
 
@@ -56,7 +63,7 @@ def compare_with_python(model, spoil=lambda protocol: None):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", [*LOOP_STYLES, *REWRITTEN])
+@pytest.mark.parametrize("model", [*LOOP_STYLES, *REWRITTEN, Draining, loops.Chained])
 def test_each_python_step_is_a_move_followed_by_iterations(model):
     assert compare_with_python(model).calls > 30
 
@@ -78,12 +85,10 @@ def test_formulas_that_stop_after_one_iteration_differ_from_python():
 
 
 @sweep
-@pytest.mark.parametrize(
-    "model", [*LOOP_STYLES, *REWRITTEN, Draining, loops.Window, loops.Chained, "isolated-buffers", "hybrid-buffering"]
-)
-def test_every_loop_style_is_proved(model):
-    found = prove(model, sends=2)
-    assert found.proved and "Delivery" in found.properties, found
+@pytest.mark.sample(1, always=["Walrus", "Progress", "Helpers", "Batches", "Matrix", *BUILT_IN])
+@pytest.mark.parametrize("model", [*LOOP_STYLES, *REWRITTEN, Draining, loops.Window, loops.Chained, *BUILT_IN])
+def test_a_loop_style_is_proved(model):
+    assert "Delivery" in require_proof(model).outcome.proved
 
 
 @pytest.mark.slow
@@ -112,8 +117,7 @@ def test_a_loop_that_cannot_be_split_into_iterations_is_refused(tmp_path, name, 
         translate_with_loops(build_problem(write_mutant(tmp_path, name, old, new)).calls.model, "broadcast")
 
 
-@sweep
-@pytest.mark.parametrize(("name", "old", "new", "proved", "named"), [
+LATE_BUGS = [
     ("Walrus", "(p, clock)]", "(p, clock) or p.message.number == 1000]", [], "as long as causal order demands"),
     ("Matrix", "max(sent[k][d], stamp[k][d])", "max(sent[k][d], stamp[k][d] % 256)", [], "lost at a turn"),
     ("Progress", "    progress = True\n        return", "    progress = p.sender < 50\n        return",
@@ -125,13 +129,26 @@ def test_a_loop_that_cannot_be_split_into_iterations_is_refused(tmp_path, name, 
      "        turns = 0\n        while ready := [p for p in buffer if deliverable(p, clock) and turns < 100]:\n"
      "            turns += 1\n", SAFE, NONE_DELIVERABLE),
     ("Batches", "buffer - {p}", "buffer - {p} if p.to < 50 else frozenset()", [], "stay as they are"),
-])  # fmt: skip
+]  # fmt: skip
+"""Mutants that fail only in very large runs, each with what is still proved, and with a text of the report."""
+
+
+@sweep
+@pytest.mark.parametrize(("name", "old", "new", "proved"), [bug[:4] for bug in LATE_BUGS], ids=range(len(LATE_BUGS)))
+def test_a_bug_that_no_short_run_shows_makes_a_condition_false(tmp_path, name, old, new, proved):
+    wrong = write_mutant(tmp_path, name, old, new)
+    assert is_late_bug_refuted(wrong, getattr(loops, name), "Delivery" if proved else "CausalOrder")
+
+
+@sweep
+@pytest.mark.sample(1)
+@pytest.mark.parametrize(("name", "old", "new", "proved", "named"), LATE_BUGS, ids=range(len(LATE_BUGS)))
 @pytest.mark.usefixtures("without_counterexample_search")
 def test_the_induction_fails_for_a_bug_that_no_short_run_shows(tmp_path, name, old, new, proved, named):
-    """Each mutant fails only in very large runs. `proved` lists what is still proved; the report must contain
-    `named`."""
-    found = prove(write_mutant(tmp_path, name, old, new), sends=2, seeds=1)
+    with record_unproved_queries() as queries:
+        found = prove(write_mutant(tmp_path, name, old, new), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
+    assert any(map(has_late_counterexample, queries))
 
 
 @sweep

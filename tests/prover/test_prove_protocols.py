@@ -12,8 +12,25 @@ from precede.checker.prover.trusted.symexec.values import item_order
 from precede.checker.prover.trusted.theories.network import axioms
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures import provable_protocols as protocols
+from tests.common.support.model_proofs import (
+    count_compared_calls,
+    has_late_counterexample,
+    is_late_bug_refuted,
+    parse_options,
+    record_unproved_queries,
+    require_proof,
+)
 
 sweep = pytest.mark.slow
+BUILT_IN = ["synchronous", "cykas", "mattern-fuenfrocken", "ks-sequence", "ks-lookahead KS-3e", "centralised"]
+STYLES = ["Sequencer", "Baton", "Flag", "Counter", "Numbers", "Echo", "Optional", "Outbox", "Inbox", "Permits"]
+LATE_BUGS = [
+    ("Impatient", [], "lost at send"), ("Stammering", [], "lost at receive"), ("Repeating", [], "only once"),
+    ("Jumping", [], "lost at send"), ("Blanking", [], "as long as causal order demands"),
+    ("Bypassing", [], "lost at send"),
+    ("Mute", ["CausalOrder"], "lost at receive"), ("Dropping", ["CausalOrder", "Integrity"], "lost at receive"),
+]  # fmt: skip
+"""Models that fail only in very large runs, each with what is still proved, and with a text of the report."""
 
 
 @pytest.mark.slow
@@ -33,30 +50,35 @@ def test_a_wrong_option_is_a_usage_error(options):
 
 
 @sweep
-@pytest.mark.parametrize("words", [
-    "synchronous", "synchronous reading=KS-27b channel=unordered", "cykas", "cykas reading=CY-1a channel=fifo",
-    "mattern-fuenfrocken", "ks-sequence", "ks-lookahead reading=KS-3e", "centralised", "Sequencer", "Baton",
-    "Flag", "Counter", "Numbers", "Echo", "Optional", "Outbox", "Inbox", "Permits",
-])  # fmt: skip
-def test_correct_protocols_are_proved_without_hints(words):
-    model, *options = words.split()
-    found = prove(getattr(protocols, model, model), sends=2, **dict(option.split("=") for option in options))
-    assert found.proved, found
+@pytest.mark.parametrize("name", STYLES)
+def test_every_style_is_translated_and_agrees_with_python(name):
+    assert count_compared_calls(getattr(protocols, name)) > 20
 
 
 @sweep
-@pytest.mark.parametrize(("model", "proved", "named"), [
-    ("Impatient", [], "lost at send"), ("Stammering", [], "lost at receive"), ("Repeating", [], "only once"),
-    ("Jumping", [], "lost at send"), ("Blanking", [], "as long as causal order demands"),
-    ("Bypassing", [], "lost at send"),
-    ("Mute", ["CausalOrder"], "lost at receive"), ("Dropping", ["CausalOrder", "Integrity"], "lost at receive"),
-])  # fmt: skip
+@pytest.mark.sample(2, always=[*BUILT_IN, "Sequencer", "Outbox", "Inbox"])
+@pytest.mark.parametrize("words", [*BUILT_IN, *STYLES, "synchronous KS-27b unordered", "cykas CY-1a fifo"])
+def test_correct_protocols_are_proved_without_hints(words):
+    model, *options = words.split()
+    require_proof(getattr(protocols, model, model), **parse_options(options))
+
+
+@sweep
+@pytest.mark.parametrize(("model", "proved"), [bug[:2] for bug in LATE_BUGS])
+def test_a_bug_that_no_short_run_shows_makes_a_condition_false(model, proved):
+    wrong = getattr(protocols, model)
+    assert is_late_bug_refuted(wrong, wrong.__base__, "Delivery" if proved else "CausalOrder")
+
+
+@sweep
+@pytest.mark.sample(1)
+@pytest.mark.parametrize(("model", "proved", "named"), LATE_BUGS)
 @pytest.mark.usefixtures("without_counterexample_search")
 def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, proved, named):
-    """Each model fails only in very large runs. `proved` lists what is still proved; the report must contain
-    `named`."""
-    found = prove(getattr(protocols, model), sends=2, seeds=1)
+    with record_unproved_queries() as queries:
+        found = prove(getattr(protocols, model), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
+    assert any(map(has_late_counterexample, queries))
 
 
 def test_a_symbolic_execution_bug_is_caught_by_comparison_with_python(monkeypatch):

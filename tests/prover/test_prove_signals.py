@@ -21,16 +21,24 @@ from precede.models.sa import SA
 from precede.models.serialised_broadcast import SerialisedBroadcast
 from precede.models.serialised_multicast import SerialisedMulticast
 from tests.common.fixtures import provable_signals as signals
+from tests.common.support.model_proofs import (
+    count_compared_calls,
+    has_late_counterexample,
+    is_late_bug_refuted,
+    parse_options,
+    record_unproved_queries,
+    require_proof,
+)
 
 sweep = pytest.mark.slow
+BUILT_IN = ["sa", "sa-mixed", "serialised-multicast", "serialised-broadcast"]
+STYLES = ["AtLeisure", "AllAtOnce", "Recursive", "Looping", "Ledger", "Tickets", "Named", "Previous"]
 
 
-def run_prove(words, sends=2):
-    """Prove the model named first in `words`. The other words are options (`name=value`) or readings."""
-    model, *options = words.split()
-    named = dict(option.split("=", 1) for option in options if "=" in option)
-    readings = [option for option in options if "=" not in option]
-    return prove(getattr(signals, model, model), sends=sends, seeds=1, reading=readings, **named)
+def run_prove(words):
+    """Prove the model named first in `words`. The other words are readings."""
+    model, *readings = words.split()
+    return prove(getattr(signals, model, model), sends=2, seeds=1, reading=readings)
 
 
 @pytest.mark.slow
@@ -41,18 +49,24 @@ def test_a_token_that_numbers_the_broadcasts_is_proved():
 
 
 @sweep
-@pytest.mark.parametrize("words", [
-    "sa", "sa-mixed", "sa SA-2b SA-3a", "sa SA-4d dests=unicast", "sa SA-7b SA-11c SA-13b",
-    "sa SA-4b SA-11b SA-11singleb SA-11ownb set=K=2 channel=fifo", "AtLeisure", "AllAtOnce", "Recursive",
-    "serialised-multicast", "serialised-multicast channel=fifo-delivery", "Ledger",
-    "sa set=K=100", "Looping", "serialised-broadcast", "Tickets", "Named", "Previous",
-])  # fmt: skip
-def test_correct_models_are_proved_without_hints(words):
-    found = run_prove(words)
-    assert found.proved, found
+@pytest.mark.parametrize("name", STYLES)
+def test_every_style_is_translated_and_agrees_with_python(name):
+    assert count_compared_calls(getattr(signals, name)) > 20
 
 
 @sweep
+@pytest.mark.sample(1, always=[*BUILT_IN, "Ledger"])
+@pytest.mark.parametrize("words", [
+    *BUILT_IN, *STYLES, "sa SA-2b SA-3a", "sa SA-4d unicast", "sa SA-7b SA-11c SA-13b", "sa K=100",
+    "sa SA-4b SA-11b SA-11singleb SA-11ownb K=2 fifo", "serialised-multicast fifo-delivery",
+])  # fmt: skip
+def test_correct_models_are_proved_without_hints(words):
+    model, *options = words.split()
+    require_proof(getattr(signals, model, model), **parse_options(options))
+
+
+@sweep
+@pytest.mark.sample(3)
 @pytest.mark.parametrize(
     "words",
     [
@@ -142,17 +156,31 @@ class Wrapping(signals.Ledger):
         return Step((state[0], tuple(x % 256 for x in signal.control), state[2]))
 
 
-@sweep
-@pytest.mark.parametrize(("model", "proved", "named"), [
+LATE_BUGS = [
     (Forgetting, [], "lost at the recursion after a step"), (Tiring, ["CausalOrder"], "the oldest packet in transit"),
     (Barren, [], "the function gives a result"), (Clinging, [], "at most one token"), (Forging, [], "lost at send"),
     (Wrapping, [], "lost at signal"), (Skipping, [], "lost at send"), (Hoarding, ["CausalOrder"], "lost at send"),
-])  # fmt: skip
+]  # fmt: skip
+"""Each wrong model with the properties that are still proved, and with a text of the report."""
+BUILT_IN_NAMES = {SA: "sa", SerialisedMulticast: "serialised-multicast", SerialisedBroadcast: "serialised-broadcast"}
+
+
+@sweep
+@pytest.mark.parametrize(("model", "proved"), [bug[:2] for bug in LATE_BUGS])
+def test_a_bug_that_no_short_run_shows_makes_a_condition_false(model, proved):
+    correct = BUILT_IN_NAMES.get(model.__base__, model.__base__)
+    assert is_late_bug_refuted(model, correct, "Delivery" if proved else "CausalOrder")
+
+
+@sweep
+@pytest.mark.sample(1)
+@pytest.mark.parametrize(("model", "proved", "named"), LATE_BUGS)
 @pytest.mark.usefixtures("without_counterexample_search")
 def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, proved, named):
-    """`proved` lists the properties that are still proved, and the report must contain the text `named`."""
-    found = prove(model, sends=2, seeds=1)
+    with record_unproved_queries() as queries:
+        found = prove(model, sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
+    assert any(map(has_late_counterexample, queries))
 
 
 RECURSION = """

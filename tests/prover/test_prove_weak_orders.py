@@ -19,14 +19,24 @@ from precede.checker.prover.trusted.symexec.translation.algorithm import transla
 from precede.checker.prover.trusted.theories.weak_order import axioms
 from precede.checker.support.errors import ModelError, UsageError
 from tests.common.fixtures import provable_semantic as own
+from tests.common.support.model_proofs import (
+    count_compared_calls,
+    has_late_counterexample,
+    has_small_model,
+    is_late_bug_refuted,
+    parse_options,
+    record_unproved_queries,
+    require_proof,
+)
 
 sweep = pytest.mark.slow
-LEMMA_8 = ["C-KS-L8", "Delivery", "NoNeedlessDelay"]
+LEMMA_8 = ("C-KS-L8", "Delivery", "NoNeedlessDelay")
+STYLES = ["Transposed", "Loops", "Sets", "Recent", "Triples", "Dependencies", "Matrices", "Rows"]
 
 
 @sweep
 def test_gk_is_proved_with_a_readable_invariant():
-    found = prove("gk", sends=2)
+    found = prove("gk", sends=2, seeds=1)
     assert found.proved and list(found.properties) == ["CausalOrder", "Delivery"], found
     assert "PREV[k][d] is the count of awaited messages of k to d" in str(found)
     assert "a barrier is each send of a process i with Max(depends_on, pending) > MCV[i]" in str(found)
@@ -35,14 +45,12 @@ def test_gk_is_proved_with_a_readable_invariant():
 
 @sweep
 def test_the_logs_of_gk_ks_are_proved():
-    found = prove("gk-ks", sends=2)
-    assert found.proved, found
+    require_proof("gk-ks")
 
 
 @sweep
 def test_chains_of_two_are_proved_without_causal_order():
-    found = prove("chains-two", sends=2, property=LEMMA_8)
-    assert found.proved and list(found.properties) == LEMMA_8, found
+    assert require_proof("chains-two", properties=LEMMA_8).outcome.proved == list(LEMMA_8)
     assert prove("chains-two").verdict == "violated"
 
 
@@ -53,15 +61,20 @@ def test_an_order_that_the_user_states_is_proved():
 
 
 @sweep
-@pytest.mark.parametrize(
-    "name", ["Transposed", "Loops", "Sets", "Recent", "Triples", "Dependencies", "Matrices", "Rows"]
-)
-def test_every_coding_style_is_proved(name):
-    found = prove(getattr(own, name), sends=2, property=LEMMA_8 if name == "Rows" else ())
-    assert found.proved, found
+@pytest.mark.parametrize("name", STYLES)
+def test_every_coding_style_is_translated_and_agrees_with_python(name):
+    assert count_compared_calls(getattr(own, name), properties=LEMMA_8 if name == "Rows" else ()) > 20
 
 
 @sweep
+@pytest.mark.sample(1)
+@pytest.mark.parametrize("name", STYLES)
+def test_a_coding_style_is_proved(name):
+    require_proof(getattr(own, name), properties=LEMMA_8 if name == "Rows" else ())
+
+
+@sweep
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("words", [
     *(f"gk GK-{x}" for x in ("1b", "1c", "1d GK-5c", "2b unordered", "2c", "3a unicast", "5b", "5c", "9b", "9c")),
     *(f"gk GK-7{x} internal_events=1" for x in "abc"), "gk GK-12b unordered", "gk GK-1d GK-2c GK-5c unordered",
@@ -69,11 +82,12 @@ def test_every_coding_style_is_proved(name):
     "chains-two KS-23ownb fifo", "chains-two broadcast",
 ])  # fmt: skip
 def test_the_correct_readings_are_proved(words):
-    found = theorem.prove_model(parse_problem(words), seeds=1)
-    assert found.verdict == "proved", found.reasons
+    model, options = parse_words(words)
+    require_proof(model, **options)
 
 
 @sweep
+@pytest.mark.sample(1, always=["gk unordered"])
 @pytest.mark.parametrize("words", [
     *(f"gk GK-{x}" for x in ("3a", "8b", "8c", "8d", "19a", "7d internal_events=1", "1d GK-5c unordered")),
     "gk unordered", "gk fifo-arrival", "gk-ks strike_all=1", "gk-ks unordered", "chains-two KS-23senda",
@@ -81,26 +95,22 @@ def test_the_correct_readings_are_proved(words):
 ])  # fmt: skip
 def test_a_wrong_reading_is_violated_and_z3_does_not_prove_it(words, monkeypatch):
     """The second attempt ignores the violation and takes its candidates from the runs before it."""
-    problem = parse_problem(words)
-    found = theorem.prove_model(problem, seeds=1)
+    model, options = parse_words(words)
+    found = theorem.prove_model(build_problem(model, **options), seeds=1)
     assert found.verdict == "violated" and found.trace
     monkeypatch.setattr(houdini, "RESOURCE_LIMITS", houdini.RESOURCE_LIMITS[:2])
     strategy = next(choose_strategies(found.question, (), lambda text: None))
-    proved, _ = theorem._ProofAttempt(found, (), 1, None, strategy.on_progress)._prove_by_induction(
-        strategy, strategy.sample_runs()
-    )
-    assert not set(proved) & set(found.violated)
+    with record_unproved_queries() as queries:
+        attempt = theorem._ProofAttempt(found, (), 1, None, strategy.on_progress)
+        proved, _ = attempt._prove_by_induction(strategy, strategy.sample_runs())
+    assert not set(proved) & set(found.violated) and any(map(has_small_model, queries))
 
 
-def parse_problem(words):
-    """Build a problem from a model name followed by any readings, settings, destination mode and channel type."""
+def parse_words(words):
+    """Return the model that is named first, and the options of `build_problem` that the other words stand for."""
     model, *words = words.split()
-    return build_problem(
-        model, sends=1 if "internal_events=1" in words else 2, properties=LEMMA_8[:2] * (model == "chains-two"),
-        readings=[x for x in words if x[0].isupper()], settings=[x for x in words if "=" in x],
-        dests=next((x for x in words if x.endswith("cast")), None),
-        channel=next((x for x in words if x.startswith(("fifo", "unordered"))), None),
-    )  # fmt: skip
+    options = {"sends": 1 if "internal_events=1" in words else 2, "properties": LEMMA_8[:2] * (model == "chains-two")}
+    return model, options | parse_options(words)
 
 
 class Twice(own.Transposed):
@@ -130,6 +140,7 @@ def test_a_random_run_reports_a_dependency_on_a_later_event():
 
 
 @sweep
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("holder", axioms.VIEWS)
 def test_a_false_invariant_is_caught_by_the_exploration(holder, monkeypatch):
     k, induction = terms.fresh(terms.PROCESS), theorem._ProofAttempt._prove_by_induction
@@ -152,6 +163,16 @@ def test_minimality_is_refused_under_semantic_order():
 
 
 @sweep
+@pytest.mark.parametrize(("wrong", "correct", "name"), [
+    (own.Forgetting, "gk", "CausalOrder"), (own.Overtaking, "gk", "CausalOrder"), (own.Drowsy, "gk-ks", "CausalOrder"),
+    (own.Clairvoyant, "gk", "CausalOrder"), (own.Wrapping, "chains-two", "C-KS-L8"),
+])  # fmt: skip
+def test_a_bug_that_no_short_run_shows_makes_a_condition_false(wrong, correct, name):
+    assert is_late_bug_refuted(wrong, correct, name, **({} if wrong.semantic else {"properties": LEMMA_8}))
+
+
+@sweep
+@pytest.mark.sample(1)
 @pytest.mark.parametrize(("model", "reason"), [
     (own.Forgetting, "on which it depends"), (own.Overtaking, "and for no others"), (own.Drowsy, "awaited"),
     (own.Clairvoyant, "an earlier event"), (own.Wrapping, "that its sender had delivered"),
@@ -159,5 +180,7 @@ def test_minimality_is_refused_under_semantic_order():
 @pytest.mark.usefixtures("without_counterexample_search")
 def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, reason):
     """`reason` is a part of the description of the verification condition that must fail."""
-    found = prove(model, sends=2, property="CausalOrder" if model.semantic else "C-KS-L8").result
+    with record_unproved_queries() as queries:
+        found = prove(model, sends=2, seeds=1, property="CausalOrder" if model.semantic else "C-KS-L8").result
+    assert any(map(has_late_counterexample, queries))
     assert (found.verdict, found.stopped) == ("open", None) and reason in next(iter(found.reasons.values()))

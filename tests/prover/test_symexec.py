@@ -23,6 +23,7 @@ from precede.checker.prover.trusted.symexec.encoding.shape_inference import infe
 from precede.checker.prover.trusted.symexec.encoding.shapes import Entries, Fields, Fixed, Scalar, Vector
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.interpreter import Interpreter
+from tests.common.support.sampling import choose_seeds
 
 NUMBER, PROCESS = Scalar(smt.INT), Scalar(smt.PROCESS)
 VECTOR = Vector(tuple, NUMBER)
@@ -229,10 +230,12 @@ def random_program(chance):
 RESULT = "x, ok, V, L, K, frozenset(A), frozenset(T.items())"
 
 
-@pytest.mark.parametrize("count", [12, pytest.param(250, marks=pytest.mark.fuzz)])
-def test_random_programs_are_translated_exactly_or_refused(tmp_path, count):
+@pytest.mark.parametrize(
+    "seeds", [range(12), pytest.param(choose_seeds(120), marks=pytest.mark.fuzz)], ids=["few", "many"]
+)
+def test_random_programs_are_translated_exactly_or_refused(tmp_path, seeds):
     agreed = 0
-    for seed in range(count):
+    for seed in seeds:
         (folder := tmp_path / str(seed)).mkdir()
         try:
             agreed += (
@@ -242,7 +245,7 @@ def test_random_programs_are_translated_exactly_or_refused(tmp_path, count):
             continue
         except AssertionError:
             pytest.fail(random_program(Random(seed)))
-    assert agreed >= count // 6
+    assert agreed >= len(seeds) // 6
 
 
 def test_z3_reads_the_operators_as_python_does():

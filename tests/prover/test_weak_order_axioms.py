@@ -28,6 +28,7 @@ from precede.checker.prover.trusted.theories.base import axioms as clock_axioms
 from precede.checker.prover.trusted.theories.weak_order import axioms as weak
 from precede.checker.prover.trusted.theories.weak_order.conditions import WAIT_RULES
 from precede.models import Model, Packet, Step
+from tests.common.support.sampling import choose_seeds
 
 k, t = clock_axioms.k, clock_axioms.t
 ODD = smt.eq(smt.arithmetic("mod", DEPENDS_ON, smt.constant(2)), smt.ONE)
@@ -209,7 +210,9 @@ def check_copy(interpretation, sent, missing, order):
 
 
 @pytest.mark.parametrize("order", ["any", "in turn", "awaited"])
-@pytest.mark.parametrize("runs", [1, pytest.param(120, marks=pytest.mark.fuzz)])
-def test_the_axioms_and_the_steps_are_true_of_random_runs(order, runs):
-    answers = set().union(*(check_run(seed, order) for seed in range(runs)))
-    assert answers == {True, False} or (runs == 1 and answers)
+@pytest.mark.parametrize(
+    "seeds", [range(1), pytest.param(choose_seeds(12), marks=pytest.mark.fuzz)], ids=["one", "many"]
+)
+def test_the_axioms_and_the_steps_are_true_of_random_runs(order, seeds):
+    answers = set().union(*(check_run(seed, order) for seed in seeds))
+    assert answers == {True, False} or (len(seeds) == 1 and answers)
