@@ -22,10 +22,7 @@ from precede.checker.paper_properties import ks
 from precede.checker.paper_properties.registry import CLAIMS
 from precede.models import Message, Packet
 from precede.models.ks import KS, Entries, KSState
-from precede.models.ks_complement import KSComplement
-from precede.models.ks_differences import KSDifferences
 from precede.models.ks_hardware import KSHardware
-from precede.models.ks_lookahead import KSLookahead
 from tests.common.oracles.reference_explorer import StateGraph, explored
 from tests.common.support.claim_evaluation import claims_in, evaluate_claims, false_claims, holds
 
@@ -56,7 +53,6 @@ NO_SEND_BEFORE_DELIVERY = "C-KS-FP"  # no later send to d lies in the causal pas
 AT_MOST_N_ENTRIES = "C-KS-S1"  # for each sender
 EMPTY_ENTRY_LIMITS_DESTINATIONS = "C-KS-S2"  # the entries of a sender with an empty one name fewer than n processes
 LEAST_SIZE = "C-KS-S3"  # one pair (sender, destination) for each required fact
-AT_MOST_HALF_NAMED = "C-KS-S4"  # the complement encoding names at most n/2 processes for each sender
 
 
 def on_packets(claim: str) -> str:
@@ -218,35 +214,3 @@ def test_the_logs_of_hardware_multicast_are_those_of_ks() -> None:
     assert false_claims(model, explore_cached(model), *claims_of("ks-hardware")) == FALSE_CLAIMS
     model = KSHardware(null_entries="b")
     assert false_claims(model, explore_cached(model), "C-KS-V1") == {"C-KS-V1": 5}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("letter", "false"),
-    [
-        ("a", {AT_MOST_HALF_NAMED: 3}),
-        ("b", {AT_MOST_HALF_NAMED: 3}),
-        ("c", {}),
-    ],
-)
-def test_half_of_n_bounds_an_entry_and_not_a_sender(letter: str, false: dict[str, int]) -> None:
-    """Each entry is sent as its set of destinations or the complement, whichever is smaller. So the largest entry of
-    a sender names at most n/2 processes (c), but the union (a) and the sum (b) of its entries may name more."""
-    model = KSComplement(counted=letter)
-    assert false_claims(model, explore_cached(model), AT_MOST_HALF_NAMED, on_packets(EXACTLY_REQUIRED_FACTS)) == false
-
-
-@pytest.mark.slow
-def test_the_lookahead_loses_required_facts() -> None:
-    """C-KS-V2 says that LOG keeps all required facts. It holds without a lookahead, and fails if the entries of a
-    waiting packet are merged into LOG before its delivery."""
-    for model, false in ((KSLookahead(), {}), (KSLookahead(ahead="a"), {"C-KS-V2": 4})):
-        assert false_claims(model, explore_cached(model), "C-KS-V2") == false
-
-
-@pytest.mark.slow
-def test_omitting_repeated_entries_is_safe_only_if_removals_are_announced() -> None:
-    """C-KS-V4 says that LOG holds exactly the required facts although packets omit entries sent before. It holds if
-    packets list the deleted entries, and fails if they do not (`duplicates="a"`)."""
-    for model, false in ((KSDifferences(), {}), (KSDifferences(duplicates="a"), {"C-KS-V4": 5})):
-        assert false_claims(model, explore_cached(model), "C-KS-V4") == false

@@ -3,8 +3,7 @@ scenario finds the violation again.
 
 A row of the registry (checker/papers/registry) is a claim of a paper, or a reading: one interpretation of an ambiguous
 step, such as KS-2a. Its evidence is a list of commands with their expected results. A scenario is a script of the sends
-and arrivals of a run. The mark `sweep` keeps a slow test out of the default run; with arguments, it marks only the
-cases with those ids.
+and arrivals of a run. The mark `sweep` keeps a slow test out of the default run.
 """
 
 from __future__ import annotations
@@ -26,6 +25,7 @@ from precede.checker.prover.refutations import replays_violation
 from precede.checker.search.directed.scenario_export import format_scenario
 from precede.checker.search.dispatch import model_check
 from tests.common.support.registry_sessions import session_of
+from tests.common.support.slow_cases import sweep_except
 
 REFUTED = {row.id: row for row in load_registry() if row.verdict == "refuted"}
 IDS = sorted(file.stem for file in FOLDER.glob("*.json"))
@@ -33,7 +33,7 @@ TRACES = {id: read_trace(find_stored_trace(id)) for id in IDS}
 REPLAYABLE = [id for id, trace in TRACES.items() if trace.violation is not None and ":" not in trace.model]
 """The ids of traces with a violation and a built-in model. Traces of comparisons and sizes violate nothing, and precede
 does not run code that only a trace names."""
-QUICK = [id for id in REPLAYABLE[:6] if id != "BJ-1b"]
+QUICK = [id for id in REPLAYABLE[:6] if id not in ("BJ-1b", "BJ-1c")]
 """The ids whose scenarios the default test run explores."""
 
 
@@ -65,15 +65,9 @@ def scenario_verdict(id):
     return model_check(Problem(calls, bounds, properties, scenario=script)).verdict
 
 
-@pytest.mark.slow("BJ-1c")
-@pytest.mark.parametrize("id", QUICK)
+@pytest.mark.sample(30)
+@pytest.mark.parametrize("id", sweep_except(REPLAYABLE, QUICK))
 def test_exploring_the_scenario_finds_the_violation_again(id):
-    assert scenario_verdict(id) == "violated"
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("id", [id for id in REPLAYABLE if id not in QUICK])
-def test_exploring_every_other_scenario_finds_its_violation_again(id):
     assert scenario_verdict(id) == "violated"
 
 

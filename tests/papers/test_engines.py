@@ -13,7 +13,7 @@ import shutil
 import pytest
 
 from precede.checker.cli.evidence import build_task
-from precede.checker.papers.loader import parse_rows
+from precede.checker.papers.loader import load_registry, parse_rows
 from precede.checker.papers.rows import EVIDENCE_COMMANDS
 from precede.checker.support.errors import ConfigurationError
 from tests.common.support.registry_sessions import session_of
@@ -59,7 +59,9 @@ def test_an_engine_gives_the_expected_results_at_the_announced_bound(name):
     assert found.carried[0].result.bound == known
 
 
-def test_every_engine_is_tried_here():
+def test_every_engine_is_tried():
+    """A study needs Spark for minutes, so it is left to `precede claims --all --check`."""
+    assert any(evidence.engine == "study" for row in load_registry() for evidence in row.evidence)
     assert {run.split()[0] for run, _, _ in RUNS.values()} | {"tlc", "study"} == set(EVIDENCE_COMMANDS)
 
 
@@ -116,13 +118,3 @@ def test_without_java_tlc_decides_nothing(monkeypatch):
     (found,) = session_of([make_row("tlc --all SES-3c", {"Delivery": "violated 1"})]).decide()
     assert (found.verdict, found.carried[0].outcomes["Delivery"].text) == ("open", "incomplete")
     assert "Java" in found.carried[0].result.stopped
-
-
-@pytest.mark.external
-def test_a_study_is_simulated_and_its_claims_evaluated():
-    """This test takes about two minutes and uses Spark."""
-    row = make_row("study jang --scale 0.001 --seeds 2", {"C-J-F1": "holds", "C-J-F6": "open"})
-    (found,) = session_of([row]).decide()
-    assert {name: outcome.verdict for name, outcome in found.carried[0].outcomes.items()} == {
-        "C-J-F1": "holds", "C-J-F6": "open",
-    }  # fmt: skip

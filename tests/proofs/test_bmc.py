@@ -6,7 +6,7 @@ An encoding is the Z3 formula for an algorithm's runs up to a number of steps. A
 independent steps. A reading, such as KS-6c, is one interpretation of an ambiguous step of a paper;
 checker/papers/registry/ lists them.
 
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -26,6 +26,7 @@ from precede.proofs.bounded import Bounds as Runs
 from precede.proofs.bounded.history import History
 from precede.proofs.bounded.search import decode_run
 from precede.proofs.bounded.unrolling import Unrolling
+from tests.common.support.slow_cases import sweep_except
 
 
 def build_case(model, readings=(), settings=(), processes=3, sends=3, dests="multicast", channel="unordered"):
@@ -144,34 +145,11 @@ CASES = [
     ("sa", ("SA-6c",), ("K=1",), {"dests": "unicast"}, 6),
 ]
 """Rows of (model, readings, parameter settings, bounds, number of steps)."""
+QUICK_CASES = [CASES[0], ("ks", ("KS-32b",), (), {}, 3)]
 
 
-@pytest.mark.slow(
-    "gk-readings18-settings18-bounds18-5",
-    "gk-readings19-settings19-bounds19-6",
-    "gk-readings20-settings20-bounds20-6",
-    "gk-readings21-settings21-bounds21-5",
-    "sa-readings23-settings23-bounds23-6",
-    "sa-readings24-settings24-bounds24-6",
-    "rst-readings1-settings1-bounds1-6",
-    "rst-readings2-settings2-bounds2-6",
-    "rst-readings3-settings3-bounds3-6",
-    "rst-readings4-settings4-bounds4-6",
-    "rst-readings5-settings5-bounds5-6",
-    "rst-readings6-settings6-bounds6-6",
-    "ks-readings7-settings7-bounds7-7",
-    "ks-readings8-settings8-bounds8-6",
-    "ks-readings9-settings9-bounds9-6",
-    "ks-readings10-settings10-bounds10-6",
-    "jang-readings12-settings12-bounds12-6",
-    "jang-readings13-settings13-bounds13-5",
-    "jang-readings14-settings14-bounds14-5",
-    "jang-readings15-settings15-bounds15-5",
-    "jang-readings16-settings16-bounds16-5",
-    "jang-readings17-settings17-bounds17-5",
-    "sa-readings22-settings22-bounds22-6",
-)
-@pytest.mark.parametrize(("model", "readings", "settings", "bounds", "steps"), CASES)
+@pytest.mark.sample(8)
+@pytest.mark.parametrize(("model", "readings", "settings", "bounds", "steps"), sweep_except(CASES, QUICK_CASES))
 def test_bmc_and_explicit_search_find_equally_short_counterexamples(model, readings, settings, bounds, steps):
     calls, bounds, algorithm = build_case(model, readings, settings, **bounds)
     findings = run_bmc(calls, bounds, algorithm, steps)
@@ -221,5 +199,9 @@ def test_every_encoded_reading_exists_in_the_model():
 
 def test_a_timeout_reports_only_the_depth_reached():
     _, _, algorithm = build_case("jang")
-    (finding,) = search(algorithm, Runs(3), ["CausalOrder"], 30, time_limit=0.5)
-    assert not finding.is_violated and 0 < finding.steps < 30
+    begun = [0]
+    (finding,) = search(
+        algorithm, Runs(3), ["CausalOrder"], 30, time_limit=0.5, on_depth=lambda depth, _: begun.append(depth)
+    )
+    assert not finding.is_violated and finding.stopped == "the time limit"
+    assert finding.steps in begun[-2:] and finding.steps < 30

@@ -1,6 +1,7 @@
 """Runs the manual Z3 proofs of the papers' claims: each is proved, or refuted as printed. Also tests the proof driver.
 
-One solver seed by default; all three: `pytest -m sweep tests/proofs/test_claims.py`.
+The quick proofs run here with one solver seed. `precede claims --all --check` runs the proofs with all three seeds,
+except for those in `OUTSIDE_REGISTRY`, which have a long test here.
 
 A proof is a list of verification conditions, and may rest on inductions (proofs of invariants) that several claims
 share. A refutation is a list of conditions that must all be false. A claim that is neither proved nor refuted is open.
@@ -8,7 +9,7 @@ An id names the paper and the place: C-KS-L1 is the claim "Lemma 1 of Kshemkalya
 of their ambiguous step 2. The id lists below only pin which claims are refuted and which are slow; proofs/catalog.py
 leads to the statements.
 
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -21,13 +22,14 @@ import pytest
 import z3
 
 from precede.checker.cli import run
+from precede.checker.papers import load_registry
+from precede.checker.papers.tasks import DEFAULT_Z3_SEEDS
 from precede.proofs.catalog import NOT_MECHANISED, OPEN, THEOREMS
 from precede.proofs.framework import prover as proving
 from precede.proofs.framework.conditions import SEEDS, Condition, ConditionResult, decide
 from precede.proofs.framework.pasts import MESSAGE_AXIOMS, some_pasts
 from precede.proofs.framework.prover import Prover
 from precede.proofs.framework.theorem import Refutation, Theorem
-from tests.common.support.slow_cases import sweep_except
 
 REFUTED = {claim.id for claim in THEOREMS if claim.refutation}
 REFUTED_BY_RUN = [claim.id for claim in THEOREMS if claim.refutation and claim.refutation.check]
@@ -46,9 +48,11 @@ C-KS-SC-SERIAL-BROADCAST C-KS-SC-SERIAL-MULTICAST C-KS-SC-CENTRAL C-KS-SC-HIERAR
 C-KS-C2 C-KS-L8 KS-23b KS-23senda KS-23ownb C-KS-IMPL-literal C-J-T2 C-J-B1 J-14 C-GK-L1 C-GK-L4 C-GK-PR2 C-GK-LIVE
 C-SA-L3 C-SA-COL C-B-1-RST-1b C-B-1-RST-1c C-B-1-SES-1b C-B-1-BSS-5b C-B-1-BSS-5c C-B-1-BSS-groups C-B-3 PRS-5
 C-KK-1 C-B-1-PSYNC C-B-5 C-KS-SC-BROADCAST C-KS-SC-KS-26a C-KS-SC-SYNC C-KS-SC-SYNC-B C-KS-SC-ACKS C-KS-SC-MF-1b
-C-KS-SC-KS-29 C-KS-SC-SEQUENCE KS-8a H-COVER H-EXACT
+C-KS-SC-KS-29 C-KS-SC-SEQUENCE KS-8a H-COVER H-EXACT C-J-R3 C-B-1-RST C-KS-T4 C-B-1-BSS
 """
-"""The claims that take Z3 more than half a second, except for main theorems."""
+"""The claims that take Z3 more than half a second."""
+OUTSIDE_REGISTRY = ("GK-5b", "C-RST-1", "C-RST-2", "C-BSS-1", "H-COVER", "H-EXACT")
+"""The claims whose proofs `precede claims --all --check` does not run."""
 QUICK_INDUCTIONS = {"any protocol", "KS", "Jang", "RST", "BSS"}
 """A claim is tested by default only if it rests on no other inductions than these."""
 
@@ -76,16 +80,22 @@ def test_the_refuted_claims_are_exactly_the_listed_ones():
     assert FALSE_AS_PRINTED.split() == [claim.id for claim in THEOREMS if claim.refutation]
 
 
-@pytest.mark.slow("C-J-R3", "C-B-1-RST", "C-KS-T4", "C-B-1-BSS")
-@pytest.mark.parametrize("id", sweep_except([claim.id for claim in THEOREMS], is_quick))
+@pytest.mark.parametrize("id", [claim.id for claim in THEOREMS if is_quick(claim.id)])
 def test_a_claim_is_proved_or_refuted(id):
     assert_proved_or_refuted(id, SEEDS[:1])
 
 
+def test_the_registry_has_every_other_proof_decided_with_three_seeds():
+    evidence = [one for row in load_registry() for one in row.evidence if one.run == "prove"]
+    expected = {(id, outcome.verdict) for one in evidence for id, outcome in one.expect.items()}
+    others = [claim.id for claim in THEOREMS if claim.id not in OUTSIDE_REGISTRY]
+    assert expected == {(id, "refuted" if id in REFUTED else "proved") for id in others}
+    assert DEFAULT_Z3_SEEDS == len(SEEDS) == 3
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("id", sweep_except([claim.id for claim in THEOREMS], is_quick))
-def test_a_claim_is_proved_or_refuted_with_three_seeds(id):
-    assert len(SEEDS) == 3
+@pytest.mark.parametrize("id", OUTSIDE_REGISTRY)
+def test_a_claim_outside_the_registry_is_proved_or_refuted_with_three_seeds(id):
     assert_proved_or_refuted(id, SEEDS)
 
 

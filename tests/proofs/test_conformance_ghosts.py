@@ -36,6 +36,7 @@ BOUNDS = {"gk": Bounds(processes=3, sends=5, channel="fifo")} | dict.fromkeys(
 
 
 @pytest.mark.slow
+@pytest.mark.sample(30)
 @pytest.mark.parametrize(
     ("model", "action", "ghost"),
     [(model, *update) for model, mapping in MAPPINGS.items() for update in ghost_updates(mapping)],

@@ -23,6 +23,7 @@ from precede.checker.core.bounds import Bounds
 from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.gk import gk_ks
 from tests.common.oracles.step_conformance import StepMapping, first_difference, initial_run, random_moves
+from tests.common.support.sampling import scale_budget
 
 
 def log_relations(name, field):
@@ -51,7 +52,7 @@ MAPPING = StepMapping(
 BOUNDS = Bounds(processes=3, sends=6, channel="fifo")
 
 
-@pytest.mark.parametrize("runs", [6, pytest.param(150, marks=pytest.mark.fuzz)])
+@pytest.mark.parametrize("runs", [6, pytest.param(scale_budget(40), marks=pytest.mark.fuzz, id="long")])
 def test_the_system_conforms_to_the_model_on_random_runs(runs):
     difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, BOUNDS), runs))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > runs

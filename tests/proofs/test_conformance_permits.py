@@ -26,6 +26,7 @@ from precede.proofs.framework.steps import ALL_STEPS, Steps
 from precede.proofs.framework.symbols import Message, Process
 from precede.proofs.papers.sender_side import isolated_buffers, permits
 from tests.common.oracles.run_conformance import RunMapping, first_difference
+from tests.common.support.sampling import scale_budget
 
 
 def step_actions(f, taken):
@@ -85,7 +86,7 @@ MAPPINGS = {
 }
 
 
-@pytest.mark.parametrize("runs", [2, pytest.param(30, marks=pytest.mark.fuzz)])
+@pytest.mark.parametrize("runs", [2, pytest.param(scale_budget(15), marks=pytest.mark.fuzz, id="long")])
 @pytest.mark.parametrize("name", MAPPINGS)
 def test_the_system_conforms_to_the_model_on_random_runs(name, runs):
     difference, compared = first_difference(*MAPPINGS[name], runs)

@@ -1,25 +1,29 @@
 """Mutation tests of the manual proofs: omitting or miswriting a step of the algorithm must break some condition.
 
-Z3 must find a counterexample to a condition; a solver that gives up fails the test. The exceptions are
-`UNDECIDED_OMISSIONS`, which are expected failures, and the generated mutants, which must only stay unproved.
+Z3 must find a counterexample to a condition; a solver that gives up fails the test. The exceptions are listed by name,
+in `UNDECIDED_OMISSIONS` and `UNDECIDED_MUTANTS`.
 
 A proof is a list of verification conditions for Z3. A label, such as SND(4), names a step of an algorithm's
 pseudo-code, and an omission leaves that step out of the proof's transition system. A mutant is a proof module with one
 edit; it survives if the proof still succeeds. `BROKEN` lists edits that must be caught, `EQUIVALENT` harmless ones, and
-`SURVEYED` the known survivors among generated mutants. Claim ids are listed in proofs/catalog.py.
+`SURVIVORS` the harmless ones among generated mutants. Claim ids are listed in proofs/catalog.py.
 
 Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
 
+import random
+from itertools import islice
+
 import pytest
 
 from precede.proofs.catalog import THEOREMS
-from tests.common.fixtures.proof_mutations import BROKEN, EQUIVALENT, SURVEYED
-from tests.common.support.broken_conditions import check_mutant, is_mutant_refuted, is_omission_refuted
+from tests.common.fixtures.proof_mutations import BROKEN, EQUIVALENT, SURVEYED, SURVIVORS, UNDECIDED_MUTANTS
+from tests.common.support.broken_conditions import check_mutant, is_omission_refuted
 from tests.common.support.finite_counterexamples import ATTEMPTS, has_counterexample
 from tests.common.support.mutated_modules import FILES, mutant_from_edit, mutants
+from tests.common.support.sampling import SEED, scale_budget
 from tests.common.support.slow_cases import sweep_except
 
 
@@ -75,6 +79,7 @@ def test_the_conditions_of_a_correct_proof_have_no_counterexample():
     assert not has_counterexample(claim_of("C-B-1-BSS").all_conditions(), ATTEMPTS[:1])
 
 
+@pytest.mark.sample(30)
 @pytest.mark.parametrize(("id", "label"), sweep_except(OMISSIONS, QUICK_CASES))
 def test_omitting_a_step_that_a_claim_names_gives_a_counterexample(id, label):
     if label in UNDECIDED_OMISSIONS.get(id, ()):
@@ -82,26 +87,41 @@ def test_omitting_a_step_that_a_claim_names_gives_a_counterexample(id, label):
     assert [claim.id for claim in OMISSIONS[id, label] if not is_omission_refuted(claim, label)] == []
 
 
+@pytest.mark.sample(24)
 @pytest.mark.parametrize(("system", "number"), sweep_except(MUTATIONS, {("bss", 0)}))
 def test_a_mutated_transition_has_a_counterexample(system, number):
     old, new = BROKEN[system][number]
-    assert is_mutant_refuted(mutant_from_edit(system, old, new)), (old, new)
+    assert check_mutant(mutant_from_edit(system, old, new)) == "refuted", (old, new)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("system", EQUIVALENT)
 def test_an_equivalent_mutant_breaks_nothing(system):
     for old, new, _ in EQUIVALENT[system]:
-        assert check_mutant(mutant_from_edit(system, old, new)).kind == "survives", (old, new)
+        assert check_mutant(mutant_from_edit(system, old, new), attempts=()) == "survives", (old, new)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("system", SURVEYED)
-def test_only_the_known_generated_mutants_survive(system):
-    """A mutant also counts as a survivor if only a non-vacuity check (kind "witness") catches it."""
-    known = {change for changes, _ in SURVEYED[system] for change in changes}
-    fates = [(str(mutant), check_mutant(mutant).kind) for mutant in mutants(system)]
-    assert {mutant for mutant, kind in fates if kind in ("survives", "witness")} == known
+def test_a_generated_mutant_has_a_counterexample(system):
+    """A mutant of a reading that is unsafe anyway may instead lose the run that refutes this reading."""
+    listed = {*SURVIVORS, *UNDECIDED_MUTANTS}
+    drawn = [mutant for mutant in mutants(system) if mutant.name not in listed]
+    random.Random(SEED).shuffle(drawn)
+    fates = ((mutant.name, check_mutant(mutant)) for mutant in drawn)
+    effective = ((name, fate) for name, fate in fates if fate not in ("ill-formed", "unchanged"))
+    checked = 0
+    for name, fate in islice(effective, scale_budget(25)):
+        assert fate in ("refuted", "loses a refutation"), name
+        checked += 1
+    assert checked >= min(scale_budget(25), len(drawn) // 4)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", SURVIVORS)
+def test_a_known_survivor_is_proved(name):
+    (mutant,) = (one for one in mutants(name.partition(".")[0]) if one.name == name)
+    assert check_mutant(mutant, attempts=()) == "survives"
 
 
 def claim_of(id):

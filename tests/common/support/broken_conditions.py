@@ -14,8 +14,7 @@ from functools import cache
 
 import z3
 
-from precede.proofs.framework.conditions import Condition, decide, find_model
-from precede.proofs.framework.pasts import some_pasts
+from precede.proofs.framework.conditions import Condition, decide
 from precede.proofs.framework.steps import ALL_STEPS, Steps
 from precede.proofs.framework.theorem import Induction, Theorem
 from tests.common.support.finite_counterexamples import ATTEMPTS, Attempt, has_counterexample
@@ -24,14 +23,8 @@ from tests.common.support.mutated_modules import Mutant, full_name, install_muta
 Part = Callable[[Steps], Iterable[Condition]]
 """Builds the conditions of an induction, or a theorem's own, for the enabled steps."""
 
-
-@dataclass(frozen=True)
-class MutantOutcome:
-    """The kind and the name of the first broken part. Kinds: condition, refutation, witness (non-vacuity check),
-    "invalid" (ill-formed mutant), "unchanged" (same formulas), "survives" (all is proved)."""
-
-    kind: str
-    name: str = ""
+ILL_FORMED = (z3.Z3Exception, TypeError, AttributeError, AssertionError, NameError, IndexError, ValueError)
+"""What a mutant raises if it gives a function the wrong arguments, such as a message for a process."""
 
 
 THEOREM_MODULES = {
@@ -74,14 +67,6 @@ def _vacuity_checks(some: Theorem | Induction) -> Iterable[tuple[str, tuple[z3.B
 ORIGINAL_OBLIGATIONS = cache(collect_obligations)
 
 
-def is_mutant_refuted(mutant: Mutant) -> bool:
-    """Return whether a verification condition of the mutant has a counterexample. A timeout does not count."""
-    before = ORIGINAL_OBLIGATIONS(mutant.module).conditions
-    with install_mutant(mutant):
-        after = collect_obligations(mutant.module).conditions
-    return has_counterexample(_changed(before, after.values()))
-
-
 def is_omission_refuted(claim: Theorem, label: str, attempts: Iterable[Attempt] = ATTEMPTS) -> bool:
     """Return whether a verification condition has a counterexample once the algorithm omits this step."""
     # The last induction is usually the algorithm's; earlier ones are about all runs.
@@ -102,42 +87,54 @@ def _changed_by_omission(part: Part, label: str) -> list[Condition]:
 
 @cache
 def _original_conditions(part: Part) -> dict[str, Condition]:
-    return {one.name: one for one in part(ALL_STEPS)}
+    return _by_name(part(ALL_STEPS))
 
 
 def _changed(before: dict[str, Condition], after: Iterable[Condition]) -> list[Condition]:
     return [one for one in after if not _same_condition(before.get(one.name), one)]
 
 
-def check_mutant(mutant: Mutant, seconds: float = 5.0) -> MutantOutcome:
-    """Return the first part that Z3 no longer confirms in time: a condition, a refutation or a non-vacuity check."""
+def check_mutant(mutant: Mutant, attempts: Iterable[Attempt] = ATTEMPTS) -> str:
+    """Return what becomes of the proof. The `attempts` look for a small counterexample, before Z3 tries to prove it.
+
+    - "refuted": a verification condition has a counterexample.
+    - "loses a refutation": a run that refuted a reading is shown to be impossible, or harmless.
+    - "vacuous": the formulas of a non-vacuity check are shown to be contradictory.
+    - "survives": the whole proof succeeds. "unchanged": it has the same formulas. "ill-formed": it has none.
+    - "undecided": Z3 gave up, which says nothing about the mutant.
+    """
     before = ORIGINAL_OBLIGATIONS(mutant.module)
     try:
         with install_mutant(mutant):
             after = collect_obligations(mutant.module)
-            changed = _changed(before.conditions, after.conditions.values())
-            changed.sort(key=lambda one: _is_about_pasts(one.name))
-            for one in changed:
-                if decide(one, seconds=seconds).verdict != "proved":
-                    return MutantOutcome("condition", one.name)
-            for id, ones in after.printed().items():
-                same = all(_same_condition(x, y) for x, y in zip(before.printed()[id], ones, strict=True))
-                if not same and not any(decide(one, seconds=seconds).verdict == "refuted" for one in ones):
-                    return MutantOutcome("refutation", id)
-            for name, some in after.witnesses().items():
-                if not _same_formulas(before.witnesses()[name], some) and find_model(some, seconds=seconds) is None:
-                    return MutantOutcome("witness", name)
-    except (z3.Z3Exception, TypeError, AttributeError, AssertionError, NameError, IndexError, ValueError):
-        return MutantOutcome("invalid")
-    return MutantOutcome("survives" if changed else "unchanged")
+    except ILL_FORMED:
+        return "ill-formed"
+    changed = _changed(before.conditions, after.conditions.values())
+    if has_counterexample(changed, attempts):
+        return "refuted"
+    try:
+        printed, witnesses = after.printed(), after.witnesses()
+    except ILL_FORMED:
+        return "ill-formed"
+    to_refute = [one for id in printed for one in _changed(_by_name(before.printed()[id]), printed[id])]
+    to_satisfy = [
+        Condition(name, formulas, z3.BoolVal(False))
+        for name, formulas in witnesses.items()
+        if not _same_formulas(before.witnesses()[name], formulas)
+    ]
+    for conditions, expected, otherwise in (
+        (changed, "proved", "refuted"),
+        (to_refute, "refuted", "loses a refutation"),
+        (to_satisfy, "refuted", "vacuous"),
+    ):
+        for condition in conditions:
+            if (verdict := decide(condition).verdict) != expected:
+                return "undecided" if verdict == "open" else otherwise
+    return "survives" if changed or to_refute or to_satisfy else "unchanged"
 
 
-PAST_AXIOM_NAMES = frozenset(name for name, _ in some_pasts().facts())
-
-
-def _is_about_pasts(name: str) -> bool:
-    """Whether the condition is about causal pasts rather than the algorithm. These are checked last."""
-    return name.rpartition(", ")[2] in PAST_AXIOM_NAMES
+def _by_name(conditions: Iterable[Condition]) -> dict[str, Condition]:
+    return {one.name: one for one in conditions}
 
 
 def _same_condition(before: Condition | None, after: Condition) -> bool:

@@ -7,13 +7,17 @@ whether it is about a process state, a packet or a step.
 from __future__ import annotations
 
 import inspect
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import cache, partial
 from types import ModuleType
 from typing import Any, NamedTuple
 
 from precede.checker.paper_properties.registry import CLAIMS
 from precede.models import Message, Model, Packet
 from tests.common.oracles.reference_explorer import ReferenceState, StateGraph
+
+Arguments = dict[tuple[tuple[str, Any], ...], int]
+"""Maps the named arguments of a claim to the length of a shortest run that gives them. The shortest come first."""
 
 
 class ClaimResult(NamedTuple):
@@ -31,7 +35,12 @@ def claims_in(*modules: ModuleType) -> tuple[str, ...]:
 
 def evaluate_claims(model: Model, found: StateGraph, *ids: str) -> dict[str, ClaimResult]:
     """Evaluate the claims `ids` on an exploration of `model`."""
-    return {id: _evaluate_claim(id, model, found) for id in ids}
+    arguments_about = cache(partial(_distinct_arguments, found))
+    results = {}
+    for id in ids:
+        needs = set(inspect.signature(CLAIMS[id].judge).parameters)
+        results[id] = _evaluate_claim(CLAIMS[id].judge, needs, model, arguments_about(_subject(needs)))
+    return results
 
 
 def false_claims(model: Model, found: StateGraph, *ids: str) -> dict[str, int]:
@@ -40,19 +49,31 @@ def false_claims(model: Model, found: StateGraph, *ids: str) -> dict[str, int]:
     return {id: result.false_after for id, result in results.items() if result.false_after is not None}
 
 
-def _evaluate_claim(id: str, model: Model, found: StateGraph) -> ClaimResult:
-    function = CLAIMS[id].judge
-    needs = set(inspect.signature(function).parameters)
-    answers: dict[Any, bool] = {}
+def _evaluate_claim(function: Callable[..., bool], needs: set[str], model: Model, arguments: Arguments) -> ClaimResult:
+    checked = set()
+    for named, steps in arguments.items():
+        needed = tuple((name, value) for name, value in named if name in needs)
+        if needed not in checked:
+            checked.add(needed)
+            if not function(**dict(needed), **({"model": model} if "model" in needs else {})):
+                return ClaimResult(len(checked), steps)
+    return ClaimResult(len(checked), None)
+
+
+def _subject(needs: set[str]) -> str:
+    """Return what a claim with these parameters is about: an event, a packet or a state."""
+    if needs & {"before", "event", "after"}:
+        return "event"
+    return "packet" if "packet" in needs else "state"
+
+
+def _distinct_arguments(found: StateGraph, subject: str) -> Arguments:
+    """Return the arguments for all claims about this subject."""
+    arguments: Arguments = {}
     for depth, level in enumerate(levels(found)):
-        for extra_steps, values in claim_arguments(needs, level, found):
-            values = {name: value for name, value in values.items() if name in needs}
-            key = tuple(values.items())
-            if key not in answers:
-                answers[key] = function(**values, **({"model": model} if "model" in needs else {}))
-                if not answers[key]:
-                    return ClaimResult(len(answers), depth + extra_steps)
-    return ClaimResult(len(answers), None)
+        for extra_steps, values in claim_arguments({subject}, level, found):
+            arguments.setdefault(tuple(values.items()), depth + extra_steps)
+    return arguments
 
 
 def levels(found: StateGraph) -> Iterator[list[ReferenceState]]:
@@ -71,9 +92,9 @@ def claim_arguments(
 ) -> Iterator[tuple[int, dict[str, Any]]]:
     """Yield (extra steps, arguments) for a claim with parameters `needs`. A claim about a step takes one extra step."""
     for state in level:
-        if needs & {"before", "event", "after"}:
+        if _subject(needs) == "event":
             yield from ((1, step) for action, after in found.edges[state] for step in _steps(state, action, after))
-        elif "packet" in needs:
+        elif _subject(needs) == "packet":
             for transit in _transits(state):
                 if isinstance(transit.packet, Packet):
                     yield 0, {"packet": transit.packet, "past": transit.sent.past}

@@ -9,10 +9,10 @@ from __future__ import annotations
 import ast
 import re
 import sys
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
-from copy import deepcopy
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 from importlib import import_module
 from itertools import takewhile
@@ -47,22 +47,20 @@ SYMMETRIC = ("And", "Or", "larger", "Distinct")
 
 @dataclass(frozen=True)
 class Mutant:
-    """A mutated module: the function and position of the change, and the source before and after."""
+    """A module with one change: its name, such as "bss.snd: i -> a (2)", and the changed source."""
 
     module: str
-    function: str
-    place: tuple[int, int]
-    old: str
-    new: str
-    tree: ast.Module
+    name: str
+    source: str = field(repr=False)
 
     def __str__(self) -> str:
-        return f"{self.module}.{self.function}: {self.old} -> {self.new}"
+        return self.name
 
 
-def mutants(module: str, functions: tuple[str, ...] | None = None) -> Iterator[Mutant]:
-    """All mutants of a module, or of these functions of it."""
-    tree = ast.parse(FILES[module].read_text())
+def mutants(module: str) -> Iterator[Mutant]:
+    """Yield all mutants of a module. Equal changes at several places of a function are numbered from the second on."""
+    source = FILES[module].read_text()
+    tree, counts = ast.parse(source), Counter[str]()
     fields = {
         item.target.id
         for one in tree.body if isinstance(one, ast.ClassDef)
@@ -71,24 +69,20 @@ def mutants(module: str, functions: tuple[str, ...] | None = None) -> Iterator[M
     for one in takewhile(lambda node: ast.unparse(node) != THEOREMS_START, tree.body):
         parts = one.body if isinstance(one, ast.ClassDef) else [one]
         for part in parts:
-            if isinstance(part, ast.FunctionDef) and _is_selected(part.name, functions):
-                yield from _function_mutants(module, tree, part, fields)
+            if isinstance(part, ast.FunctionDef) and part.name not in NON_TRANSITION_FUNCTIONS:
+                for node, new in _changes(part, fields):
+                    name = f"{module}.{part.name}: {ast.unparse(node)} -> {new}"
+                    counts[name] += 1
+                    number = f" ({counts[name]})" if counts[name] > 1 else ""
+                    yield Mutant(module, name + number, _replace_node(source, node, new))
 
 
-def _is_selected(name: str, functions: tuple[str, ...] | None) -> bool:
-    return name in functions if functions is not None else name not in NON_TRANSITION_FUNCTIONS
-
-
-def _function_mutants(module: str, tree: ast.Module, function: ast.FunctionDef, fields: set[str]) -> Iterator[Mutant]:
-    seen = set()
+def _changes(function: ast.FunctionDef, fields: set[str]) -> Iterator[tuple[ast.expr, str]]:
+    """Yield each expression of the function with each distinct text that may replace it."""
     for node, names in _expressions(function):
-        for new in _mutate_expression(node, names, fields):
-            old = ast.unparse(node)
-            if ast.unparse(new) == old or (id(node), ast.unparse(new)) in seen:
-                continue
-            seen.add((id(node), ast.unparse(new)))
-            changed = _replace_node(tree, node, new)
-            yield Mutant(module, function.name, (node.lineno, node.col_offset), old, ast.unparse(new), changed)
+        texts = dict.fromkeys(map(ast.unparse, _mutate_expression(node, names, fields)))
+        texts.pop(ast.unparse(node), None)
+        yield from ((node, text) for text in texts)
 
 
 def _expressions(function: ast.FunctionDef) -> Iterator[tuple[ast.expr, frozenset[str]]]:
@@ -174,23 +168,19 @@ def _not(node: ast.expr) -> ast.expr:
     return ast.Call(ast.Name("Not", ast.Load()), [node], [])
 
 
-def _replace_node(tree: ast.Module, node: ast.expr, new: ast.expr) -> ast.Module:
-    """A copy of the tree with `new` in the place of `node`."""
-
-    class Replace(ast.NodeTransformer):
-        def visit(self, here: ast.AST) -> ast.AST:
-            return ast.copy_location(new, here) if here is node else self.generic_visit(here)
-
-    memo = {id(node): node}
-    changed = Replace().visit(deepcopy(tree, memo))
-    return ast.fix_missing_locations(deepcopy(changed))
+def _replace_node(source: str, node: ast.expr, new: str) -> str:
+    """Return the source with `new` in the place of `node`. The columns of a node count bytes."""
+    lines = source.encode().splitlines(keepends=True)
+    before = b"".join(lines[: node.lineno - 1]) + lines[node.lineno - 1][: node.col_offset]
+    after = lines[node.end_lineno - 1][node.end_col_offset :] + b"".join(lines[node.end_lineno :])
+    return f"{before.decode()}({new}){after.decode()}"
 
 
 def mutant_from_edit(module: str, old: str, new: str) -> Mutant:
     """Return the mutant in which `new` replaces `old`, which must occur exactly once."""
     source = FILES[module].read_text()
     assert source.count(old) == 1, f"{module}: {source.count(old)} times {old!r}"
-    return Mutant(module, "", (0, 0), old, new, ast.parse(source.replace(old, new)))
+    return Mutant(module, f"{module}: {old} -> {new}", source.replace(old, new))
 
 
 @contextmanager
@@ -206,7 +196,7 @@ def install_mutant(mutant: Mutant) -> Iterator[None]:
     sys.modules[full] = module
     setattr(import_module(module.__package__), mutant.module, module)
     try:
-        source = ast.unparse(mutant.tree).replace("from z3 import ", "from z3 import Exists, ForAll, Not, Or, And, ", 1)
+        source = mutant.source.replace("from z3 import ", "from z3 import Exists, ForAll, Not, Or, And, ", 1)
         exec(compile(source, full, "exec"), module.__dict__)
         yield
     finally:
