@@ -3,7 +3,7 @@
 The tests check the table's contents, and that recomputing a row gives the stored cells. A row is a model, and a column
 is a switch: one assumption, such as "fifo" or "loss". The cell "CO 3" means that CausalOrder has a counterexample of 3
 steps; "int" stands for Integrity, and "stuck" for Delivery. The model "null" delivers every message on arrival. The
-mark `sweep` keeps a slow test out of the default run; with arguments, it marks only the cases with those ids.
+mark `slow` keeps a test out of the default run.
 """
 
 import json
@@ -32,9 +32,6 @@ from precede.checker.support.formats import ASSUMPTIONS
 from precede.checker.support.stop_reason import INTERRUPTED
 from precede.models.catalog import CATALOG
 
-RECOMPUTED = (
-    "rst", "ks", "gk", "null", "bss", "psync-requests", "synchronous", "differential-clocks", "mattern-fuenfrocken",
-)  # fmt: skip
 BOUND = Bounds(processes=3, sends=2)
 CHANNELS = ("unordered", "fifo", "fifo-delivery")
 
@@ -48,16 +45,21 @@ def verdicts(table, model):
     return {switch: cell.format() for switch, cell in table.get_row(model).items()}
 
 
-@pytest.mark.slow("rst", "ks", "gk", "null", "differential-clocks", "mattern-fuenfrocken", "psync-requests")
-@pytest.mark.parametrize("model", RECOMPUTED)
+@pytest.mark.parametrize("model", ["bss", "synchronous"])
 def test_recomputing_a_row_gives_the_stored_cells(stored, model):
     assert list(compute_cells(model)) == list(stored.get_row(model).values())
 
 
+FINISHED_CELLS = [(c.model, c.switch) for c in read_table(STORED_TABLE).list_cells() if "the limit of" not in c.note]
+"""The cells whose search ends below the limit on states. `precede assumptions --check` also recomputes the others."""
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("model", [name for name in CATALOG if name not in RECOMPUTED])
-def test_recomputing_the_remaining_rows_gives_the_stored_cells(stored, model):
-    assert list(compute_cells(model)) == list(stored.get_row(model).values())
+@pytest.mark.sample(50)
+@pytest.mark.parametrize(("model", "switch"), FINISHED_CELLS)
+def test_recomputing_a_cell_gives_the_stored_one(stored, model, switch, monkeypatch):
+    monkeypatch.setattr(assumptions, "SWITCHES", {switch: SWITCHES[switch]})
+    assert list(compute_cells(model)) == [stored.cells[model, switch]]
 
 
 def test_the_stored_table_covers_every_model_and_switch_at_the_default_bound(stored):

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
+import sys
 
 import pytest
 
@@ -42,6 +44,7 @@ def test_the_benchmark_measures_spin_on_the_same_states(capsys, tmp_path):
 
 @needs_spin
 @pytest.mark.external
+@pytest.mark.sample(6)
 @pytest.mark.parametrize("model", spin.MODELS)
 @pytest.mark.parametrize(
     "bounds", [Bounds(2, 1), Bounds(2, 8), Bounds(4, 4, dests="unicast"), Bounds(4, 2), Bounds(3, 4, dests="broadcast")]
@@ -67,6 +70,27 @@ def test_spin_detects_a_mutated_delivery_condition(condition, tmp_path, monkeypa
 def test_times_for_different_states_are_not_compared():
     with pytest.raises(EnvironmentProblem, match="SPIN found 484 states"):
         spin.measure_spin(measure_with_precede("rst", Bounds(3, 1)), Bounds(3, 2))
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs a shell")
+@pytest.mark.parametrize(
+    ("compiler", "words"),
+    [
+        ("test -f pan.c", "gcc ended with 1"),
+        ("echo '#!/bin/sh' > pan; chmod +x pan", "no count of `states, stored`"),
+        ("printf '#!/bin/sh\\necho 25 states, stored' > pan; chmod +x pan", "no count of `transitions`"),
+    ],
+    ids=["no verifier", "silent verifier", "half an answer"],
+)
+def test_a_spin_that_answers_nothing_is_an_error(compiler, words, tmp_path, capsys, monkeypatch):
+    """`spin` ends with exit code 0, and writes nothing. A script stands for the compiler of its verifier `pan`."""
+    for name, script in {"spin": "", "gcc": compiler}.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    assert run(["bench", "rst", "--sends", "1", "--against", "spin"]) == EnvironmentProblem.exit_code
+    output, errors = capsys.readouterr()
+    assert words in errors and "times SPIN" not in output
 
 
 @pytest.mark.parametrize(

@@ -31,6 +31,7 @@ from precede.checker.support.process_pool import ProcessPool, Task
 from precede.models import Message
 from tests.common.fixtures import random_models
 from tests.common.fixtures.random_problems import draw_problem
+from tests.common.support.sampling import choose_seeds
 from .test_single_calls import (
     HELPERS,
     IMPURE,
@@ -105,7 +106,7 @@ def summarise(result: Any) -> Any:
     return {name: document[name] for name in ("verdict", "distinct_states", "transitions", "properties")}
 
 
-@pytest.mark.parametrize("seeds", [range(9, 13), pytest.param(range(100), marks=pytest.mark.fuzz)], ids=str)
+@pytest.mark.parametrize("seeds", [range(9, 13), pytest.param(choose_seeds(40), marks=pytest.mark.fuzz)], ids=str)
 def test_both_modes_agree_on_random_models(seeds: range, single_calls: Counter[str], tmp_path: Path) -> None:
     (file := tmp_path / "analysable.py").write_text(Path(random_models.__file__).read_text() + ANALYSABLE_DRAW)
 

@@ -27,6 +27,7 @@ from precede.checker.support.errors import ModelError
 from precede.models import Packet
 from precede.models.catalog import CATALOG
 from tests.common.support.forced_workers import force_workers
+from tests.common.support.sampling import choose_seeds
 from .test_mutable_states import PROGRAMS, describe_graph, random_graph
 
 MODELS = Path(__file__).parents[2] / "models"
@@ -411,7 +412,7 @@ def random_loop(rng: random.Random) -> str:
     return f"y = 0\nn = 0\nf = 0\nr = {{2}}\nd = {{}}\n{helper}\nfor x in S:\n{block(2)}\nreturn {result}"
 
 
-@pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 800), marks=pytest.mark.fuzz)])
+@pytest.mark.parametrize("seeds", [range(15), pytest.param(choose_seeds(400), marks=pytest.mark.fuzz)])
 def test_a_random_loop_that_is_called_once_gives_one_result_in_all_orders(seeds: range, tmp_path: Path) -> None:
     accepted = 0
     for seed in seeds:

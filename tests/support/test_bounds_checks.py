@@ -11,20 +11,19 @@ from tests.common.support.kernel_jobs import FUNCTIONS, run_jobs
 
 pytestmark = pytest.mark.slow
 
-SMALL = (
-    "audit log",
+LARGER_COMMANDS = (
     "study simulate ks --processes 6 --measured 200 --engine kernel",
     "check ks --sends 3 --engine histories",
     "check null --sends 3 --engine histories",
     "check ks --sends 3 --engine states",
     "check null --sends 3 --engine states",
 )
-"""The commands that CI runs. They are large enough to make the tables grow, and the model `null` has
-counterexamples."""
+"""These are large enough to make the tables grow, and the model `null` has counterexamples."""
 
 
-@pytest.mark.parametrize("jobs", [SMALL, (*SMALL, *COMMANDS), tuple(FUNCTIONS)], ids=["small", "all", "functions"])
-def test_bounds_checks_change_no_answer(jobs, tmp_path):
+def test_bounds_checks_change_no_answer(tmp_path):
+    """Most of the time goes into compiling, so all jobs share one process."""
+    jobs = (*LARGER_COMMANDS, *COMMANDS, *FUNCTIONS)
     native = run_jobs(jobs, tmp_path / "native", PRECEDE_BOUNDS_CHECKS="0")
     checked = run_jobs(jobs, tmp_path / "checked", PRECEDE_BOUNDS_CHECKS="1", NUMBA_OPT="0")
     assert checked.answers == native.answers

@@ -61,9 +61,9 @@ def test_every_kind_of_job_gives_the_same_answer(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("job", [*COMMANDS, "check ks --sends 3", "check rst --sends 3 --engine states --workers 2"])
-def test_larger_jobs_give_the_same_answer(job: str, tmp_path: Path) -> None:
-    compare_modes((job,), tmp_path)
+def test_larger_jobs_give_the_same_answer(tmp_path: Path) -> None:
+    jobs = (*COMMANDS, "check ks --sends 3 --dests unicast", "check rst --sends 3 --engine states --workers 2")
+    compare_modes(tuple(job for job in jobs if job not in TINY_JOBS), tmp_path)
 
 
 def test_without_llvm_a_check_runs_as_python_and_says_so_once(tmp_path: Path) -> None:

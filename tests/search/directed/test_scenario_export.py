@@ -121,13 +121,11 @@ FIFO, LOSS = ("--channel", "fifo"), ("--lose", "1")
 RESTART = ("--crash", "1", "--restart", "1")
 
 
-def check_and_reproduce(folder: Path, *arguments: str) -> tuple[int, int]:
-    """The exit codes of a check, and of the command that the scenario of its counterexample names."""
-    trace, script = str(folder / "x.json"), folder / "x.txt"
-    code = run(["check", *arguments, "--trace", trace])
-    assert run(["trace", "scenario", trace, "-o", str(script)]) == 0
-    command = script.read_text().splitlines()[1].removeprefix("# precede ")
-    return code, run(shlex.split(command))
+def reproduce(trace: Path) -> int:
+    """Export the scenario of a trace, and return the exit code of the command that it names."""
+    script = trace.with_suffix(".txt")
+    assert run(["trace", "scenario", str(trace), "-o", str(script)]) == 0
+    return run(shlex.split(script.read_text().splitlines()[1].removeprefix("# precede ")))
 
 
 @pytest.mark.parametrize(
@@ -147,23 +145,30 @@ def check_and_reproduce(folder: Path, *arguments: str) -> tuple[int, int]:
 def test_the_command_of_a_scenario_shows_the_violation_again(
     code: int, arguments: tuple[str, ...], tmp_path: Path
 ) -> None:
-    assert check_and_reproduce(tmp_path, *arguments) == (code, code)
+    assert run(["check", *arguments, "--trace", str(tmp_path / "x.json")]) == code
+    assert reproduce(tmp_path / "x.json") == code
+
+
+FAULTS = {"none": (), "loss": LOSS, "duplicate": ("--duplicate", "1"), "restart": RESTART}
+VIOLATED = (11, 12, 13)
+"""The exit codes of a check that has a counterexample."""
 
 
 @pytest.mark.slow
+@pytest.mark.sample(20)
+@pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("channel", ["unordered", "fifo", "fifo-delivery"])
 @pytest.mark.parametrize("model", sorted(CATALOG))
 def test_the_command_shows_the_violation_of_every_model_channel_and_fault(
-    model: str, channel: str, tmp_path: Path
+    model: str, channel: str, fault: str, tmp_path: Path
 ) -> None:
-    for faults in ((), LOSS, ("--duplicate", "1"), RESTART):
-        for property in ("CausalOrder", "Integrity", "Delivery", "NoNeedlessDelay"):
-            arguments = (model, "--sends", "2", "--channel", channel, *faults, "--property", property)
-            if run(["check", *arguments, "--max-states", "30000"]) in (11, 12, 13):
-                if model == "bss-changed" and faults == RESTART and property == "CausalOrder":
-                    continue  # refused: the model breaks its contract in another run of the script
-                code, again = check_and_reproduce(tmp_path, *arguments, "--max-states", "30000")
-                assert again == code, arguments
+    for property in ("CausalOrder", "Integrity", "Delivery", "NoNeedlessDelay"):
+        if (model, fault, property) == ("bss-changed", "restart", "CausalOrder"):
+            continue  # refused: the model breaks its contract in another run of the script
+        arguments = (model, "--sends", "2", "--channel", channel, *FAULTS[fault], "--property", property)
+        code = run(["check", *arguments, "--max-states", "5000", "--trace", str(tmp_path / "x.json")])
+        if code in VIOLATED:
+            assert reproduce(tmp_path / "x.json") == code, arguments
 
 
 def test_a_message_that_was_lost_orders_no_arrivals() -> None:

@@ -2,8 +2,7 @@
 
 The reference explorer is a naive search in plain Python. `BROKEN` lists faulty ones.
 
-The mark `sweep` excludes slow cases from the default run; its arguments, if any, are the ids of these cases.
-`sweep_except` marks all cases as slow except those that its second argument selects.
+The mark `slow` excludes cases from the default run; its arguments, if any, are the ids of these cases.
 """
 
 from __future__ import annotations
@@ -17,7 +16,6 @@ from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
 from precede.checker.search.explicit import explore, iter_states
 from tests.common.oracles.reference_explorer import ReferenceExplorer, StateGraph, to_direct_state
-from tests.common.support.slow_cases import sweep_except
 
 ASYNCHRONOUS_CHANNELS = tuple(channel for channel in CHANNELS if channel != "rendezvous")
 ALL_PROPERTIES = ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality")
@@ -50,12 +48,12 @@ def assert_agreement(calls: ModelCalls, result: Result, found: StateGraph) -> No
 
 BROKEN = [("rst", "RST-2b"), ("ks", "KS-10b"), ("jang", "J-2c"), ("jang", "J-3a")]
 """Pairs of a model and a reading under which it violates a property."""
-BROKEN_BY_CHANNEL = [(*broken, channel) for broken in BROKEN for channel in ASYNCHRONOUS_CHANNELS]
-QUICK = [("rst", "RST-2b", "fifo-arrival")]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("model", "reading", "channel"), sweep_except(BROKEN_BY_CHANNEL, QUICK))
+@pytest.mark.sample(4)
+@pytest.mark.parametrize("channel", ASYNCHRONOUS_CHANNELS)
+@pytest.mark.parametrize(("model", "reading"), BROKEN)
 def test_the_engine_agrees_with_the_reference_explorer_on_broken_readings(
     model: str, reading: str, channel: str
 ) -> None:

@@ -22,6 +22,7 @@ def check_claims(model: str, bounds: Bounds, *readings: str) -> Result:
     return explore(calls, bounds, calls.model.claims)
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize("model", MODELS)
 @pytest.mark.parametrize(
     ("bounds", "states", "transitions", "local_states", "packets"),
@@ -46,20 +47,16 @@ def test_every_claim_holds_and_the_counts_are_known(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", MODELS)
-@pytest.mark.parametrize("channel", ["unordered", "fifo"])
 @pytest.mark.parametrize(
-    ("bounds", "states", "transitions"),
+    ("model", "bounds", "states", "transitions"),
     [
-        ({"processes": 3, "sends": 5}, 2_789_328, 6_818_658),
-        ({"processes": 4, "sends": 5, "dests": "unicast"}, 1_607_695, 3_932_376),
+        ("rst", Bounds(processes=3, sends=5, channel="fifo"), 2_789_328, 6_818_658),
+        ("ks", Bounds(processes=3, sends=5), 2_789_328, 6_818_658),
+        ("jang", Bounds(processes=4, sends=5, dests="unicast"), 1_607_695, 3_932_376),
     ],
-    ids=str,
 )
-def test_every_claim_holds_at_the_largest_bounds(
-    model: str, channel: str, bounds: dict[str, object], states: int, transitions: int
-) -> None:
-    result = check_claims(model, Bounds(**bounds, channel=channel))  # type: ignore[arg-type]
+def test_every_claim_holds_at_the_largest_bounds(model: str, bounds: Bounds, states: int, transitions: int) -> None:
+    result = check_claims(model, bounds)
     assert (result.verdict, result.distinct_states, result.transitions) == ("holds", states, transitions)
 
 

@@ -2,18 +2,15 @@
 
 A longer run, which shrinks the first failure to a small problem:
 
-    PRECEDE_FUZZ_SECONDS=900 PRECEDE_FUZZ_SEED=1000 pytest -n 0 -m fuzz tests/search/explicit/test_random_models.py
+    PRECEDE_TEST_EFFORT=30 PRECEDE_TEST_SEED=1000 pytest -n 0 -m fuzz tests/search/explicit/test_random_models.py
 """
 
 from __future__ import annotations
 
-import os
 import subprocess
 import sys
-import time
 from collections import Counter
 from contextlib import suppress
-from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -42,6 +39,7 @@ from tests.common.oracles.engine_comparison import (
 )
 from tests.common.oracles.reference_explorer import TooManyStates
 from tests.common.support.fuzzing import check_examples
+from tests.common.support.sampling import EFFORT, SEED, choose_seeds
 
 REGRESSIONS = (29, 65, 120, 169, 213, 219)
 """Seeds that exposed bugs: a packet to a crashed process, rendezvous, a duplicate in a scenario, a self-send."""
@@ -49,13 +47,13 @@ SEEDS = (*range(1, 9), 16, *REGRESSIONS)
 EVERY_FAULT = {"duplicates": 1, "losses": 1, "crashes": 1, "restarts": 1}
 EXAMPLES_PER_BATCH = 10
 """After ten examples Hypothesis mostly mutates earlier ones, often in a trait that the model never asks for. Short
-batches give more different problems, and the time limit can be looked at between them."""
+batches give more different problems."""
 
 
 def check_batches(strategy: Any, check: Any, batches: int) -> None:
-    """Call `check` with this many batches of examples."""
-    for batch in range(batches):
-        check_examples(strategy, check, EXAMPLES_PER_BATCH, batch)
+    """Call `check` with this many batches of examples. More effort gives more batches, not longer ones."""
+    for batch in choose_seeds(batches):
+        check_examples(strategy, check, EXAMPLES_PER_BATCH / EFFORT, batch)
 
 
 def resending_problem(seed: int, sends: int, dests: str, **faults: int) -> Problem:
@@ -196,32 +194,27 @@ def test_the_reduction_agrees_with_the_reference_and_an_unsound_one_does_not(
 
 @pytest.mark.fuzz
 @pytest.mark.parametrize(
-    ("compare", "strategy"),
+    ("compare", "strategy", "batches"),
     [
-        (compare_engines, problems()),
-        (compare_reduction, resending_problems()),
-        (compare_reduction, crashing_problems()),
-        (compare_engines, faulty_problems()),
-        (compare_strict, problems() | faulty_problems()),
-        (compare_failing, problems()),
+        (compare_engines, problems(), 3),
+        (compare_reduction, resending_problems(), 3),
+        (compare_reduction, crashing_problems(), 3),
+        (compare_engines, faulty_problems(), 2),
+        (compare_strict, problems() | faulty_problems(), 2),
+        (compare_failing, problems(), 3),
     ],
     ids=["all", "reduced", "crashing", "faulty", "strict", "failing"],
 )
 def test_all_engines_agree_on_many_random_models(
-    compare: Any, strategy: Any, capsys: pytest.CaptureFixture[str]
+    compare: Any, strategy: Any, batches: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    seed = os.environ.get("PRECEDE_FUZZ_SEED", "0")
-    deadline = time.monotonic() + float(os.environ.get("PRECEDE_FUZZ_SECONDS", "30"))
     tally: Counter[str] = Counter()
 
     def check(problem: Problem) -> None:
         assert compare(problem, tally) == []
 
-    for batch in count():
-        check_examples(strategy, check, EXAMPLES_PER_BATCH, f"{seed}.{batch}")
-        if time.monotonic() >= deadline:
-            break
+    check_batches(strategy, check, batches)
     with capsys.disabled():
-        print(f"\ncompared {tally['models']:,} models, seed {seed}")
+        print(f"\ncompared {tally['models']:,} models, seed {SEED}")
         print(*(f"{number:12,}  {what}" for what, number in sorted(tally.items())), sep="\n")
-    assert tally["models"]
+    assert tally["models"] > tally["skipped: too large"] + tally["skipped: impossible scenario"]

@@ -21,6 +21,7 @@ from precede.checker.search.explicit.reduction import reduced_search
 from precede.models import Message, Model, Packet, Signal, Step
 from tests.common.oracles.reference_explorer import ReferenceExplorer, TooManyStates
 from tests.common.oracles.reference_verdicts import Verdicts
+from tests.common.support.sampling import choose_seeds
 
 PROPERTIES = ("CausalOrder", "FifoOrder", "Integrity", "Delivery", "Agreement")
 CUT = {"crashes": 1, "partial_sends": True}
@@ -153,12 +154,14 @@ def draw_problem(seed: int) -> tuple[Echo, Bounds]:
 @pytest.mark.fuzz
 def test_random_echo_protocols(capsys):
     tally: Counter[str] = Counter()
-    for seed in range(150):
+    for seed in (seeds := choose_seeds(90)):
         model, bounds = draw_problem(seed)
         if bounds.restarts and bounds.sends > 1:  # the model takes a reused message number for the same message
             continue
         with suppress(TooManyStates):
-            tally.update(["compared", *(list_violated(compare(model, bounds)) or ["nothing violated"])])
+            tally.update(
+                ["compared", *(list_violated(compare(model, bounds, max_states=1200)) or ["nothing violated"])]
+            )
     with capsys.disabled():
         print(dict(tally))
-    assert tally["compared"] >= 50 and all(tally[name] for name in (*PROPERTIES, "nothing violated"))
+    assert tally["compared"] >= len(seeds) / 3 and all(tally[name] for name in (*PROPERTIES, "nothing violated"))

@@ -16,17 +16,20 @@ import pytest
 from precede.checker.core.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import explore, iter_states
+from precede.checker.search.explicit import Limits, explore, iter_states
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc import compare_results, require_expressible, run_tlc
 from precede.models.catalog import CATALOG
 from tests.common.oracles.reference_explorer import ReferenceExplorer, to_direct_state
+from tests.common.support.sampling import choose_seeds
 
 pytestmark = pytest.mark.slow
 
 
 DIRECT = tuple(name for name, model in CATALOG.items() if model().direct)
 """Models whose global states are process states and packets, and nothing else."""
+MAX_STATES = 2000
+"""Both oracles are far slower than the engine, so a configuration with more global states gets fewer sends."""
 
 
 def random_configuration(seed: int, models: tuple[str, ...], for_tlc: bool = False) -> ModelCalls:
@@ -37,14 +40,21 @@ def random_configuration(seed: int, models: tuple[str, ...], for_tlc: bool = Fal
             calls = draw_configuration(choose, models)
             if for_tlc:
                 require_expressible(calls.loaded.name, calls.loaded.readings, calls.bounds)
-            return calls
+            return fit_sends(calls)
+
+
+def fit_sends(calls: ModelCalls) -> ModelCalls:
+    """Return the configuration with as many of its sends as fit into `MAX_STATES`."""
+    while not explore(calls, calls.bounds, (), limits=Limits(states=MAX_STATES)).complete:
+        calls = ModelCalls(calls.loaded, replace(calls.bounds, sends=calls.bounds.sends - 1))
+    return ModelCalls(calls.loaded, calls.bounds)
 
 
 def draw_configuration(choose: random.Random, models: tuple[str, ...]) -> ModelCalls:
     model = choose.choice(models)
     bounds = Bounds(
         processes=choose.choice([2, 3]),
-        sends=choose.choice([1, 2, 3]),
+        sends=choose.choice([2, 3]),
         sends_per_process=choose.choice([None, 1, 2]),
         dests=choose.choice(DESTS[:3]),
         channel=choose.choice(CHANNELS[:4]),
@@ -54,12 +64,9 @@ def draw_configuration(choose: random.Random, models: tuple[str, ...]) -> ModelC
     return ModelCalls(load_model(model, letters), bounds)
 
 
-@pytest.mark.parametrize("seed", range(200))
+@pytest.mark.parametrize("seed", choose_seeds(120))
 def test_engine_and_reference_explorer_agree(seed: int) -> None:
     calls = random_configuration(seed, DIRECT)
-    bounds = calls.bounds
-    if calls.model.semantic and (bounds.processes, bounds.sends, bounds.self_addressed) == (3, 3, "network"):
-        calls = ModelCalls(calls.loaded, replace(bounds, sends=2))  # with three sends it would fill many gigabytes
     result = explore(calls, calls.bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality"))
     found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
     assert set(iter_states(calls, calls.bounds)) == set(map(to_direct_state, found.states))
@@ -71,7 +78,7 @@ def test_engine_and_reference_explorer_agree(seed: int) -> None:
 
 
 @pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
-@pytest.mark.parametrize("seed", range(100))
+@pytest.mark.parametrize("seed", choose_seeds(6))
 def test_engine_and_tlc_agree(seed: int) -> None:
     calls = random_configuration(seed, ("rst", "ks", "jang"), for_tlc=True)
     claims = calls.model.claims

@@ -12,7 +12,7 @@ selects.
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
 from precede.checker.core.bounds import Bounds
@@ -26,6 +26,7 @@ from precede.checker.search.histories import explore_histories
 from precede.models import Model
 from precede.models.catalog import CATALOG
 from tests.common.fixtures.random_models import Direct
+from tests.common.support.sampling import SEED, scale_budget
 from tests.common.support.slow_cases import sweep_except
 
 LOCAL_PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity", "Minimality")
@@ -92,7 +93,8 @@ def test_every_reading_gets_the_verdicts_and_lengths_of_the_state_engine(model: 
 
 
 @pytest.mark.fuzz
-@settings(max_examples=30, deadline=None)
+@seed(SEED)
+@settings(max_examples=scale_budget(30), deadline=None, database=None)
 @given(
     st.builds(Direct, st.integers(0, 10**6)),
     st.builds(
