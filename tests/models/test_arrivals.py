@@ -30,6 +30,7 @@ from tests.common.oracles.reference_explorer import explored
 from tests.common.support.claim_evaluation import false_claims
 
 
+@pytest.mark.sample(4)
 @pytest.mark.slow(
     "{'sends': 2}-KS",
     "{'sends': 2}-Jang",

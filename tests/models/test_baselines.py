@@ -136,6 +136,7 @@ SLOW += [(spec, "forbidden") for spec in ("bss", "bss BSS-5c", "kimkim KK-1b", "
 SLOW += [(spec, "at-send") for spec in ("bss", "oracle", "prs PRS-1d", "bss BSS-1b", "kimkim")]
 
 
+@pytest.mark.sample(6)
 @pytest.mark.slow("kimkim-forbidden")
 @pytest.mark.parametrize(("spec", "self_addressed"), sweep_except(CROSS_CHECK_CASES, lambda case: case not in SLOW))
 def test_the_engine_agrees_with_the_reference_explorer(spec: str, self_addressed: str) -> None:
@@ -152,6 +153,7 @@ def test_the_engine_agrees_with_the_reference_explorer(spec: str, self_addressed
     }
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize(
     "bound",
     [

@@ -125,6 +125,7 @@ def check_claims(model: Centralised, **bounds: Any) -> tuple[int, Verdict]:
     return len(found.states), {name: length for name, length in found.violated.items() if name in model.claims}
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow("c", "a")
 @pytest.mark.parametrize("letter", "ac")
 def test_the_coordinator_orders_all(letter: str) -> None:

@@ -66,6 +66,7 @@ def test_figure_3_orders_semantically_dependent_messages(
     assert explore_summary(GK(), bounds) == Summary(states, transitions, depth, violated)
 
 
+@pytest.mark.sample(6)
 @pytest.mark.parametrize(
     ("readings", "bounds", "violated"),
     [
@@ -121,6 +122,7 @@ def test_deciding_e1_for_each_copy_changes_nothing_unless_copies_are_sends() -> 
     assert explore_summary(GK(multicast="c", decision="b"), BROADCAST).states == 6233
 
 
+@pytest.mark.sample(4)
 @pytest.mark.slow("readings3-bounds3-None")
 @pytest.mark.parametrize(
     ("readings", "bounds", "shortest"),
@@ -146,6 +148,7 @@ def test_only_some_readings_keep_the_order_without_fifo(
     assert (violated.get("CausalOrder"), "Delivery" in violated) == (shortest, False)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow("a")
 @pytest.mark.parametrize(
     "letter", ["a", pytest.param("b", marks=pytest.mark.slow), pytest.param("c", marks=pytest.mark.slow)]

@@ -128,6 +128,7 @@ LEVELS = sets({2, 3, 4}, {3, 4})
 """Nested clusters: P2 represents {2,3,4}, P3 represents {3,4}, and P1 is alone."""
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow("a-3051")
 @pytest.mark.parametrize(
     ("letter", "states"),

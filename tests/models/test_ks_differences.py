@@ -116,6 +116,7 @@ ARRIVALS = {"fifo": (10521, 21750), "unordered": (16398, 38232)}
 steps."""
 
 
+@pytest.mark.sample(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("letter", "channel", "counts", "violated"),

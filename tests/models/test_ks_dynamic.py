@@ -137,6 +137,7 @@ def test_a_clock_that_starts_below_the_earlier_timestamps_is_not_the_same(monkey
     assert len(explored(KSDynamic(identity="d")).states) != 406
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow("{}-a-5715")
 @pytest.mark.parametrize(
     ("parameters", "null_entries", "states"),

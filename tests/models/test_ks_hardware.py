@@ -69,6 +69,7 @@ def test_empty_entries_are_deleted_unless_ks_9c() -> None:
     }
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("letter", "channel"),

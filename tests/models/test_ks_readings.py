@@ -38,6 +38,7 @@ def counts(of: StateGraph) -> tuple[int, int]:
     return len(of.states), of.transitions
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "readings",
@@ -97,6 +98,7 @@ def test_sr_never_decreases_on_either_channel() -> None:
     assert sr_decreases(explore_reading(copies="c"))
 
 
+@pytest.mark.sample(2)
 @pytest.mark.slow(
     "unordered-network-states0-redundant0",
     "fifo-network-states0-redundant0",

@@ -102,6 +102,7 @@ def explore_three_unicasts(readings: str = "aaa") -> StateGraph:
     return explored(MatternFuenfrocken(*readings), sends=3)
 
 
+@pytest.mark.sample(2)
 @pytest.mark.slow("aab-5082-10542-violated2")
 @pytest.mark.parametrize(
     ("readings", "states", "transitions", "violated"),
@@ -119,6 +120,7 @@ def test_unicasts_are_ordered_unless_an_early_acknowledged_queue_is_read_out_of_
     assert (len(found.states), found.transitions, found.violated) == (states, transitions, violated)
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize(
     ("readings", "states", "violated"),
     [

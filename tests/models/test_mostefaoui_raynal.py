@@ -185,6 +185,7 @@ def test_the_own_copy_is_delivered_at_once() -> None:
 Verdict = dict[str, int]
 
 
+@pytest.mark.sample(4)
 @pytest.mark.slow("model8-3-3196-6522-violated8")
 @pytest.mark.parametrize(
     ("model", "sends", "states", "transitions", "violated"),

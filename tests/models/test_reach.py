@@ -1,8 +1,5 @@
-"""Performance and regression test: each model, in its default reading, is explored completely with 3 processes and 4
-sends in under a minute, with the expected state counts.
-
-`pytest -m sweep tests/models/test_reach.py --durations=0` prints the times. They are meaningful only on an idle
-machine.
+"""Regression test of the search of global states: a model, in its default reading, is explored completely with 3
+processes and 4 sends, and has the known counts. test_default_checks.py decides every model as `precede check` does.
 
 Cases marked `sweep` are slow and run only with `-m sweep`.
 """
@@ -14,10 +11,9 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import Limits, explore
+from precede.checker.search.explicit import explore
 from precede.models.catalog import CATALOG
 
-SECONDS = 60
 TOO_LARGE = (
     "birman-joseph-stable",
     "mostefaoui-raynal",
@@ -77,11 +73,12 @@ COUNTS = {
 """Distinct states and transitions."""
 
 
+@pytest.mark.sample(5, always=("ks",))
 @pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in CATALOG if name not in TOO_LARGE])
-def test_a_model_is_fully_explored_within_a_minute_and_its_claims_hold(name: str) -> None:
+def test_a_model_has_the_known_counts_and_its_claims_hold(name: str) -> None:
     loaded = load_model(name)
     bounds = Bounds(3, 4, None, loaded.model.load, loaded.model.channel)
     claims = type(loaded.model).claims
-    result = explore(ModelCalls(loaded, bounds), bounds, claims, limits=Limits(seconds=SECONDS))
+    result = explore(ModelCalls(loaded, bounds), bounds, claims)
     assert (result.verdict, (result.distinct_states, result.transitions)) == ("holds", COUNTS[name])

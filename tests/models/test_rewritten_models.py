@@ -28,6 +28,7 @@ from precede.checker.core.loading.labels import instrument
 from precede.checker.core.loading.user_code import execute_module
 from precede.models import Message, Model, Packet, Step
 from precede.models.catalog import CATALOG
+from tests.common.support.sampling import SEED, scale_budget
 
 NAMES = ["ks", "jang", "gk", "sa", "rst"]
 REDOCUMENTED = sorted({file.stem for file in DIGESTED_FOLDER.glob("*.txt")} - {*NAMES, "interface"})
@@ -131,10 +132,12 @@ def choose_options(name, rng, combinations):
         yield options | {field: rng.choice(values) for field, values in PARAMETERS.get(name, {}).items()}
 
 
-@pytest.mark.parametrize("combinations", [5, pytest.param(400, marks=pytest.mark.fuzz)])
+@pytest.mark.parametrize(
+    ("combinations", "length", "seed"), [(5, 20, 5), pytest.param(scale_budget(100), 40, SEED, marks=pytest.mark.fuzz)]
+)
 @pytest.mark.parametrize("name", NAMES)
-def test_all_readings_have_the_steps_and_label_counts_of_the_released_text(name, combinations):
-    rng, class_name = random.Random(combinations), CATALOG[name].__name__
+def test_all_readings_have_the_steps_and_label_counts_of_the_released_text(name, combinations, length, seed):
+    rng, class_name = random.Random(seed), CATALOG[name].__name__
     for options in choose_options(name, rng, combinations):
         new = Observed(MODELS_FOLDER / f"{name}.py", class_name, options)
         old = Observed(released_file(name), class_name, options)
@@ -142,7 +145,7 @@ def test_all_readings_have_the_steps_and_label_counts_of_the_released_text(name,
             old.model.self_addressed,
             old.model.own_copy_modes,
         )
-        compare_on_a_run(new, old, rng, length=20 if combinations < 100 else 40)
+        compare_on_a_run(new, old, rng, length)
 
 
 @pytest.mark.parametrize("name", NAMES)

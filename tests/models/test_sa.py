@@ -167,6 +167,7 @@ CAUSAL_ORDER_COUNTS = (8_757, 17_634)
 """Distinct states and transitions where every delivery is made exactly when causal order allows it."""
 
 
+@pytest.mark.sample(5)
 @pytest.mark.parametrize(
     ("readings", "counts", "violated"),
     [
@@ -214,6 +215,7 @@ def test_each_reading_has_the_expected_violations_with_three_multicasts(
     assert found.violated == violated
 
 
+@pytest.mark.sample(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("readings", "states", "violated"),

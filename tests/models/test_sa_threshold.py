@@ -40,6 +40,7 @@ def columns_of(M: Matrix) -> dict[int, Vector]:
     return {i: tuple(row[i - 1] for row in M) for i in range(1, len(M) + 1)}
 
 
+@pytest.mark.sample(3)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("readings", "stored", "attached"),
@@ -97,6 +98,7 @@ class OwnThresholds(SA):
         return self.first + i
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("first", [0, 1])
 def test_processes_may_have_different_thresholds(first: int) -> None:

@@ -57,6 +57,7 @@ def columns_of(M: Matrix) -> dict[int, Vector]:
     return {i: tuple(row[i - 1] for row in M) for i in range(1, len(M) + 1)}
 
 
+@pytest.mark.sample(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("K", "bounds", "wrong"),
@@ -76,6 +77,7 @@ def test_sa_keeps_redundant_facts_and_extra_messages_replace_required_ones(
     assert {name: steps for name, steps in violated.items() if "In" in name} == wrong
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("bounds", WORKLOADS)
 def test_the_ghost_record_does_not_change_the_behaviour_of_sa(bounds: dict[str, Any]) -> None:

@@ -203,6 +203,7 @@ def check_claims(model: Separators, **bounds: Any) -> tuple[int, int, Verdict]:
     return len(found.states), found.transitions, claimed
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(("inner", "states", "transitions"), [("a", 9752, 17164), ("b", 9205, 16708)])
 def test_the_claims_hold_with_three_processes_in_two_zones(inner: str, states: int, transitions: int) -> None:

@@ -102,6 +102,7 @@ LINE = {"dests": "groups", "groups": (frozenset({1, 2}), frozenset({2, 3}))}
 """Unicasts only between P1 and P2, and between P2 and P3."""
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow("a-bounds0-9900-violated0")
 @pytest.mark.parametrize(
     ("letter", "bounds", "states", "violated"),
@@ -120,6 +121,7 @@ def test_only_ks_26b_orders_three_unicasts(
     assert (len(found.states), found.violated) == (states, violated)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow("z-at-send-7340-violated2")
 @pytest.mark.parametrize(
     ("letter", "self_addressed", "states", "violated"),
@@ -138,6 +140,7 @@ def test_self_addressed_messages_are_ordered_unless_delivered_at_the_send(
     assert starving_states(found) == set()
 
 
+@pytest.mark.sample(1)
 @pytest.mark.slow("y-3124")
 @pytest.mark.parametrize(("letter", "states"), [("y", 3124), pytest.param("z", 2164, marks=pytest.mark.slow)])
 def test_own_copies_through_the_network_are_ordered_and_delivered(letter: str, states: int) -> None:

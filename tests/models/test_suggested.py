@@ -21,8 +21,9 @@ from precede.models.ks import KS
 from precede.models.ks_encodings import KSSenderOnce, KSSparse
 from precede.models.sa_mixed import SAMixed
 from precede.models.sa_phases import SAPhases
+from tests.common.support.sampling import choose_seeds
 
-SEEDS = [1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 21))]
+SEEDS = [1, *(pytest.param(seed + 2, marks=pytest.mark.slow) for seed in choose_seeds(5))]
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -37,15 +37,19 @@ class Summary(NamedTuple):
     transitions: int
     depth: int
     violated: Shortest
-    labels: dict[str, LabelCount]
 
 
 @cache
 def explore_summary(model: str, readings: str = "", bounds: Bounds = DEFAULT_BOUNDS) -> Summary:
-    calls = ModelCalls(load_model(model, readings.split()), bounds)
-    found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
-    labels = {count.label: count for count in explore(calls, calls.bounds, ()).labels or ()}
-    return Summary(len(found.states), found.transitions, found.depth, found.violated, labels)
+    found = ReferenceExplorer(load_model(model, readings.split()).model, bounds).explore()
+    return Summary(len(found.states), found.transitions, found.depth, found.violated)
+
+
+@cache
+def count_labels(model: str) -> dict[str, LabelCount]:
+    """Return how often each labelled step runs in the engine's search."""
+    result = explore(ModelCalls(load_model(model), DEFAULT_BOUNDS), DEFAULT_BOUNDS, ())
+    return {count.label: count for count in result.labels or ()}
 
 
 MORE_THAN_REQUIRED = {"Minimality": 4, "RedundantInState": 4, "RedundantInPacket": 5}
@@ -90,6 +94,7 @@ READINGS = [
 """Rows of (model, reading, number of states, violations). An empty reading means the default."""
 
 
+@pytest.mark.sample(5)
 @pytest.mark.parametrize(
     ("model", "readings", "states", "violated"), sweep_except(READINGS, lambda row: row[:2] == ("rst", ""))
 )
@@ -100,6 +105,7 @@ def test_each_reading_has_the_expected_states_and_violations(
     assert (found.states, found.violated) == (states, violated)
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize(
     "bounds",
     [
@@ -146,14 +152,14 @@ def test_rst_is_stuck_when_it_counts_its_own_copy_twice(self_addressed: str, rea
 @pytest.mark.slow
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 def test_every_step_of_the_paper_runs_and_every_wait_is_entered(model: str) -> None:
-    labels = explore_summary(model).labels
+    labels = count_labels(model)
     assert [label for label, count in labels.items() if not count.fired] == []
     assert [bool(count.waited) for label, count in labels.items() if label in ("d1", "RCV(1)", "R1")] == [True]
 
 
 @pytest.mark.slow
 def test_every_pruning_step_prunes_except_r8() -> None:
-    ks, jang = explore_summary("ks").labels, explore_summary("jang").labels
+    ks, jang = count_labels("ks"), count_labels("jang")
     pruning = "SND(2) purge,SND(3),SND(5),RCV(3) delete,RCV(4) loop 1 O_M,RCV(4) loop 1 LOG,RCV(4) loop 2,RCV(5)"
     assert [label for label in pruning.split(",") if not ks[label].changed] == []
     pruning = "S2 strike,S3,R5 CI,R5 CI_m,R6 CI,R6 CI_m,R8,R9"

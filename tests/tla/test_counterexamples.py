@@ -1,6 +1,6 @@
 """Tests that TLC's counterexamples to faulty readings are as short as the engine's and replay on the Python model.
 
-One case runs by default, the rest with `pytest -m sweep`.
+One case runs by default, a sample of the rest with `pytest -m sweep`.
 
 `sweep_except` marks all cases as slow except those that its second argument selects.
 """
@@ -19,7 +19,6 @@ from tests.common.support.tla_runs import calls_of, engine, needs_java, tlc
 pytestmark = needs_java
 
 THREE_SENDS = Bounds(processes=3, sends=3)
-SELF_ADDRESSED = Bounds(processes=2, sends=3, self_addressed="network")
 
 BROKEN = [
     ("rst", "RST-1b", THREE_SENDS, "CausalOrder", 4),
@@ -38,22 +37,17 @@ def is_quick(broken):
     return broken[1] == "J-7b"
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize(
     ("model", "readings", "bounds", "property", "length"), sweep_except(BROKEN, is_quick, mark=pytest.mark.external)
 )
-def test_both_find_the_same_violation_after_as_many_steps(model, readings, bounds, property, length):
+def test_both_find_the_same_violation_and_the_run_of_tlc_replays(model, readings, bounds, property, length):
     tlc_result, engine_result = tlc(model, bounds, readings), engine(model, bounds, readings)
     assert (tlc_result.violated_property, tlc_result.trace_length) == (property, length)
     rows = {row.what: row for row in compare_results(engine_result, tlc_result)}
     assert rows["trace length"].equal and rows["violated first"].equal and rows["verdict"].equal
-
-
-@pytest.mark.parametrize(
-    ("model", "readings", "bounds", "property", "length"), sweep_except(BROKEN, is_quick, mark=pytest.mark.external)
-)
-def test_the_counterexample_of_tlc_is_a_run_of_the_python_model(model, readings, bounds, property, length):
     calls = calls_of(model, readings, bounds)
-    schedule = trace_to_schedule(calls, bounds, tlc(model, bounds, readings).trace)
+    schedule = trace_to_schedule(calls, bounds, tlc_result.trace)
     run = Run(calls, bounds)
     for event in schedule:
         run.apply(event)

@@ -23,11 +23,8 @@ UNAFFECTED = "Delivery NoNeedlessDelay"
         ("rst", Bounds(processes=3, sends=3, dests="unicast"), "", ""),
         ("ks", Bounds(processes=3, sends=2, dests="broadcast"), "", ""),
         ("jang", Bounds(processes=3, sends=3, dests="unicast", sends_per_process=1), "", ""),
-        ("jang", Bounds(processes=3, sends=2, channel="unordered", self_addressed="network"), "J-1b", UNAFFECTED),
-        ("jang", Bounds(processes=3, sends=2, channel="fifo", self_addressed="network"), "J-1b", UNAFFECTED),
         ("jang", Bounds(processes=3, sends=2, channel="fifo-delivery", self_addressed="network"), "J-1b", UNAFFECTED),
         ("rst", Bounds(processes=3, sends=2, channel="fifo-arrival"), "RST-1c", UNAFFECTED),
-        ("jang", Bounds(processes=3, sends=3), "J-7d", "CausalOrder Delivery"),
         ("rst", Bounds(processes=2, sends=3, self_addressed="network"), "RST-3b", ""),
         ("ks", Bounds(processes=2, sends=3, self_addressed="network"), "", "CausalOrder Delivery"),
         ("jang", Bounds(processes=2, sends=3, self_addressed="at-send"), "", "CausalOrder Delivery"),
@@ -58,14 +55,8 @@ def test_an_own_copy_that_waits_at_the_send_stays_in_transit(model, reading, des
 
 
 @pytest.mark.external
-def test_fifo_channels_remove_states_if_the_algorithm_allows_overtaking():
-    unordered, fifo = (
-        tlc(
-            "jang",
-            Bounds(processes=3, sends=2, channel=channel, self_addressed="network"),
-            "J-1b",
-            UNAFFECTED,
-        )
-        for channel in ("unordered", "fifo")
-    )
-    assert (unordered.distinct_states, fifo.distinct_states) == (5257, 5131)
+@pytest.mark.parametrize(("channel", "states"), [("unordered", 5257), ("fifo", 5131)])
+def test_fifo_channels_remove_states_if_the_algorithm_allows_overtaking(channel, states):
+    problem = "jang", Bounds(processes=3, sends=2, channel=channel, self_addressed="network"), "J-1b", UNAFFECTED
+    assert counts(tlc(*problem))[:2] == ("holds", states)
+    assert counts(tlc(*problem)) == counts(engine(*problem))

@@ -2,8 +2,8 @@
 and TLC reproduce it.
 
 A run is "small", "large", or "fails" (a violation is expected). By default precede does the small and the failing runs,
-except for slow ones. For all other runs, and for TLC's, which also compare the sets of states, use `precede tlc --all`
-or `pytest -m sweep tests/tla/test_manifest.py`.
+except for slow ones, and in the sweep all others. In the sweep TLC does the small run of every specification, in which
+the sets of states are compared too, and a sample of the other runs. `precede tlc --all` does them all.
 
 `sweep_except` marks all cases as slow except those that its second argument selects.
 """
@@ -19,6 +19,7 @@ import pytest
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import select_properties
 from precede.checker.core.tla_specs import SPEC_MODULES
+from precede.checker.papers.loader import load_registry
 from precede.checker.search.explicit import explore, iter_full_states
 from precede.checker.tlc import compare_states, run_tlc
 from precede.checker.tlc.cross_check.manifest import list_configurations, read_manifest
@@ -32,8 +33,6 @@ RUNS = {run.name: run for run in read_manifest()}
 SMALL = [name for name, run in RUNS.items() if run.size == "small"]
 LARGE = [name for name, run in RUNS.items() if run.size == "large"]
 FAILS = [name for name, run in RUNS.items() if run.size == "fails"]
-QUICK_TLC_RUNS = ("RST",)
-"""The small runs that TLC does by default."""
 
 
 def test_run_names_are_unique_and_each_specification_has_a_small_and_a_large_run():
@@ -57,17 +56,13 @@ def test_the_folder_has_exactly_the_expected_modules():
 
 @pytest.mark.parametrize(
     "name",
-    sweep_except(
-        [*SMALL, *FAILS],
-        lambda name: name not in ("Synchronous", "SerialisedBroadcast", "KS-8a"),
-        mark=pytest.mark.external,
-    ),
+    sweep_except([*SMALL, *FAILS], lambda name: name not in ("Synchronous", "SerialisedBroadcast", "KS-8a")),
 )
 def test_precede_finds_what_the_manifest_says(name):
     check_with_precede(name)
 
 
-@pytest.mark.external
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LARGE)
 def test_precede_finds_what_the_manifest_says_of_a_large_run(name):
     check_with_precede(name)
@@ -88,7 +83,7 @@ def check_with_precede(name):
 
 @pytest.mark.external
 @needs_java
-@pytest.mark.parametrize("name", sweep_except(SMALL, QUICK_TLC_RUNS, mark=pytest.mark.external))
+@pytest.mark.parametrize("name", SMALL)
 def test_tlc_finds_what_the_manifest_says_and_the_states_of_precede(name, tmp_path):
     run = RUNS[name]
     loaded, dump = run.loaded, tmp_path / "states.dump"
@@ -103,10 +98,25 @@ def test_tlc_finds_what_the_manifest_says_and_the_states_of_precede(name, tmp_pa
     assert (sets.common, sets.only_ours, sets.only_tlc) == (run.states, 0, 0)
 
 
+def list_runs_outside_the_registry(names):
+    """Return a case for each run that `precede claims --all` does not do. The model spreads a sample over modules."""
+    commands = {evidence.run for row in load_registry() for evidence in row.evidence}
+    return [pytest.param(RUNS[name].model, name, id=name) for name in names if f"tlc --all {name}" not in commands]
+
+
 @needs_java
 @pytest.mark.external
-@pytest.mark.parametrize("name", [*LARGE, *FAILS])
-def test_tlc_and_precede_find_what_the_manifest_says(name):
+@pytest.mark.sample(18)
+@pytest.mark.parametrize(("model", "name"), list_runs_outside_the_registry(FAILS))
+def test_tlc_and_precede_find_the_violation_that_the_manifest_says(model, name):
+    assert run_entry(RUNS[name]).differences == ()
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.sample(3)
+@pytest.mark.parametrize(("model", "name"), list_runs_outside_the_registry(LARGE))
+def test_tlc_and_precede_find_what_the_manifest_says_of_a_large_run(model, name):
     assert run_entry(RUNS[name]).differences == ()
 
 

@@ -1,5 +1,7 @@
 """Mutation tests of the TLA+ specifications: the comparison with the Python model detects a wrong edit.
 
+test_manifest.py shows that the unedited specifications agree with the models at the same bound.
+
 `sweep_except` marks all cases as slow except those that its second argument selects.
 """
 
@@ -13,7 +15,7 @@ from precede.checker.tlc import compare_states, run_tlc
 from precede.checker.tlc.cross_check import runner
 from precede.checker.tlc.cross_check.configuration import write_specification
 from tests.common.support.slow_cases import sweep_except
-from tests.common.support.tla_runs import calls_of, counts, engine, needs_java, tlc
+from tests.common.support.tla_runs import calls_of, needs_java
 
 pytestmark = needs_java
 TWO_SENDS = Bounds(processes=3, sends=2)
@@ -52,10 +54,6 @@ def test_a_wrong_edit_changes_the_verdict_or_the_states(monkeypatch, tmp_path, m
     mutate_specification(monkeypatch, module, old, new)
     dump = tmp_path / "states.dump"
     found = run_tlc(model, calls.loaded.readings, TWO_SENDS, (), dump=dump)
-    if found.verdict == "holds":
+    if found.verdict != "violated":
+        assert found.verdict == "holds"
         assert not compare_states(model, iter_full_states(calls, TWO_SENDS), dump).equal
-
-
-@pytest.mark.external
-def test_tlc_and_the_engine_agree_on_the_unedited_specification():
-    assert counts(tlc("ks", TWO_SENDS)) == counts(engine("ks", TWO_SENDS))

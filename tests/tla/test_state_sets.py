@@ -1,6 +1,6 @@
 """Tests that TLC and the engine reach the same set of states, by comparing TLC's dump state by state.
 
-"Ours" is the engine's side.
+test_manifest.py does so for every specification at a smaller bound. "Ours" is the engine's side.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from tests.common.support.tla_runs import MODELS, counts, needs_java, properties
 pytestmark = needs_java
 
 
+@pytest.mark.sample(2)
 @pytest.mark.external
 @pytest.mark.parametrize("model", MODELS)
 @pytest.mark.parametrize(
@@ -31,15 +32,17 @@ def test_the_state_sets_are_equal_and_have_the_known_size(model, bounds, expecte
     assert (sets.common, sets.only_ours, sets.only_tlc) == (expected[1], 0, 0)
 
 
+@pytest.mark.sample(3)
 @pytest.mark.external
-@pytest.mark.parametrize("model", SPEC_MODULES)
-def test_the_state_sets_of_every_specification_are_equal_for_three_sends(model):
+@pytest.mark.parametrize("model", [model for model in SPEC_MODULES if model not in MODELS])
+def test_the_state_sets_of_a_specification_are_equal_for_three_sends(model):
     form = load_model(model).model
     bounds = Bounds(processes=3, sends=3, dests=form.load, channel=form.channel)
     tlc, sets = state_sets(model, bounds)
     assert sets.equal and sets.common == tlc.distinct_states
 
 
+@pytest.mark.sample(3)
 @pytest.mark.external
 @pytest.mark.parametrize(
     ("model", "readings"),

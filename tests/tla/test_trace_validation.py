@@ -3,8 +3,7 @@
 That step's number is the result's `refused`. 3.1 is the first message of process 3. Ids such as RST-1b select faulty
 readings: interpretations of a paper's ambiguous steps.
 
-`Bounds(n, s)` allows n processes and s sends. `sweep_except` marks all cases as slow except those that its second
-argument selects.
+`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ from precede.checker.search.explicit import explore
 from precede.checker.tlc.cross_check.trace_validation import validate_trace
 from precede.models.ks import KS
 from tests.common.fixtures.schedules import random_schedule
-from tests.common.support.slow_cases import sweep_except
+from tests.common.support.sampling import SEED
 from tests.common.support.tla_runs import calls_of, needs_java
 
 pytestmark = needs_java
@@ -57,9 +56,10 @@ def test_a_run_of_the_model_is_one_of_the_specification():
     assert found.explanation == "the specification allows the run: all 5 steps"
 
 
+@pytest.mark.sample(5, always=("centralised",))
 @pytest.mark.external
-@pytest.mark.parametrize("model", sweep_except(SPEC_MODULES, ["centralised"], mark=pytest.mark.external))
-def test_a_random_run_of_every_model_is_one_of_its_specification(model):
+@pytest.mark.parametrize("model", SPEC_MODULES)
+def test_a_random_run_of_a_model_is_one_of_its_specification(model):
     """Models that accept every packet on arrival get FIFO channels: a specification cannot tell equal packets apart.
 
     The case `centralised` also covers a specification that has a variable named `taken`.
@@ -68,7 +68,7 @@ def test_a_random_run_of_every_model_is_one_of_its_specification(model):
     channel = loaded.model.channel if loaded.model.direct or loaded.model.channel == "rendezvous" else "fifo"
     bounds = Bounds(3, 4, dests=loaded.model.load, channel=channel)
     calls = ModelCalls(loaded, bounds)
-    schedule = random_schedule(Run(calls, bounds), 14, seed=3)
+    schedule = random_schedule(Run(calls, bounds), 14, seed=3 + SEED)
     found = validate_trace(calls, bounds, schedule)
     assert (found.exit_code, found.steps) == (0, len(schedule)), found.explanation
 

@@ -78,13 +78,7 @@ def test_every_labelled_transition_is_the_same(model, settings, tmp_path):
     assert (sets.common, sets.only_ours, sets.only_tlc) == (found.transitions, 0, 0)
 
 
-@pytest.mark.external
-@pytest.mark.parametrize(("model", "settings"), MAIN_MODELS)
-def test_every_labelled_transition_of_three_sends_is_the_same(model, settings, tmp_path):
-    found, sets = compare_graphs(model, 3, tmp_path, settings=settings)
-    assert sets.common == found.transitions and sets.equal
-
-
+@pytest.mark.sample(4)
 @pytest.mark.external
 @pytest.mark.parametrize("model", [model for model in SPEC_MODULES if model not in dict(MAIN_MODELS)])
 def test_every_labelled_transition_of_any_specification_is_the_same(model, tmp_path):

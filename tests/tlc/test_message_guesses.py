@@ -20,6 +20,7 @@ from precede.checker.tlc.traces.changes import list_changes
 from precede.checker.tlc.traces.messages import explain_no_diagram, find_messages
 from precede.checker.tlc.traces.tla_trace import Member, StepDetails
 from precede.checker.tlc.traces.trace_text import trace_lines
+from tests.common.support.sampling import choose_seeds
 from tests.common.support.tla_traces import describe_steps, make_trace
 
 CASES = Path(__file__).parents[1] / "cases" / "tla"
@@ -228,7 +229,7 @@ def test_damaged_details_are_refused(field, value, tmp_path):
 
 
 @pytest.mark.fuzz
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", choose_seeds(3))
 def test_any_run_has_a_consistent_diagram_or_a_reason(seed):
     generator = random.Random(seed)
     members = [

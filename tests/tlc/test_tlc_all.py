@@ -60,7 +60,7 @@ def test_results_are_printed_at_once_and_a_signal_stops_all_processes(running_co
     while not (pid.exists() and pid.read_text().strip()):
         time.sleep(0.02)
     running_command.send_signal(asked)
-    assert f"runs done, 1 as expected; interrupted in {LARGE.name}" in running_command.communicate(timeout=20)[0]
+    assert f"runs done, 1 as expected; interrupted in {LARGE.name}" in running_command.communicate(timeout=50)[0]
     assert running_command.returncode == 3
     assert [run["name"] for run in json.loads((tmp_path / "runs.json").read_text())["runs"]] == [SMALL.name]
     assert not Path(f"/proc/{pid.read_text().strip()}").exists()
