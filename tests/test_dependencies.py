@@ -37,6 +37,7 @@ def requirements(lines):
 def output(*command, cwd, code=0):
     """Run a command, assert that it exits with `code`, and return its standard output."""
     environment = os.environ | {"PRECEDE_CACHE_DIR": str(cwd / "kernels"), "PYTHONDONTWRITEBYTECODE": ""}
+    environment.pop("PYTHONPATH", None)  # with the checkout on it, pip would take precede for installed
     ended = subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True)
     assert ended.returncode == code, f"{command}: {ended.stdout}{ended.stderr}"
     return ended.stdout

@@ -1,5 +1,6 @@
 """Tests of packaging: the wheel, the sdist and a git URL each install a precede that works outside the checkout."""
 
+import os
 import re
 import shutil
 import subprocess
@@ -34,7 +35,12 @@ COMMANDS = {
 
 
 def run_command(*command, cwd=ROOT, code=0):
-    ended = subprocess.run(command, cwd=cwd, capture_output=True, text=True)
+    """Run a command, assert that it exits with `code`, and return its standard output.
+
+    With the checkout on PYTHONPATH, pip would take precede for installed.
+    """
+    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+    ended = subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True)
     assert ended.returncode == code, f"{command}: {ended.stdout}{ended.stderr}"
     return ended.stdout
 
@@ -61,6 +67,13 @@ def built(tracked, tmp_path_factory):
     return {"wheel": wheel, "sdist": sdist, "git": f"git+{source.as_uri()}", "editable": f"--editable={source}"}
 
 
+def read_wheel(file):
+    """Return the contents of the package's files in a wheel, by their paths within the package."""
+    with zipfile.ZipFile(file) as wheel:
+        names = [name for name in wheel.namelist() if name.startswith("precede/")]
+        return {name.removeprefix("precede/"): wheel.read(name) for name in names}
+
+
 def test_the_sdist_has_every_tracked_file(built, tracked):
     with tarfile.open(built["sdist"]) as sdist:
         assert tracked - {name.removeprefix(f"precede-{VERSION}/") for name in sdist.getnames()} == set()
@@ -69,8 +82,7 @@ def test_the_sdist_has_every_tracked_file(built, tracked):
 def test_the_wheel_has_the_files_of_the_four_folders_and_no_others(built, tracked):
     source_files = {name for name in tracked if name.startswith(("models/", "checker/", "proofs/", "tla/"))}
     source_files -= {name for name in tracked if name.endswith(".svg")}  # only the manual shows these pictures
-    with zipfile.ZipFile(built["wheel"]) as wheel:
-        wheel_files = {name.removeprefix("precede/") for name in wheel.namelist() if name.startswith("precede/")}
+    wheel_files = read_wheel(built["wheel"]).keys()
     assert wheel_files == source_files | {"__init__.py", "__main__.py", "pytest_plugin.py", "runtime.py", "py.typed"}
 
 
@@ -114,10 +126,24 @@ def test_mypy_finds_the_mistakes_in_a_users_file(kind, built, tmp_path):
     run_command(home / "bin/precede", "check", "ks", "--sends", "2", cwd=empty)
 
 
-@pytest.mark.parametrize("kind", ["wheel", "sdist", "git"])
-def test_the_main_commands_run_in_an_empty_folder(kind, built, tmp_path):
-    home, empty = install(built[kind], tmp_path)
+def test_the_main_commands_run_in_an_empty_folder(built, tmp_path):
+    home, empty = install(built["wheel"], tmp_path)
     python = home / "bin/python"
     assert run_command(python, "-c", "import precede.checker as c; print(c.__file__)", cwd=empty).startswith(str(home))
     for command, code in COMMANDS.items():
         run_command(home / "bin/precede", *command.split(), cwd=empty, code=code)
+
+
+@pytest.mark.parametrize("kind", ["sdist", "git"])
+def test_the_sources_install_the_same_files_as_the_wheel(kind, built, tmp_path):
+    home, empty = install(built[kind], tmp_path)
+    (package,) = home.glob("lib/*/site-packages/precede")
+    installed = {
+        path.relative_to(package).as_posix(): path.read_bytes()
+        for path in package.rglob("*")
+        if path.is_file() and "__pycache__" not in path.parts
+    }
+    expected = read_wheel(built["wheel"])
+    assert installed.keys() == expected.keys()
+    assert [name for name in expected if installed[name] != expected[name]] == []
+    run_command(home / "bin/precede", "check", "ks", "--sends", "2", cwd=empty)

@@ -1,6 +1,6 @@
 """Tests of the README and the manuals: their files exist, and their commands print and exit as shown.
 
-Commands marked as long run with `pytest -m sweep` and share one Spark session. A page's commands share a folder.
+Commands marked as long run with `pytest -m sweep`. A page's commands share a folder.
 """
 
 from __future__ import annotations
@@ -8,7 +8,6 @@ from __future__ import annotations
 import re
 import runpy
 import tomllib
-from collections.abc import Iterator
 from pathlib import Path
 
 import click
@@ -16,8 +15,6 @@ import pytest
 
 from precede.checker.cli import cli
 from precede.checker.core.loading.labels import LABEL
-from precede.checker.spark import session
-from precede.checker.spark.explore.jobs import SPARK_SETTINGS
 from precede.models.catalog import CLASSES
 from tests.common.support.manuals import (
     BLOCK,
@@ -82,24 +79,15 @@ def folders(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     return found
 
 
-@pytest.fixture(scope="module")
-def one_session() -> Iterator[None]:
-    """Every job gets the same Spark session, which ends after the last one."""
-    with session.spark_session("manuals", "local[2]", 2 * 2**30, SPARK_SETTINGS):
-        yield
-
-
 @pytest.mark.parametrize(("page", "place", "long"), [*QUICK, *LONG])
 def test_commands_do_what_the_manuals_say(
-    page: str, place: int, long: bool, folders: dict[str, Path], request: pytest.FixtureRequest,
+    page: str, place: int, long: bool, folders: dict[str, Path],
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str],
 ) -> None:  # fmt: skip
     monkeypatch.chdir(folders[page])
     before: list[Command] = [command for block in CONSOLE[page][:place] for command in parse_commands(block)]
     for command in parse_commands(CONSOLE[page][place]):
         if command.long == long:
-            if command.words[1] in ("explore", "query", "study") and long:
-                request.getfixturevalue("one_session")
             create_inputs(command, before, capsys)
             run_and_compare(command, capsys)
         before.append(command)

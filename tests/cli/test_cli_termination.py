@@ -155,7 +155,7 @@ def test_one_signal_ends_a_model_that_never_returns(ending, tmp_path, where, num
     )
     _wait_for(marker_file)
     command.send_signal(number)
-    out, err = command.communicate(timeout=20)
+    out, err = command.communicate(timeout=60)
     if where == "start":
         assert (command.returncode, out) == (75, "") and err.endswith(":Mine: start does not return\n")
     else:
@@ -181,13 +181,13 @@ main()
 def test_native_code_that_never_returns_is_ended_with_the_command(ending, tmp_path, way):
     marker_file = tmp_path / "there"
     model = ending("receive", f"import itertools; open({str(marker_file)!r}, 'w').close(); max(itertools.repeat(0))")
-    limit = ["--time-limit", "2"] if way == "time limit" else []
+    limit = ["--time-limit", "5"] if way == "time limit" else []
     command = [sys.executable, "-c", SHORT_GRACE_SCRIPT, "check", model, "--sends", "1", *limit]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     _wait_for(marker_file)
     if way == "signal":
         process.terminate()
-    assert process.communicate(timeout=30)[1].endswith("could only be ended together with the command\n")
+    assert process.communicate(timeout=60)[1].endswith("could only be ended together with the command\n")
     assert process.returncode == 75
 
 

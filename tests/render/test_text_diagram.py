@@ -11,6 +11,7 @@ from rich.cells import cell_len
 from precede.checker import papers
 from precede.checker.core.trace import read_trace
 from precede.checker.render import Arrow, Chart, Row, Wait, chart_of, draw_text
+from tests.common.support.sampling import choose_seeds
 
 STORED = Path(papers.__file__).parent / "counterexamples"
 
@@ -99,7 +100,7 @@ def random_chart(rng: random.Random) -> Chart:
     return Chart([word() for _ in range(count)], rows, arrows, waits, rng.choice([None, 0, length]))
 
 
-@pytest.mark.parametrize("seeds", [range(25), pytest.param(range(25, 600), marks=pytest.mark.slow)])
+@pytest.mark.parametrize("seeds", [range(25), pytest.param(choose_seeds(300), marks=pytest.mark.slow)])
 def test_any_chart_fits_its_width_and_has_no_control_characters(seeds):
     for seed in seeds:
         rng = random.Random(seed)

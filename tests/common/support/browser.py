@@ -43,9 +43,18 @@ def start_browser(size: tuple[int, int] = SIZE) -> Iterator[Any]:
     driver = webdriver.Chrome(options=options, service=Service(shutil.which("chromedriver")))
     try:
         driver.set_page_load_timeout(60)
+        _assert_answers(driver)
         yield driver
     finally:
         driver.quit()
+
+
+def _assert_answers(driver: Any) -> None:
+    """Assert that the browser runs scripts and keeps both logs, since tests take an empty log for a good sign."""
+    address = "data:text/html,<script>console.error('probe')</script>"
+    driver.get(address)
+    assert any("probe" in message for message in console_messages(driver)), "the browser logs no console output"
+    assert address in requested_urls(driver), "the browser logs no requests"
 
 
 def console_messages(driver: Any) -> list[str]:

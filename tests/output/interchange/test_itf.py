@@ -14,7 +14,7 @@ from pathlib import Path
 
 import itf_py
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, given, seed, settings
 from hypothesis import strategies as st
 
 from precede.checker.cli import run
@@ -34,6 +34,7 @@ from precede.checker.support.errors import EnvironmentProblem, PrecedeError, Usa
 from tests.common.fixtures.exported_runs import REFUTATIONS, SAMPLE_RUNS, refutation_trace, sample_trace, tla_states
 from tests.common.fixtures.exported_runs import to_itf as in_itf
 from tests.common.fixtures.schedules import calls_of, random_schedule, triangle_trace, write_user_model
+from tests.common.support.sampling import SEED, scale_budget
 
 
 def round_trip(trace, folder, model=None):
@@ -107,7 +108,8 @@ def test_states_that_the_model_does_not_reach_are_refused(tmp_path):
 
 
 @pytest.mark.slow
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@seed(SEED)
+@settings(max_examples=scale_budget(60), deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(data=st.data())
 def test_a_corrupted_file_gives_at_most_a_one_line_error(data, tmp_path):
     found = json.loads(to_itf(refutation_trace("KS-6c")))

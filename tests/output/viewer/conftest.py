@@ -7,7 +7,7 @@ import pytest
 
 from precede.checker.core.trace import read_trace
 from precede.checker.output.viewer import build_document, render_page
-from tests.common.support.browser import console_messages
+from tests.common.support.browser import console_messages, text
 
 
 @pytest.fixture(scope="session")
@@ -26,6 +26,7 @@ def opened(browser, tmp_path):
         file.write_text(render_page(documents), encoding="utf-8")
         browser.get("about:blank")
         browser.get(f"{file.as_uri()}{fragment}")
+        assert text(browser, ".narration"), "the page shows no run"
         return browser
 
     yield open_

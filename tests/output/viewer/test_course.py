@@ -40,7 +40,7 @@ def test_on_a_phone_each_lesson_pauses_until_its_question_is_answered(browser, c
             assert text(browser, ".moral") == lesson.moral and not overflows(browser, "html")
             assert bool(find(browser, ".verdict")) == (number in (1, 3, 5))
     assert number == 8 and console_messages(browser) == []
-    assert all(address.startswith((course, "data:")) for address in requested_urls(browser))
+    assert {address.startswith((course, "data:")) for address in requested_urls(browser)} == {True}
 
 
 @pytest.mark.external

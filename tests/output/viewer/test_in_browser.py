@@ -26,7 +26,7 @@ def test_the_page_makes_no_network_request(opened, rst_1b):
     browser = opened(rst_1b)
     requested_urls(browser)
     opened(rst_1b)
-    assert {address.partition(":")[0] for address in requested_urls(browser)} <= {"file", "about", "data"}
+    assert {address.partition(":")[0] for address in requested_urls(browser)} - {"about", "data"} == {"file"}
 
 
 def test_buttons_keys_and_the_slider_move_through_the_run(opened, rst_1b):
@@ -112,6 +112,7 @@ def test_selecting_a_packet_highlights_its_causal_past(opened, seed):
     } == {f"{s}.{n} {d}" for (s, n), d in past.delivered if (s, n) != step.id}
     outstanding = {(s.id, d) for s in past.sent for d in s.message.dests} - past.delivered
     assert len(find(browser, ".packet.in-past-open")) == len(outstanding)
+    assert highlighted_labels or outstanding, "the past of this packet is empty"
 
 
 @pytest.mark.slow
@@ -140,6 +141,7 @@ def test_all_keys_work_wherever_the_focus_is(opened, rst_1b, focus):
 
 def test_every_control_and_every_mark_has_a_name(opened, rst_1b):
     browser = opened(rst_1b)
+    assert find(browser, "button") and len(find(browser, ".canvas .packet")) == 3
     nameless = browser.execute_script(
         "return [...document.querySelectorAll('button, input, select, .canvas .packet, .event, section, svg[role]')]"
         ".filter((e) => !(e.getAttribute('aria-label') || e.textContent.trim())).map((e) => e.outerHTML.slice(0, 80))"

@@ -55,11 +55,13 @@ def collect_waits(model, dests):
     """The model, the receiver's state and the packet of every wait in a random run."""
     bounds = Bounds(3, 14, dests=dests)
     run = Run(calls_of(model, bounds), bounds)
-    return [
+    waits = [
         (run.calls.model, run.locals[transit.packet.to].state, transit.packet)
         for event in random_trace(model, bounds, 30).schedule
         for transit in run.apply(event).waiting
     ]
+    assert waits
+    return waits
 
 
 def test_the_blockers_of_rst_and_bss_are_exactly_the_cells_that_fail_d1():
@@ -77,5 +79,4 @@ def test_the_blockers_of_rst_and_bss_are_exactly_the_cells_that_fail_d1():
 @pytest.mark.slow
 @pytest.mark.parametrize("model", ["rst", "bss", "ks", "jang", "gk", "ses", "prs", "kimkim", "psync", "chains-two"])
 def test_every_wait_has_a_blocker(model):
-    found = [find_blockers(*wait) for wait in collect_waits(model, "broadcast")]
-    assert found and all(found)
+    assert all(find_blockers(*wait) for wait in collect_waits(model, "broadcast"))

@@ -50,13 +50,16 @@ def test_the_page_opens_on_the_violation_and_plays_from_the_start(opened, rst_1b
     from selenium.webdriver.support.ui import WebDriverWait
 
     browser = opened(rst_1b)
-    assert current_step(browser) == 4 and all(e.is_displayed() for e in find(browser, ".canvas .event, .canvas .ring"))
+    assert current_step(browser) == 4
+    for selector in (".canvas .event", ".canvas .ring"):
+        assert {element.is_displayed() for element in find(browser, selector)} == {True}
     assert text(browser, ".outcome").startswith("violated: CausalOrder process 2 delivers 1.1 although 3.1")
     start = "document.querySelector('.play').click(); document.querySelector('.play').click()"
     browser.execute_script(start)
     assert current_step(browser) == 1
     click(browser, "[aria-label^='first state']")
-    assert current_step(browser) == 0 and not any(e.is_displayed() for e in find(browser, ".packet, .event, .ring"))
+    assert current_step(browser) == 0
+    assert {element.is_displayed() for element in find(browser, ".packet, .event, .ring")} == {False}
     assert not [word for word in ("violated", "too early", "Selected") if word in browser.title + text(browser, "main")]
     states, diagram = (find(browser, card)[0].rect for card in (".states-card", ".diagram-card"))
     assert states["y"] == diagram["y"]
