@@ -45,4 +45,4 @@ def test_a_mistake_is_refused_with_the_remedy(language, member, remedy, tmp_path
     ],
 )
 def test_a_similar_name_that_the_class_reads_is_its_own(language, member, tmp_path):
-    assert check_with(member, language, tmp_path).verdict != "violated"
+    assert "changed a view" in check_with(member, language, tmp_path)  # it ran, and its view is constant

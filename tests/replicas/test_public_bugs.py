@@ -4,11 +4,13 @@ The tests are marked `sweep` because they install these releases.
 """
 
 import json
+import os
 import re
 import shlex
 import shutil
 import subprocess
 import sys
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -30,10 +32,8 @@ from precede.checker.replicas.source import ReplicaSource
 pytestmark = pytest.mark.external
 
 
-def install(package, wrapper=None):
-    """Install a release in a folder of its own, write the wrapper there, and return the command or the folder."""
-    folder = Path(re.sub(r"\W", "_", package)).absolute()
-    folder.mkdir()
+def download(package, folder):
+    """Install a release of PyPI ("name==version") or of npm in the folder, and return that."""
     if "==" in package:
         if (sys.version_info >= (3, 13) and "==0.8." in package) or (
             sys.version_info >= (3, 14) and re.search(r"==0\.1[02]\.", package)
@@ -45,11 +45,25 @@ def install(package, wrapper=None):
     else:
         pytest.skip("npm is not installed")
     subprocess.run(command, check=True)
-    if wrapper is None:
-        return folder
-    program, file = (sys.executable, folder / "replica.py") if "==" in package else ("node", folder / "replica.js")
-    file.write_text(build_wrapper(wrapper))
-    return [program, str(file)]
+    return folder
+
+
+@pytest.fixture(scope="module")
+def install(tmp_path_factory):
+    """A function that gives the test its own folder with a release. Each release is downloaded only once."""
+    download_once = cache(lambda package: download(package, tmp_path_factory.mktemp("release")))
+
+    def install_release(package, wrapper=None):
+        """Return the folder; or write the wrapper there, and return its command."""
+        folder = Path(re.sub(r"\W", "_", package)).absolute()
+        shutil.copytree(download_once(package), folder, symlinks=True, copy_function=os.link)
+        if wrapper is None:
+            return folder
+        program, file = (sys.executable, folder / "replica.py") if "==" in package else ("node", folder / "replica.js")
+        file.write_text(build_wrapper(wrapper))
+        return [program, str(file)]
+
+    return install_release
 
 
 def run_script(result, command):
@@ -77,7 +91,7 @@ TABLE = {
 
 
 @pytest.mark.parametrize(("wrapper", "faulty", "fixed", "options", "expected"), TABLE.values(), ids=TABLE)
-def test_the_table_of_faulty_and_fixed_releases(wrapper, faulty, fixed, options, expected):
+def test_the_table_of_faulty_and_fixed_releases(install, wrapper, faulty, fixed, options, expected):
     command = install(faulty, wrapper)
     found = check(program=command, answer_limit=60, **options)
     assert (found.trace.violation.property, len(found.trace.steps)) == expected
@@ -88,7 +102,7 @@ def test_the_table_of_faulty_and_fixed_releases(wrapper, faulty, fixed, options,
     assert run_script(found, command) == 0
 
 
-def test_yjs_converges_but_a_key_that_is_only_overwritten_can_vanish():
+def test_yjs_converges_but_a_key_that_is_only_overwritten_can_vanish(install):
     def key_stays(before, after):
         return "x" not in before["map"] or "x" in after["map"]
 
@@ -99,7 +113,7 @@ def test_yjs_converges_but_a_key_that_is_only_overwritten_can_vanish():
     assert check(program=command, operations="overwrite", property=key_stays, channel="causal", answer_limit=60).holds
 
 
-def test_waku_sds_delivers_the_messages_of_one_sender_out_of_order():
+def test_waku_sds_delivers_the_messages_of_one_sender_out_of_order(install):
     def in_order(view):
         return view == ["a", "d", "g"][: len(view)]
 
@@ -112,7 +126,7 @@ def test_waku_sds_delivers_the_messages_of_one_sender_out_of_order():
     assert check_release("0.0.7").holds
 
 
-def test_the_sync_protocol_of_automerge_converges_unless_a_packet_is_lost():
+def test_the_sync_protocol_of_automerge_converges_unless_a_packet_is_lost(install):
     command = install("@automerge/automerge@3.5.0", "automerge-sync")
     assert check(program=command, operations="overwrite", answer_limit=60).holds
     assert check(program=command, sends=1, lose=1, answer_limit=60).properties["Convergence"].trace_length == 2
@@ -121,7 +135,7 @@ def test_the_sync_protocol_of_automerge_converges_unless_a_packet_is_lost():
 @pytest.mark.parametrize(
     "package", ["loro-crdt@1.14.0", "loro-crdt@1.20.0", "pycrdt==0.14.13", "yjs@13.4.14", "automerge@1.0.1-preview.7"]
 )
-def test_a_reload_keeps_the_updates_that_wait_for_others(package):
+def test_a_reload_keeps_the_updates_that_wait_for_others(install, package):
     command = install(package, re.match(r"\w+", package)[0])
     result = check(program=command, operations="set,remove", sends=2, reload=1, answer_limit=60)
     assert result.holds, result
@@ -154,7 +168,7 @@ SCRIPTS = [
 
 
 @pytest.mark.parametrize(("package", "script", "code", "line"), SCRIPTS, ids=[row[0] for row in SCRIPTS])
-def test_a_script_shows_each_bug_of_the_results_page_without_precede(package, script, code, line):
+def test_a_script_shows_each_bug_of_the_results_page_without_precede(install, package, script, code, line):
     program = [sys.executable, "-S"] if script.endswith(".py") else ["node"]
     done = subprocess.run([*program, shutil.copy(CASES / script, install(package))], capture_output=True, text=True)
     assert (done.returncode, done.stdout.splitlines()[-1:]) == (code, [line]), done.stderr
@@ -170,7 +184,7 @@ CLASSES = [
 
 
 @pytest.mark.parametrize(("package", "file", "operations", "expected"), CLASSES, ids=[row[0] for row in CLASSES])
-def test_the_replica_classes_of_the_results_page(package, file, operations, expected):
+def test_the_replica_classes_of_the_results_page(install, package, file, operations, expected):
     replica = shutil.copy(CASES / "replicas" / file, install(package))
     result = check(replica=replica, operations=operations, answer_limit=60)
     assert (None if result.holds else (result.trace.violation.property, len(result.trace.steps))) == expected
@@ -179,13 +193,13 @@ def test_the_replica_classes_of_the_results_page(package, file, operations, expe
 INPUTS = Path(__file__).parents[1] / "cases" / "replicas"
 
 
-def test_a_sync_protocol_is_checked_with_two_replicas_first():
+def test_a_sync_protocol_is_checked_with_two_replicas_first(install):
     replica = shutil.copy(INPUTS / "tinybase_sync.mjs", install("tinybase@7.3.1"))
     result = check(replica=replica, time_limit=300, answer_limit=60)
     assert (result.exit_code, result.bounds["processes"], result.bounds["sends"]) == (12, 2, 1)
 
 
-def test_a_declared_refusal_uncovers_the_panic_behind_it():
+def test_a_declared_refusal_uncovers_the_panic_behind_it(install):
     replica = Path(shutil.copy(INPUTS / "loro_shallow.cjs", install("loro-crdt@1.13.7")))
     assert "shallow history" in check(replica=replica, reload=1, answer_limit=60).trace.violation.explanation
     declaration = 'static refusals = ["shallow history"];\n  static channel'
@@ -193,7 +207,7 @@ def test_a_declared_refusal_uncovers_the_panic_behind_it():
     assert "panicked" in check(replica=replica, reload=1, answer_limit=60).trace.violation.explanation
 
 
-def test_a_jump_of_the_clock_separates_the_steps_of_an_undo_manager():
+def test_a_jump_of_the_clock_separates_the_steps_of_an_undo_manager(install):
     replica = shutil.copy(INPUTS / "yjs_nested_undo_default.cjs", install("yjs@13.6.15"))
     options = {"replica": replica, "sends": 4, "writers": 1, "answer_limit": 60}
     assert check(**options).exit_code == 12 and check(**options, timers=0).holds
@@ -207,7 +221,9 @@ SAMPLED = {
 
 
 @pytest.mark.parametrize(("wrapper", "faulty", "fixed", "operations", "name"), SAMPLED.values(), ids=SAMPLED)
-def test_random_runs_find_a_public_bug_and_its_test_tells_the_releases_apart(wrapper, faulty, fixed, operations, name):
+def test_random_runs_find_a_public_bug_and_its_test_tells_the_releases_apart(
+    install, wrapper, faulty, fixed, operations, name
+):
     """The operations are given only to save time: `--sends auto` finds these bugs without them."""
     command = install(faulty, wrapper)
     # After a value of two letters, a second operation fails in that Automerge, and a failure is reported first.
@@ -225,12 +241,12 @@ def test_random_runs_find_a_public_bug_and_its_test_tells_the_releases_apart(wra
 
 
 @pytest.mark.parametrize("version", ["0.8.31", "0.10.9", "0.12.20"])
-def test_the_wrapper_of_pycrdt_leaves_out_what_an_old_release_lacks(version):
+def test_the_wrapper_of_pycrdt_leaves_out_what_an_old_release_lacks(install, version):
     command = install(f"pycrdt=={version}", "pycrdt")
     assert check(program=command, operations="all", sends=2, writers=1, channel="fifo", answer_limit=60).holds
 
 
-def test_the_wrapper_of_pycrdt_has_marks_trees_and_old_versions():
+def test_the_wrapper_of_pycrdt_has_marks_trees_and_old_versions(install):
     command = install("pycrdt==0.14.13", "pycrdt")
     options = {"program": command, "search": "random", "walks": 300, "channel": "causal", "answer_limit": 60}
     correct = check(operations="insert,delete,mark,unmark,tree_create,tree_edit,tree_delete", **options)
@@ -252,7 +268,7 @@ RUNS = {
 
 
 @pytest.mark.parametrize("wrapper", RUNS)
-def test_a_pruned_wrapper_gives_the_views_of_the_whole_one_and_passes(wrapper):
+def test_a_pruned_wrapper_gives_the_views_of_the_whole_one_and_passes(install, wrapper):
     package, runs = RUNS[wrapper]
     command = install(package, wrapper)
     program, folder = shlex.join(command), Path(command[-1]).parent
@@ -286,7 +302,7 @@ EXPORTED = [
 
 
 @pytest.mark.parametrize(("package", "script", "code"), EXPORTED)
-def test_an_exported_test_shows_each_further_bug_of_the_results_page(package, script, code):
+def test_an_exported_test_shows_each_further_bug_of_the_results_page(install, package, script, code):
     program = [sys.executable, "-S"] if script.endswith(".py") else ["node"]
     done = subprocess.run([*program, shutil.copy(CASES / script, install(package))], capture_output=True, text=True)
     assert (done.returncode, "AssertionError" in done.stderr) == (code, code == 1)

@@ -14,6 +14,7 @@ import pytest
 
 from precede import audit
 from tests.common.fixtures import runtime_application
+from tests.common.fixtures.runtime_application import choose_destinations
 from tests.common.oracles.causal_delivery import Faults, find_faults
 
 
@@ -69,13 +70,15 @@ class Diary:
         self.memory.append((len(self.delivered), kib))
 
 
-def endure(folder, model, processes, messages, kills, lifetime):
-    """Run until all is delivered, and return the diaries. Process 1 is never killed, so that a leak would show."""
+def endure(folder, model, processes, messages, batch, kills, lifetime):
+    """Run until all is delivered, and return the diaries. Process 1 is never killed, so that a leak would show.
+
+    A process sends and confirms `batch` messages in one commit. A connection lasts `lifetime` seconds on average.
+    """
     (folder / "logs").mkdir()
     members, each, draw = range(1, processes + 1), messages // processes, random.Random(1)
-    batches = [(p, first) for p in members for first in range(1, each + 1, runtime_application.BATCH)]
-    expected = sum(len(runtime_application.choose_destinations(p, processes, first)) for p, first in batches)
-    expected *= runtime_application.BATCH
+    batches = [(p, first) for p in members for first in range(1, each + 1, batch)]
+    expected = batch * sum(len(choose_destinations(p, processes, first, batch)) for p, first in batches)
     diaries = {p: Diary(folder / f"diary-{p}.txt", p) for p in members}
     with ExitStack() as stack:
         listeners = {p: stack.enter_context(socket.create_server(("127.0.0.1", 0))) for p in members}
@@ -84,7 +87,7 @@ def endure(folder, model, processes, messages, kills, lifetime):
         def start(me):
             descriptor = listeners[me].fileno()
             arguments = {"model": model, "me": me, "ports": ports, "descriptor": descriptor, "messages": each}
-            arguments |= {"lifetime": lifetime, "folder": str(folder)}
+            arguments |= {"batch": batch, "lifetime": lifetime, "folder": str(folder)}
             command = [sys.executable, "-P", runtime_application.__file__, json.dumps(arguments)]
             child = stack.enter_context(subprocess.Popen(command, pass_fds=[descriptor]))
             stack.callback(child.kill)
@@ -108,6 +111,8 @@ def endure(folder, model, processes, messages, kills, lifetime):
                 children[victim].wait()
                 children[victim] = start(victim)
         print(f"CPU seconds of process 1: {sum(psutil.Process(children[1].pid).cpu_times()[:2]):.0f}")
+    for diary in diaries.values():  # one that was read early in the last round may lack sends that were delivered
+        diary.read()
     assert find_faults({p: list(filter(None, diary.history)) for p, diary in diaries.items()}) == Faults()
     assert sum(len(diary.sends) for diary in diaries.values()) == messages
     counts = {name: sum(getattr(d, name) for d in diaries.values()) for name in ("starts", "resets", "repeats")}
@@ -118,14 +123,14 @@ def endure(folder, model, processes, messages, kills, lifetime):
 
 @pytest.mark.parametrize("model", ["ks", pytest.param("sa", marks=pytest.mark.slow)])
 def test_a_short_run_with_kills_and_resets(model, tmp_path):
-    endure(tmp_path, model, processes=3, messages=3000, kills=2, lifetime=0.05)
+    endure(tmp_path, model, processes=3, messages=3000, batch=20, kills=2, lifetime=0.05)
     result = audit(tmp_path / "logs", model=model if model == "ks" else None)
     assert result.holds, result  # so the logs, too, have each event exactly once
 
 
 @pytest.mark.slow
 def test_a_million_messages_with_kills_and_resets_in_flat_memory(tmp_path):
-    diaries = endure(tmp_path, "ks", processes=5, messages=1_000_000, kills=40, lifetime=5.0)
+    diaries = endure(tmp_path, "ks", processes=5, messages=1_000_000, batch=100, kills=40, lifetime=5.0)
     assert sum(diary.resets for diary in diaries.values()) > 40
     final_count, final_peak = len(diaries[1].delivered), max(kib for _, kib in diaries[1].memory)
     early_peak = max(kib for count, kib in diaries[1].memory if count <= final_count / 5)
