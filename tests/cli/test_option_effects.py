@@ -99,6 +99,8 @@ NO_SPARK = dict.fromkeys(("--master", "--memory"), "a mode of its own tries it")
 NOT_REACHED = {"--json": "the test stops before there is a result"}
 LATER_TOOLS = {"--against": "the test stops before these tools run"}
 SECONDS = r"\d+\.\d+"
+QUERIES = r'\d+ queries to Z3|"questions": \d+'
+"""Their number depends on the models that Z3 picks, and those depend on its earlier work in the same process."""
 NO_SUCH_MODEL = {"--model": "clocks.py:Nothing"}
 NULL = "null --sends 2 --property CausalOrder"
 SHORT = "--processes 3 --warmup 2 --measured 5"
@@ -152,8 +154,8 @@ SLOW_MODES = [
     Mode("query explore 'SELECT 1' --engine spark", stops_at=SPARK, only=(*NO_SPARK,)),
     Mode(f"prove {NULL}", {"--hint": "clocks.py:nothing"}),
     Mode("prove C-B-1-BSS", {"--traces": "."}, NO_DIAGRAM, ("precede.checker.prover.claim_proofs:ClaimProofs.run",)),
-    Mode("minimal ks --sends 2", {"--reading": "KS-2a"}, volatile=SECONDS),
-    Mode("minimal ks --sends 2 --sample 2", only=("--seed",), volatile=SECONDS),
+    Mode("minimal ks --sends 2", {"--reading": "KS-2a"}, volatile=f"{SECONDS}|{QUERIES}"),
+    Mode("minimal ks --sends 2 --sample 2", only=("--seed",), volatile=f"{SECONDS}|{QUERIES}"),
     Mode("ablate rst --sends 2 --processes 2", {"--trace-dir": ".", "--processes": "3"}),
     Mode(
         "compare ks jang --sends 2",

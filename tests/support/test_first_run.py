@@ -144,7 +144,9 @@ def test_two_first_runs_at_once_give_the_usual_result_and_a_third_compiles_nothi
     compiled = list_files(tmp_path)
     assert compiled and all(name.endswith(".kernel") for name in compiled)
     assert finish(start(line, tmp_path)) == expected
-    assert list_files(tmp_path) == compiled
+    # A thread calls `touch_pages` only while it would otherwise wait, so any run can be the first to do so.
+    changed = list_files(tmp_path).items() ^ compiled.items()
+    assert [name for name, _ in changed if ".touch_pages-" not in name] == []
 
 
 @pytest.mark.slow
@@ -191,7 +193,7 @@ def test_a_warmed_cache_has_every_kernel_and_no_compiler_is_loaded(tmp_path: Pat
     called: set[str] = set()
     for name in ("search.explicit", "search.histories", "spark.explore", "audit"):
         package = import_module(f"precede.checker.{name}")
-        for found in pkgutil.iter_modules(package.__path__, f"{package.__name__}."):
+        for found in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
             called |= called_from_python(import_module(found.name))
     assert len(called) > 80
     assert called - {name.rpartition("-")[0] for name in compiled} == set()

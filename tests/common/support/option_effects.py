@@ -164,7 +164,8 @@ class Trial:
                     break
             else:
                 faults[flag] = str(found[0])
-        assert self.run() == usual, "the outcome varies by itself, so a difference would prove nothing"
+        again = self.run()
+        assert again == usual, f"the outcome varies by itself, so a difference would prove nothing:\n{usual}\n{again}"
         return faults
 
 

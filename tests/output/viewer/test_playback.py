@@ -263,7 +263,9 @@ def test_a_branch_can_violate_total_order(opened):
 
 
 @pytest.mark.external
-def test_every_committed_run_plays_to_its_end_and_into_a_branch(opened, browser):
+@pytest.mark.sample(40)
+@pytest.mark.parametrize("file", bundled_trace_files(), ids=lambda file: file.stem)
+def test_a_committed_run_plays_to_its_end_and_into_a_branch(file, opened, browser):
     walk = """const seen = [], key = (key) => document.dispatchEvent(new KeyboardEvent('keydown', {key}));
         const look = () => seen.push(document.body.innerText, document.querySelector('.canvas').innerHTML);
         for (let i = 0; i < arguments[0]; i += 1) { key('ArrowRight'); key('p'); look(); }
@@ -271,12 +273,11 @@ def test_every_committed_run_plays_to_its_end_and_into_a_branch(opened, browser)
         key('ArrowLeft');
         for (let i = 0; i < 4; i += 1) { document.querySelector('.options li:last-child button')?.click(); look(); }
         return [verdict, seen.join().match(/.{0,40}(undefined|NaN|\\[object).{0,40}/)];"""
+    trace = read_trace(file)
     with phone_screen(browser):
-        for file in bundled_trace_files():
-            trace = read_trace(file)
-            opened(build_view(trace, ahead=100), fragment="#step=0&beside=1")
-            assert browser.execute_script(walk, len(trace.steps)) == [trace.violation is not None, None], file.stem
-            assert not overflows(browser, "html"), file.stem
+        opened(build_view(trace, ahead=100), fragment="#step=0&beside=1")
+        assert browser.execute_script(walk, len(trace.steps)) == [trace.violation is not None, None]
+        assert not overflows(browser, "html")
 
 
 def stored(name):
