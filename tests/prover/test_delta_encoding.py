@@ -8,9 +8,8 @@ receiver, and `GroupsAll` counts messages per group of processes.
 
 import pytest
 
-from precede.checker.core.problem_options import build_problem
+from precede import check
 from precede.checker.prover.invariants.network.delta_templates import SENT, _would_transmit
-from precede.checker.prover.long_runs import run_long
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.symexec.encoding.cells import Cell
 from precede.checker.prover.trusted.symexec.translation.delta_encoding import add_decoded_values
@@ -86,6 +85,13 @@ class SmallGroupsOnly(GroupsAll):
         return old + (len(m.dests) < 50)
 
 
+class UnicastsOnly(GroupsAll):
+    """Has the bug of `SmallGroupsOnly` with 2 in place of 50, so that a run can show it."""
+
+    def stamp(self, old, m):
+        return old + (len(m.dests) < 2)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(("wrong", "correct"), [(SkipsLate, ChangedOnly), (RebuiltSkipsLate, Rebuilt)])
 def test_a_bug_that_only_large_runs_show_makes_a_condition_false(wrong, correct):
@@ -93,8 +99,9 @@ def test_a_bug_that_only_large_runs_show_makes_a_condition_false(wrong, correct)
 
 
 @pytest.mark.slow
-def test_a_bug_in_large_groups_breaks_the_proof_and_is_refuted_by_a_long_run():
-    """A small scope cannot express groups, so here the refutation is a run."""
-    assert not all(map(is_proved, find_late_queries(SmallGroupsOnly, GroupsAll, "CausalOrder")))
-    problem = build_problem(SmallGroupsOnly)
-    assert run_long(problem.calls, problem.properties).violation
+def test_a_bug_in_large_groups_breaks_the_proof_only_for_large_systems():
+    """No counterexample is within reach: a small scope cannot express groups, and 51 processes have 2**51 of them."""
+    queries = find_late_queries(SmallGroupsOnly, GroupsAll, "CausalOrder")
+    unproved = next(query for query in queries if not is_proved(query))
+    assert is_proved(smt.and_(unproved, smt.lt(smt.PROCESS_COUNT, smt.constant(50))))
+    assert check(UnicastsOnly, property="CausalOrder", sends=2).verdict == "violated"

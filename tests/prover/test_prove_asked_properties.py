@@ -7,7 +7,7 @@ import pytest
 from precede import prove
 from precede.checker.prover.invariants import theorem
 from precede.models import Model, Packet, Step
-from tests.common.support.model_proofs import has_late_counterexample, record_unproved_queries
+from tests.common.support.model_proofs import has_late_counterexample, has_small_model, record_unproved_queries
 
 SEQUENCER = Path(__file__).parents[1] / "cases" / "prove" / "total_order.py"
 FAR = 1_000_000
@@ -149,9 +149,18 @@ def test_a_property_of_a_model_without_order_gets_its_own_verdict(function, exit
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("function", [is_small, carries_small, has_short_past])
+@pytest.mark.parametrize("function", [is_small, carries_small])
 def test_a_property_that_fails_late_stays_open_in_a_model_without_order(function):
     require_open_for_a_late_bug(IndirectCounting, function, function.__name__)
+
+
+@pytest.mark.slow
+def test_a_property_of_the_past_is_refused_in_a_model_without_order():
+    """The theory of such a model has no causal pasts, and so gives the property a condition that is plainly false."""
+    with record_unproved_queries() as queries:
+        found = prove(IndirectCounting, property=has_short_past, sends=3, seeds=1)
+    assert found.verdict == "open" and "has_short_past, which reads the past" in found
+    assert any(map(has_small_model, queries))
 
 
 @pytest.mark.slow

@@ -34,11 +34,12 @@ from precede.checker.prover.trusted.symexec.context import ignoring_bookkeeping
 from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
 from precede.checker.prover.trusted.theories.base.conditions import DirectConditions
 from precede.checker.prover.trusted.theories.base.event_clocks import EventConditions
+from precede.checker.prover.trusted.theories.ghost_counters.axioms import AMONG_ADDRESSED, AMONG_ALL
 from precede.checker.prover.trusted.theories.weak_order.conditions import WeakConditions
 
 COMPARED_RUNS = ((2, 6), (3, 7), (4, 7))
 """The processes and sends of the random runs in which a translation is compared with Python."""
-THRESHOLDS = {40: 3, 50: 3, 100: 2, 256: 2, 1000: 2, 1_000_000: 2, 2_000_000: 4}
+THRESHOLDS = {40: 3, 50: 3, 100: 2, 256: 2, 1000: 2, 1_000_000: 1, 2_000_000: 2}
 """The thresholds of the late bugs, each with the number that stands for it in a small scope."""
 LOWERED = {
     sign * (threshold + offset): sign * (small + offset)
@@ -144,12 +145,12 @@ def record_unproved_queries() -> Iterator[list[terms.Term]]:
 
 def has_late_counterexample(query: terms.Term) -> bool:
     """Return whether a negated condition can be true in a small scope just if its thresholds are lowered."""
-    return _mentions_threshold(query) and has_small_model(query, _LoweredScope) and not has_small_model(query)
+    return _mentions_threshold(query) and has_small_model(query, LOWERED) and not has_small_model(query)
 
 
-def has_small_model(formula: terms.Term, scope: type[SmallScope] = SmallScope) -> bool:
-    """Return whether the formula can be true for 3 processes and the numbers 0 to 3. Raises Undecided."""
-    return scope(3, range(4), {}, None).find_unsat_core([formula]) is None
+def has_small_model(formula: terms.Term, replaced: dict[int, int] | None = None) -> bool:
+    """Return whether the formula, with some constants `replaced`, can be true in the small scope. Raises Undecided."""
+    return _Scope(replaced or {}).find_unsat_core([formula]) is None
 
 
 def is_proved(query: terms.Term) -> bool:
@@ -157,11 +158,24 @@ def is_proved(query: terms.Term) -> bool:
     return bool(check_implication([query], terms.FALSE, resource_limit=RESOURCE_LIMITS[1]).follows)
 
 
-class _LoweredScope(SmallScope):
+class _Scope(SmallScope):
+    """Three processes and the numbers 0 to 3."""
+
+    def __init__(self, replaced):
+        super().__init__(3, range(4), {}, None)
+        self.replaced = replaced
+
     def _encode_uncached(self, term, values):
-        if term.op == "const" and term.data in LOWERED:
-            return {LOWERED[term.data]: TRUE_LITERAL}
+        if term.op == "const" and term.data in self.replaced:
+            return {self.replaced[term.data]: TRUE_LITERAL}
         return super()._encode_uncached(term, values)
+
+    def _encode_free(self, name, at):
+        if name in (AMONG_ALL.position, AMONG_ADDRESSED.position):
+            # The axioms give each of the nine messages its own position. With fewer positions, no query has a model.
+            with patch.dict(self.domains, {terms.INT: range(10)}):
+                return super()._encode_free(name, at)
+        return super()._encode_free(name, at)
 
 
 @cache
