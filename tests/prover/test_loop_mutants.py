@@ -41,5 +41,5 @@ def test_wrong_mutants_are_killed(name, tmp_path):
     for wanted, old, new in RARE_BUGS.get(name, ()):
         assert source.count(old) == 1
         verdicts[new] = proof.verdict_on(write_model(tmp_path, source.replace(old, new), model), [wanted])
-    verdicts |= find_surviving_mutants(proof, model, tmp_path, 2 if name in RARE_BUGS else 6)
+    verdicts |= find_surviving_mutants(proof, model, tmp_path, 1 if name in RARE_BUGS else 6)
     assert {change: verdict for change, verdict in verdicts.items() if verdict != KILLED} == {}

@@ -78,7 +78,7 @@ class Proof:
                 _, protocol = add_decoded_values(model, protocol, bounds.dests, bounds.channel) or (model, protocol)
                 return NetworkConditions(protocol, bounds)
             case NetworkStrategy():
-                translate = translate_with_loops if strategy.encoding.loops else translate_protocol
+                translate = translate_with_loops if strategy.encoding.is_stepwise else translate_protocol
                 traffic = strategy.encoding.traffic
                 translator = [translate_batch_method] if traffic.batches else []
                 return NetworkConditions(translate(model, bounds.dests, *translator, traffic=traffic), bounds)
