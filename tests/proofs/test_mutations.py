@@ -19,10 +19,17 @@ from itertools import islice
 import pytest
 
 from precede.proofs.catalog import THEOREMS
-from tests.common.fixtures.proof_mutations import BROKEN, EQUIVALENT, SURVEYED, SURVIVORS, UNDECIDED_MUTANTS
-from tests.common.support.broken_conditions import check_mutant, is_omission_refuted
+from tests.common.fixtures.proof_mutations import (
+    BROKEN,
+    EQUIVALENT,
+    SURVEYED,
+    SURVIVORS,
+    UNDECIDED_MUTANTS,
+    UNSAFE_READINGS,
+)
+from tests.common.support.broken_conditions import check_mutant, collect_obligations, is_omission_refuted
 from tests.common.support.finite_counterexamples import ATTEMPTS, has_counterexample
-from tests.common.support.mutated_modules import FILES, mutant_from_edit, mutants
+from tests.common.support.mutated_modules import FILES, install_mutant, mutant_from_edit, mutants
 from tests.common.support.sampling import SEED, scale_budget
 from tests.common.support.slow_cases import sweep_except
 
@@ -75,6 +82,13 @@ def test_every_listed_mutation_matches_its_source():
         assert [old for old, *_ in edits if source.count(old) != 1] == [], system
 
 
+def test_no_condition_depends_on_the_code_of_an_unsafe_reading():
+    for system, readings in UNSAFE_READINGS.items():
+        for reading, code in readings.items():
+            with install_mutant(mutant_from_edit(system, code, "1 // 0")):
+                assert collect_obligations(system).conditions, reading
+
+
 def test_the_conditions_of_a_correct_proof_have_no_counterexample():
     assert not has_counterexample(claim_of("C-B-1-BSS").all_conditions(), ATTEMPTS[:1])
 
@@ -104,9 +118,9 @@ def test_an_equivalent_mutant_breaks_nothing(system):
 @pytest.mark.slow
 @pytest.mark.parametrize("system", SURVEYED)
 def test_a_generated_mutant_has_a_counterexample(system):
-    """A mutant of a reading that is unsafe anyway may instead lose the run that refutes this reading."""
-    listed = {*SURVIVORS, *UNDECIDED_MUTANTS}
-    drawn = [mutant for mutant in mutants(system) if mutant.name not in listed]
+    """A mutant may instead break the proof by making a run impossible that refutes one of the claims."""
+    listed, unsafe = {*SURVIVORS, *UNDECIDED_MUTANTS}, UNSAFE_READINGS.get(system, {}).values()
+    drawn = [one for one in mutants(system) if one.name not in listed and all(code in one.source for code in unsafe)]
     random.Random(SEED).shuffle(drawn)
     fates = ((mutant.name, check_mutant(mutant)) for mutant in drawn)
     effective = ((name, fate) for name, fate in fates if fate not in ("ill-formed", "unchanged"))
@@ -114,7 +128,7 @@ def test_a_generated_mutant_has_a_counterexample(system):
     for name, fate in islice(effective, scale_budget(25)):
         assert fate in ("refuted", "loses a refutation"), name
         checked += 1
-    assert checked >= min(scale_budget(25), len(drawn) // 4)
+    assert checked >= min(scale_budget(25), len(drawn) // 4) > 0
 
 
 @pytest.mark.slow
