@@ -165,10 +165,9 @@ def test_a_property_of_the_past_is_refused_in_a_model_without_order():
 
 @pytest.mark.slow
 def test_a_built_in_property_is_not_proved_along_with_one_that_needs_no_order():
-    assert prove_verdicts(IndirectCounting, "Integrity", is_natural) == (
-        3,
-        {"Integrity": "open", "is_natural": "proved"},
-    )
+    found = prove(IndirectCounting, property=["Integrity", is_natural], sends=3, seeds=1)
+    assert (found.exit_code, found.result.verdicts) == (3, {"Integrity": "open", "is_natural": "proved"})
+    assert found.result.reasons["Integrity"] == theorem.LEMMA_IS_FALSE
 
 
 @pytest.mark.slow

@@ -85,9 +85,10 @@ def test_formulas_that_stop_after_one_iteration_differ_from_python():
 
 
 @sweep
-@pytest.mark.sample(1, always=["Walrus", "Progress", "Helpers", "Batches", "Matrix", *BUILT_IN])
+@pytest.mark.sample(1, always=["Walrus", "Progress", "Helpers", "Batches", "Matrix"])
 @pytest.mark.parametrize("model", [*LOOP_STYLES, *REWRITTEN, Draining, loops.Window, loops.Chained, *BUILT_IN])
 def test_a_loop_style_is_proved(model):
+    """The late bugs below reuse the five fixed proofs. test_loop_mutants.py always proves the built-in models."""
     assert "Delivery" in require_proof(model).outcome.proved
 
 

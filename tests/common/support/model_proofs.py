@@ -118,8 +118,8 @@ def find_late_queries(wrong, correct, name, **options) -> Iterator[terms.Term]:
     """Yield the negated conditions of `wrong` that mention a threshold, among those that this proof needs."""
     outcome, strategy = require_proof(correct, **options)
     problem = replace(build_problem(wrong, sends=2, **options), properties=outcome.question.properties)
-    with ignoring_bookkeeping():
-        theory = _build_theory(problem, strategy, outcome.names)
+    with ignoring_bookkeeping() as bookkeeping:
+        theory = _build_theory(problem, bookkeeping, strategy, outcome.names)
     goals = theory.goals_of(name, problem.bounds)
     needed = outcome.invariant if goals is None else _find_needed_conjuncts(outcome, goals)
     for condition in [*(goals or ()), *(x for conjunct in needed for x in theory.preservation_conditions(conjunct))]:
@@ -203,9 +203,11 @@ def _find_needed_conjuncts(outcome, goals):
     return needed
 
 
-def _build_theory(problem, original, names):
+def _build_theory(problem, bookkeeping, original, names):
     """Return the conditions of a model in the theory of the `original` strategy, which has proved a similar one."""
-    strategy = next(one for one in choose_strategies(problem, (), lambda text: None) if type(one) is type(original))
+    attempt = theorem._ProofAttempt(Outcome(problem, 1), (), 1, None, lambda text: None)
+    attempt.bookkeeping = bookkeeping  # a model that is refused without some fields is translated again with them
+    strategy = next(one for one in attempt._all_strategies() if type(one) is type(original))
     encoding, bounds = strategy.encoding, problem.bounds
     match strategy:
         case GhostCounterStrategy():
