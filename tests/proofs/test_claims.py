@@ -157,7 +157,7 @@ def test_a_refuted_claim_stays_open_if_its_repair_is_not_proved():
 
 
 @pytest.mark.slow
-def test_lookahead_is_refuted_in_each_of_its_four_forms():
+def test_the_refutation_of_lookahead_has_a_condition_for_each_of_its_four_forms():
     """KS-3a to KS-3d are four ways to merge a waiting packet's log entries before its delivery."""
     names = [condition.name for condition in claim_of("C-KS-V2").refutation.conditions()]
     assert [name[-5:] for name in names] == ["KS-3a", "KS-3b", "KS-3c", "KS-3d"]
