@@ -14,8 +14,11 @@ from precede.checker.support.errors import UsageError
 from tests.common.fixtures import provable_protocols as protocols
 from tests.common.support.model_proofs import (
     count_compared_calls,
+    find_needed_queries,
     has_late_counterexample,
+    has_small_model,
     is_late_bug_refuted,
+    is_proved,
     parse_options,
     record_unproved_queries,
     require_proof,
@@ -31,6 +34,8 @@ LATE_BUGS = [
     ("Mute", ["CausalOrder"], "lost at receive"), ("Dropping", ["CausalOrder", "Integrity"], "lost at receive"),
 ]  # fmt: skip
 """Models that fail only in very large runs, each with what is still proved, and with a text of the report."""
+FALSE_AT_ANY_THRESHOLD = {"Blanking"}
+"""Its buffer no longer holds the clock of a copy itself, so the false condition is one that lacks the threshold."""
 
 
 @pytest.mark.slow
@@ -67,7 +72,11 @@ def test_correct_protocols_are_proved_without_hints(words):
 @pytest.mark.parametrize(("model", "proved"), [bug[:2] for bug in LATE_BUGS])
 def test_a_bug_that_no_short_run_shows_makes_a_condition_false(model, proved):
     wrong = getattr(protocols, model)
-    assert is_late_bug_refuted(wrong, wrong.__base__, "Delivery" if proved else "CausalOrder")
+    question = wrong, wrong.__base__, "Delivery" if proved else "CausalOrder"
+    if model in FALSE_AT_ANY_THRESHOLD:
+        assert any(has_small_model(query) and not is_proved(query) for query in find_needed_queries(*question))
+    else:
+        assert is_late_bug_refuted(*question)
 
 
 @sweep
@@ -78,7 +87,7 @@ def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, proved, na
     with record_unproved_queries() as queries:
         found = prove(getattr(protocols, model), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
-    assert any(map(has_late_counterexample, queries))
+    assert any(map(has_small_model if model in FALSE_AT_ANY_THRESHOLD else has_late_counterexample, queries))
 
 
 def test_a_symbolic_execution_bug_is_caught_by_comparison_with_python(monkeypatch):

@@ -32,6 +32,8 @@ from tests.common.support.model_proofs import (
 sweep = pytest.mark.slow
 LEMMA_8 = ("C-KS-L8", "Delivery", "NoNeedlessDelay")
 STYLES = ["Transposed", "Loops", "Sets", "Recent", "Triples", "Dependencies", "Matrices", "Rows"]
+LARGEST = {own.Clairvoyant: 4}
+"""The late bugs whose counterexample needs a number above 3: here a fourth event depends on itself."""
 
 
 @sweep
@@ -168,7 +170,8 @@ def test_minimality_is_refused_under_semantic_order():
     (own.Clairvoyant, "gk", "CausalOrder"), (own.Wrapping, "chains-two", "C-KS-L8"),
 ])  # fmt: skip
 def test_a_bug_that_no_short_run_shows_makes_a_condition_false(wrong, correct, name):
-    assert is_late_bug_refuted(wrong, correct, name, **({} if wrong.semantic else {"properties": LEMMA_8}))
+    options = {} if wrong.semantic else {"properties": LEMMA_8}
+    assert is_late_bug_refuted(wrong, correct, name, LARGEST.get(wrong, 3), **options)
 
 
 @sweep
@@ -182,5 +185,5 @@ def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, reason):
     """`reason` is a part of the description of the verification condition that must fail."""
     with record_unproved_queries() as queries:
         found = prove(model, sends=2, seeds=1, property="CausalOrder" if model.semantic else "C-KS-L8").result
-    assert any(map(has_late_counterexample, queries))
+    assert any(has_late_counterexample(query, LARGEST.get(model, 3)) for query in queries)
     assert (found.verdict, found.stopped) == ("open", None) and reason in next(iter(found.reasons.values()))

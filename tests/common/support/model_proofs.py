@@ -108,14 +108,19 @@ def parse_options(words: list[str]) -> dict:
     return {name: value for name, value in options.items() if value}
 
 
-def is_late_bug_refuted(wrong, correct, name, **options) -> bool:
+def is_late_bug_refuted(wrong, correct, name, largest=3, **options) -> bool:
     """Return whether the model `wrong` breaks the proof that the model `correct` has the property `name`."""
     queries = find_late_queries(wrong, correct, name, **options)
-    return any(has_late_counterexample(query) and not is_proved(query) for query in queries)
+    return any(has_late_counterexample(query, largest) and not is_proved(query) for query in queries)
 
 
 def find_late_queries(wrong, correct, name, **options) -> Iterator[terms.Term]:
     """Yield the negated conditions of `wrong` that mention a threshold, among those that this proof needs."""
+    return filter(_mentions_threshold, find_needed_queries(wrong, correct, name, **options))
+
+
+def find_needed_queries(wrong, correct, name, **options) -> Iterator[terms.Term]:
+    """Yield the negated conditions of `wrong` that the proof of the property `name` for `correct` needs."""
     outcome, strategy = require_proof(correct, **options)
     problem = replace(build_problem(wrong, sends=2, **options), properties=outcome.question.properties)
     with ignoring_bookkeeping() as bookkeeping:
@@ -123,8 +128,7 @@ def find_late_queries(wrong, correct, name, **options) -> Iterator[terms.Term]:
     goals = theory.goals_of(name, problem.bounds)
     needed = outcome.invariant if goals is None else _find_needed_conjuncts(outcome, goals)
     for condition in [*(goals or ()), *(x for conjunct in needed for x in theory.preservation_conditions(conjunct))]:
-        if _mentions_threshold(query := _negate(theory, condition, outcome.invariant)):
-            yield query
+        yield _negate(theory, condition, outcome.invariant)
 
 
 @contextmanager
@@ -143,14 +147,16 @@ def record_unproved_queries() -> Iterator[list[terms.Term]]:
     queries += [_negate(*key, conjuncts) for key, (conjuncts, follows) in last_attempts.items() if not follows]
 
 
-def has_late_counterexample(query: terms.Term) -> bool:
+def has_late_counterexample(query: terms.Term, largest: int = 3) -> bool:
     """Return whether a negated condition can be true in a small scope just if its thresholds are lowered."""
-    return _mentions_threshold(query) and has_small_model(query, LOWERED) and not has_small_model(query)
+    if not _mentions_threshold(query):
+        return False
+    return has_small_model(query, largest, LOWERED) and not has_small_model(query, largest)
 
 
-def has_small_model(formula: terms.Term, replaced: dict[int, int] | None = None) -> bool:
+def has_small_model(formula: terms.Term, largest: int = 3, replaced: dict[int, int] | None = None) -> bool:
     """Return whether the formula, with some constants `replaced`, can be true in the small scope. Raises Undecided."""
-    return _Scope(replaced or {}).find_unsat_core([formula]) is None
+    return _Scope(largest, replaced or {}).find_unsat_core([formula]) is None
 
 
 def is_proved(query: terms.Term) -> bool:
@@ -159,11 +165,11 @@ def is_proved(query: terms.Term) -> bool:
 
 
 class _Scope(SmallScope):
-    """Three processes and the numbers 0 to 3."""
+    """Three processes and the numbers 0 to `largest`."""
 
-    def __init__(self, replaced):
-        super().__init__(3, range(4), {}, None)
-        self.replaced = replaced
+    def __init__(self, largest, replaced):
+        super().__init__(3, range(largest + 1), {}, None)
+        self.largest, self.replaced = largest, replaced
 
     def _encode_uncached(self, term, values):
         if term.op == "const" and term.data in self.replaced:
@@ -172,8 +178,8 @@ class _Scope(SmallScope):
 
     def _encode_free(self, name, at):
         if name in (AMONG_ALL.position, AMONG_ADDRESSED.position):
-            # The axioms give each of the nine messages its own position. With fewer positions, no query has a model.
-            with patch.dict(self.domains, {terms.INT: range(10)}):
+            # The axioms give each message its own position. With fewer positions than messages, no query has a model.
+            with patch.dict(self.domains, {terms.INT: range(3 * self.largest + 1)}):
                 return super()._encode_free(name, at)
         return super()._encode_free(name, at)
 
