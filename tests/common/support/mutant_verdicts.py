@@ -7,6 +7,7 @@ mutant is killed only by a counterexample to a condition. If the solver gives up
 from collections import defaultdict
 from contextlib import suppress
 from functools import cache
+from unittest.mock import patch
 
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
@@ -30,6 +31,7 @@ from precede.checker.prover.trusted.symexec.translation.prompt_protocol import t
 from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
 from precede.checker.prover.trusted.theories.base.conditions import DirectConditions
 from precede.checker.prover.trusted.theories.base.event_clocks import EventConditions
+from precede.checker.prover.trusted.theories.ghost_counters.axioms import AMONG_ADDRESSED, AMONG_ALL
 from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostConditions
 from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
 from precede.checker.prover.trusted.theories.order_free import OrderFreeConditions
@@ -168,6 +170,13 @@ class _LoweringScope(SmallScope):
         if term.op == "const" and term.sort == terms.INT and abs(term.data) >= LARGE_CONSTANT:
             return {LOWERED_CONSTANT if term.data > 0 else -LOWERED_CONSTANT: TRUE_LITERAL}
         return super()._encode_uncached(term, values)
+
+    def _encode_free(self, name, at):
+        if name in (AMONG_ALL.position, AMONG_ADDRESSED.position):
+            # The axioms give each of the nine messages its own position. With fewer positions, no query has a model.
+            with patch.dict(self.domains, {terms.INT: range(10)}):
+                return super()._encode_free(name, at)
+        return super()._encode_free(name, at)
 
 
 def _has_small_model(formula):
