@@ -383,6 +383,7 @@ def test_the_end_of_a_run_violates_exactly_the_expected_properties(model, events
             expected = Counterexample(events, *violations[name])
             assert replay_and_explain(run_of(model, **bounds), name, events) == expected
     for claim in ("A-claim", "a-claim"):  # the built-in violations do not explain another property
+        assert is_violated_in_state(run, claim) is None
         assert explain_violation(run, claim, events, step) == Counterexample(
             events, f"{claim} does not hold", events[-1].process
         )
