@@ -259,7 +259,7 @@ def compare_states(run, naive):
 @pytest.mark.parametrize("channel", ["unordered", "fifo", "fifo-delivery"])
 def test_a_run_agrees_with_the_naive_network_in_every_step(channel, partial_sends, seed):
     faults = {"duplicates": 2, "losses": 3, "crashes": 2, "restarts": 1, "partial_sends": partial_sends}
-    bounds = Bounds(sends=6, sends_per_process=3, channel=channel, **faults)
+    bounds = Bounds(sends=6, sends_per_process=3, channel=channel.encode().decode(), **faults)
     generator = random.Random(f"{channel} {partial_sends} {seed}")
     calls = ModelCalls(LoadedModel("erratic", Erratic(), {}, built_in=True), bounds)
     run, naive = Run(calls, bounds), NaiveNetwork(bounds)
@@ -270,6 +270,8 @@ def test_a_run_agrees_with_the_naive_network_in_every_step(channel, partial_send
             break
         counts = Counter(map(kind_of, events))
         (event,) = generator.choices(events, [weights.get(kind_of(e), 1) / counts[kind_of(e)] for e in events])
+        if isinstance(event, FaultEvent):  # an equal but distinct string, like one from a trace
+            event = event._replace(kind=event.kind.encode().decode())
         expected = naive.apply(event) | {"waiting": naive.waiting(), "held": tuple(sorted(naive.held))}
         expected["down"] = tuple(p for p in PROCESSES if p not in naive.live())
         assert nonempty_fields(run.apply(event)) == {name: value for name, value in expected.items() if value}

@@ -78,8 +78,13 @@ def crash(process, cut=0):
     return FaultEvent("crash", process, None, cut)
 
 
+def as_read(value):
+    """Return a string as an equal but distinct object, like one from a trace or a command line."""
+    return value.encode().decode() if isinstance(value, str) else value
+
+
 def run_of(model, *events, script=None, built_in=False, **options):
-    bounds = Bounds(**options)
+    bounds = Bounds(**{name: as_read(value) for name, value in options.items()})
     scenario = parse_scenario(f"processes 3\n{script}", "story") if script else None
     run = Run(ModelCalls(LoadedModel("model", model(), {}, built_in), bounds), bounds, scenario)
     for event in events:
@@ -91,7 +96,7 @@ def why_not(run, event):
     """Return the error for an impossible event, which must leave the run as it is."""
     before = run.global_state()
     with pytest.raises(ImpossibleStep) as caught:
-        run.apply(event)
+        run.apply(type(event)(*map(as_read, event)))
     assert run.global_state() == before
     assert caught.value.reason == str(caught.value).split(" is not possible: ")[-1]
     return str(caught.value).replace(" is not possible:", ":")
@@ -156,6 +161,17 @@ def test_an_impossible_receipt_names_the_packet_or_what_it_waits_for():
         assert why_not(run, ReceiveEvent(3, None, 0, 1, place)).endswith(f"in transit, 4 are, not one at {place}")
     run.apply(crash(1))
     assert why_not(run, ReceiveEvent(1, (2, 1))) == "receive 2.1 at 1: process 1 is down"
+
+
+def test_a_receipt_that_would_raise_is_only_impossible_while_the_channel_blocks_it():
+    class Raising(Plain):
+        def receive(self, state, p):
+            raise ValueError("out of order")
+
+    run = run_of(Raising, send(1, 2), send(1, 2), channel="fifo-delivery")
+    assert why_not(run, ReceiveEvent(2, (1, 2))).endswith("wants 1.1 received first")
+    with pytest.raises(ModelError, match="out of order"):
+        run.apply(ReceiveEvent(2, (1, 1)))
 
 
 def test_a_message_alone_names_the_oldest_of_equal_packets_but_none_of_different_ones():
@@ -246,7 +262,7 @@ def test_an_exception_in_recover_fails_the_restart_and_not_the_crash():
     run = run_of(Broken, send(1, 2), crash(2), FaultEvent("duplicate", 2, 1), crashes=1, restarts=1, duplicates=1)
     assert run.down == (2,)
     with pytest.raises(ModelError, match="recover raised ValueError: no disk"):
-        run.apply(FaultEvent("".join(["re", "start"]), 2))  # an equal string, as when a trace is read
+        run.apply(FaultEvent(as_read("restart"), 2))
     with pytest.raises(ImpureModel):
         run_of(Impure, crash(2), crashes=1, restarts=1)
 
