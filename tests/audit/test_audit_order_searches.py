@@ -280,8 +280,8 @@ RELAYED = [
     "0a4 0b1 1b 1c2 2c 2d3 3d 3e4 4e 4a 0f4 0g1 1g 1h2 2h 2i4 4i 4f 0j3 0k1 1k 1l3 3l 3j",
     "0a4 0b12 1b 2b 1c3 3c 3d4 2e3 3e 3f4 4f 4d 4a",
     "0a4 0b12 2b 1b 2c3 3c 1d2 2d 3e4 2f3 3f 3g4 4e 4g 4a",
-    "0a3 0b12 1b 2b 1c2 2c 2d3 3d 3a",
-    "0a3 0b12 2b 1b 1c2 2c 2d3 3d 3a",
+    "0a3 0b12 1b 2b 1c2 2c 2d3 3d 3a 0e3 0f1 1f 1g3 3g 3e",
+    "0a3 0b12 2b 1b 1c2 2c 2d3 3d 3a 0e3 0f1 1f 1g3 3g 3e",
 ]
 """Runs whose violations have long chains, or several chains."""
 
