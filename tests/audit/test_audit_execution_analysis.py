@@ -327,6 +327,7 @@ def test_an_unclear_event_is_local_and_a_line_without_an_event_is_dropped():
     execution = analyse("s send a; c noise -; c unclear a word=saw; c other -; c broken - text=bad").execution
     columns = execution.line, execution.kind, execution.message
     assert [column.tolist() for column in columns] == [[1, 3, 4], [SEND, OTHER, OTHER], [0, -1, -1]]
+    assert analyse("c unclear a word=saw").execution.kind.tolist() == [OTHER]
 
 
 @pytest.mark.parametrize("size", [2, 5, 6])
@@ -420,6 +421,7 @@ def test_with_ids_the_other_faults_of_clocks_are_still_reported():
 
 def test_a_violation_that_only_clocks_show_means_that_they_disagree():
     clocks = ['p "p":1', 'p "p":2', 'q "p":2,"q":1', 'q "q":2', 'r "q":2,"r":1', 'r "p":1,"q":2,"r":2']
+    clocks += ['r "p":1,"q":2,"r":3', 't "r":3,"t":1', 't "q":2,"r":3,"t":2']  # a later violation
     found = analyse(";".join("{} other - clock={{{}}}".format(*clock.split()) for clock in clocks))
     assert "5 clocks-disagree: the clock knows less than an earlier one here" in list_problems(found)
     assert not found.is_violated
