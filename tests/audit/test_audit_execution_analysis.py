@@ -181,6 +181,10 @@ PROBLEMS = [
         SPAN_SENDS + "c DELIVER a latest_end=9; c DELIVER b end=5",
         KEY, "4 two-readings: b may be handled before or during a",
     ),
+    (
+        "s SEND a; s SEND b; c DELIVER a latest_end=9; c DELIVER b end=5",
+        {}, "4 two-readings: the handler of b ends before that of the earlier a",
+    ),
     ("s SEND a; c deliver a; c SEND b", {}, "2 spans-and-lines: c has both spans and lines"),
 ]  # fmt: skip
 

@@ -386,8 +386,6 @@ def test_a_crown_of_two_is_exact_if_it_lies_in_two_adjacent_windows_and_otherwis
     monkeypatch.setattr(crowns, "MAX_SEARCHED", 0)
     outcomes = set()
     for i, run in enumerate(runs + rings[:20] if limit == "none" else runs[:60]):
-        if len(run.ordered) < len(run.events) and any(p in destinations for p, *_, destinations in run.events):
-            continue  # the last search may pair a message to its own sender with one that a causal cycle blocks
         size = 1 if limit == "none" else 2 + i % 4
         cells = (size + 1) * len(run.processes) - 1
         set_window(monkeypatch, *{"least": (size, 99, 0), "cells": (1, 99, cells)}.get(limit, (1, size)))
@@ -426,6 +424,7 @@ def test_a_longer_crown_is_sought_among_the_first_remaining_messages_and_is_exac
         ("1b0 0b 1c0 1a1 1d0 1a 0c 0d", (0, 3)),
         ("0c2 2c 1a1 0b2 2b 1 1d0 1e2 1a 2e", (0, 4)),
         ("1b0 0a0 0b 0a", (0, 1)),
+        ("0a0 0b1 0c1 0a 1c 1d 1b 1e2 2e 2d1", (0, 2)),  # a causal cycle blocks the delivery of b
     ],
 )
 def test_a_message_to_its_own_sender_forms_a_crown_with_the_first_delivered_one_between(text, messages, monkeypatch):

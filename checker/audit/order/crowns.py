@@ -346,8 +346,7 @@ def _find_any_crown(
     path: list[int] = []
     while current not in path:
         path.append(current)
-        deliveries = (int(paired.delivered[c]) for c in paired.copies(current))
-        events = [int(paired.send[current]), *(e for e in deliveries if e >= 0 and order.rank[e] >= 0)]
+        events = [int(paired.send[current]), *_list_deliveries(paired, order, current)]
         stuck_events = [int(stuck_at[execution.process[e]]) for e in events]
         blockers = [
             int(execution.message[stuck])
@@ -360,12 +359,18 @@ def _find_any_crown(
     return tuple(reversed(path[path.index(current) :]))
 
 
+def _list_deliveries(paired: Pairing, order: EventOrder, message: int) -> list[int]:
+    """Return the events that deliver a message, except those that a causal cycle blocks."""
+    deliveries = (int(paired.delivered[c]) for c in paired.copies(message))
+    return [e for e in deliveries if e >= 0 and order.rank[e] >= 0]
+
+
 def _self_message_crown(execution: Execution, paired: Pairing, order: EventOrder, message: int) -> tuple[int, int]:
     """Return a message to its own sender, and another message with an event between its send and its delivery."""
     process = execution.process[paired.send[message]]
     for e in range(int(paired.send[message]) + 1, execution.events):
         other = int(execution.message[e])
         is_here = execution.process[e] == process and paired.role[e] in (SEND, DELIVER) and order.rank[e] >= 0
-        if is_here and other != message and paired.deliveries[other]:
+        if is_here and other != message and _list_deliveries(paired, order, other):
             return message, other
     raise AssertionError("no message stands in the way")

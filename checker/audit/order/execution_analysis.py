@@ -315,8 +315,9 @@ def _compare_span_readings(analysis: Analysis, table: pa.Table, rules: OrderRule
         worst = analyse(events)
         report(worst, join_pairs(worst.check.early, worst.check.races), "{} may be handled before or during {}")
         for code in ("overlap", "concurrent", "within-skew", "clock-skew"):
-            if not (analysis.is_violated or analysis.problem_counts):
+            if worst.problem_counts[code] and not (analysis.is_violated or analysis.problem_counts):
                 analysis.report([one._replace(code="two-readings") for one in worst.problems if one.code == code])
+                analysis.problem_counts["two-readings"] = worst.problem_counts[code]  # with those not listed
 
 
 def _withdraw_violations(analysis: Analysis) -> None:
