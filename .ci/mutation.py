@@ -49,8 +49,8 @@ TARGETS = {
     "checker/runtime/link.py": "tests/runtime",
     "checker/runtime/process.py": "tests/runtime",
 }
-"""The files to mutate, each with the folder of the tests that are tried first."""
-TEST_FOLDERS = ("tests/core", "tests/support", "tests/audit", "tests/runtime", "tests/search", "tests/models")
+"""The files to mutate, each with the folder of the tests that are tried first. The other folders follow."""
+TEST_FOLDERS = sorted(set(TARGETS.values()))
 OWN_TESTS_SECONDS, OTHER_TESTS_SECONDS = 20, 5
 LONGEST_TEST_SECONDS = 10
 """A test that takes longer in the first pass is left out: some are quick only with compiled kernels."""
@@ -72,6 +72,14 @@ class Mutant:
     def mutate_source(self) -> str:
         """Return the changed text of the file."""
         return mutate_code(self.file.read_text("utf-8"), self.operator, self.occurrence)
+
+    def is_valid(self) -> bool:
+        """Return whether the changed file compiles. Some operators write, for example, `not x := y`."""
+        try:
+            compile(self.mutate_source(), str(self.file), "exec")
+        except SyntaxError:
+            return False
+        return True
 
     def describe(self) -> str:
         """Return the place, and the line before and after the change."""
@@ -249,7 +257,8 @@ def main() -> int:
     options = parser.parse_args()
     os.environ["PRECEDE_KERNELS"] = "python"
     mutants = dict(enumerate(draw_mutants(options.count, options.seed), 1))
-    run = MutationRun({int(n): mutants[int(n)] for n in options.only.split(",")} if options.only else mutants)
+    numbers = map(int, options.only.split(",")) if options.only else mutants
+    run = MutationRun({number: mutants[number] for number in numbers if mutants[number].is_valid()})
     if pytest.main(["-q", "-n", "0", "--tb=no", "-p", "no:cacheprovider", *options.tests], plugins=[run]):
         sys.exit("the tests could not be run")
     print(f"{run.caught} of {len(run.mutants)} mutants caught ({run.caught / len(run.mutants):.1%})")

@@ -40,7 +40,8 @@ def find_commit() -> str:
     """Return the commit that is checked out, with the seed and effort. Exit if the files differ from the commit."""
     status = subprocess.run(["git", "status", "--porcelain"], capture_output=True, text=True)
     if status.returncode or status.stdout:
-        refuse("results belong to one commit: run this in a git checkout without uncommitted changes")
+        first = "".join(f", such as {line[3:]}" for line in status.stdout.splitlines()[:1])
+        refuse(f"results belong to one commit: run this in a git checkout without uncommitted changes{first}")
     commit = subprocess.check_output(["git", "rev-parse", "HEAD"], text=True)[:12]
     return f"{commit} (seed {SEED}, effort {EFFORT:g})"
 

@@ -17,7 +17,11 @@ import pytest
 from precede.checker.support.version import VERSION
 
 ROOT = Path(__file__).parent.parent
-pytestmark = [pytest.mark.external, pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs a git checkout")]
+pytestmark = [
+    pytest.mark.external,
+    pytest.mark.every_change,
+    pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs a git checkout"),
+]
 COMMANDS = {
     "check ks --sends 2": 0,
     "check rst --reading RST-1b --trace run.json": 12,

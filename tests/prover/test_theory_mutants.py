@@ -76,6 +76,7 @@ CASES = {
 
 
 @pytest.mark.slow
+@pytest.mark.every_change
 @pytest.mark.parametrize("name", CASES)
 def test_wrong_models_are_killed_and_the_original_is_proved(name, tmp_path):
     case = CASES[name]

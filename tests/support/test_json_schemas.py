@@ -131,6 +131,7 @@ def test_every_verdict_is_an_enumeration() -> None:
 def test_violated_stopped_and_empty_results_meet_their_schemas(
     command: str, exit_code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.chdir(tmp_path)  # a comparison writes its folder here
     errors_of_other_files = record_schema_errors(monkeypatch)
     found_code, document = run_for_json(command, tmp_path)
     assert (found_code, find_schema_errors(document), errors_of_other_files) == (exit_code, [], [])

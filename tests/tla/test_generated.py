@@ -70,7 +70,8 @@ def test_a_module_of_the_user_is_compared_state_by_state(tmp_path, capsys):
     "Minimum": 484,
 }.items())  # fmt: skip
 def test_the_generated_module_has_the_states_of_the_model(capsys, model, states):
-    assert compare_with_tlc(capsys, f"{FILE}:{model}" if model.istitle() else model, "--generate") == (0, states, 0)
+    code = 12 if model == "null" else 0  # it orders nothing
+    assert compare_with_tlc(capsys, f"{FILE}:{model}" if model.istitle() else model, "--generate") == (code, states, 0)
 
 
 @pytest.mark.sample(10)
