@@ -47,6 +47,7 @@ def run_script(*words):
         pytest.param("javascript-replica", "r.mjs", "node", marks=needs_node),
         pytest.param("javascript-replica", "r.py", sys.executable, marks=[needs_node, pytest.mark.external]),
     ],
+    ids=["python", "javascript", "javascript-from-python"],
 )
 def test_a_program_is_recognised_as_a_replica(run, example, file, command):
     run("node", example, "-o", file)

@@ -43,8 +43,8 @@ def read_durations(file: Path = DURATIONS_FILE) -> dict[str, float]:
 
 
 def write_durations(durations: Mapping[str, float], file: Path = DURATIONS_FILE) -> None:
-    """Write the seconds of these tests, except the quickest, in the order of their ids."""
-    tests = sorted(test for test, seconds in durations.items() if seconds >= UNRECORDED_SECONDS)
+    """Write the seconds of these tests in the order of their ids, except the quickest and ids with a local path."""
+    tests = sorted(test for test in durations if durations[test] >= UNRECORDED_SECONDS and str(ROOT) not in test)
     file.write_text("".join(f"{durations[test]:.1f} {test}\n" for test in tests), "utf-8")
 
 
