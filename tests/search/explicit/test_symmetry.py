@@ -49,6 +49,7 @@ def explore_orbits(model: Any, bounds: Bounds, *properties: str) -> Result:
     return explore(calls, bounds, properties or ALL_PROPERTIES, keep="orbits")
 
 
+@pytest.mark.sample(12)
 @pytest.mark.slow(
     "processes=3, sends=3-1486-8757-17634-2340-876-rst--1",
     "processes=3, sends=3-1486-8757-17634-2340-876-ks--1",

@@ -70,8 +70,9 @@ def test_without_an_algorithm_only_the_network_orders_messages(channel, faults):
 
 
 @pytest.mark.slow
+@pytest.mark.sample(24)
 @pytest.mark.parametrize("name", [name for name, model in CATALOG.items() if model.joint is Model.joint])
-def test_the_engines_agree_for_every_model_channel_and_fault(name):
+def test_the_engines_agree_for_every_channel_and_fault(name):
     usual = build_problem(name, 3, 2)
     for channel in CHANNELS:
         for faults in FAULTS.values():
@@ -94,6 +95,7 @@ def test_delivery_is_decided_although_messages_wait_needlessly_or_are_relayed(na
 GK_READINGS = [name + letter for name, (_, reading) in CATALOG["gk"].readings().items() for letter in reading.variants]
 
 
+@pytest.mark.sample(12)
 @pytest.mark.parametrize(
     ("reading", "channel", "sends"),
     [

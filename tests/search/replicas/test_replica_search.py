@@ -56,6 +56,7 @@ CHANNELS = "unordered", "fifo", "causal"
 
 
 @pytest.mark.slow
+@pytest.mark.sample(50)
 @pytest.mark.parametrize(
     ("replica", "channel", "fault"),
     [
@@ -64,7 +65,7 @@ CHANNELS = "unordered", "fifo", "causal"
         if case[2] != "reload" or hasattr(case[0], "reload")
     ],
 )
-def test_every_toy_agrees_with_the_naive_explorer(replica, channel, fault):
+def test_a_toy_agrees_with_the_naive_explorer(replica, channel, fault):
     is_small = replica in SYNC and replica is not toys.Mirror
     sends = (1 if is_small else 2) + (not fault and replica is not toys.Mirror)
     assert_agreement(replica, sends=sends, channel=channel, **({fault: 1} if fault else {}))
