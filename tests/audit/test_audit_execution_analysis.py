@@ -2,6 +2,7 @@
 
 import re
 from collections import Counter
+from unittest import mock
 
 import pyarrow as pa
 import pytest
@@ -39,6 +40,8 @@ def parse_event(line, text):
 def analyse(text, **rules):
     """Analyse events that are separated by semicolons."""
     rows = [parse_event(line, event) for line, event in enumerate(text.split(";"), 1)]
+    # As on a command line, a word is equal to the constant in the code, but another object.
+    rules = {name: value.encode().decode() if isinstance(value, str) else value for name, value in rules.items()}
     return execution_analysis.analyse_execution("x", pa.Table.from_pylist(rows, EVENTS), rules=OrderRules(**rules))
 
 
@@ -82,6 +85,27 @@ def test_early_deliveries_and_verdicts_are_as_defined_with_and_without_handlers(
     assert verdicts >= {"none", "causal", "synchronous"}
 
 
+@pytest.mark.parametrize("columns", ["", "time=1 end=1"])
+def test_a_delivery_that_overtakes_only_lost_messages_is_early_and_counted_apart(columns):
+    sends = "s send a to=c,d,e; s send b to=c; s send f to=c,d,e,g"
+    deliveries = "c deliver f", "c deliver b", "d deliver f", "e deliver f", "g deliver f"
+    found = analyse(";".join([sends, *(f"{delivery} {columns}" for delivery in deliveries)]))
+    awaited = dict(zip(found.check.early.event.tolist(), found.check.early.other.tolist(), strict=True))
+    assert (awaited, found.overtook_undelivered) == ({3: 4, 4: -1, 5: -1, 6: -1}, 3)
+    assert (found.verdict, len(found.early_fifo)) == ("none", 4)
+
+
+def test_a_lost_message_is_overtaken_also_if_it_is_the_first_event_or_comes_from_another_sender():
+    found = analyse("s send a to=c; s send x to=p; p deliver x; p send b to=c; c deliver b")
+    assert (found.verdict, found.overtook_undelivered, found.why_no_pairs) == ("fifo", 1, None)
+    assert [column.tolist() for column in found.check.early] == [[4], [-1], [-1]]
+
+
+def test_the_overtaken_delivery_may_be_the_first_line_of_the_log():
+    found = analyse(f"job-1 deliver a time=9; {SENDS} job-2 deliver b time=3", **KEY)
+    assert (found.check.early.other.tolist(), found.overtook_undelivered) == ([0], 0)
+
+
 def test_the_example_for_handlers_violates_fifo_or_has_the_shortest_chain(monkeypatch):
     def describe(text):
         found = analyse(text, **KEY)
@@ -104,227 +128,259 @@ def test_an_early_delivery_for_a_second_group_belongs_to_the_one_copy_at_its_pro
     assert [name_copy(found, copy) for copy in found.early] == [("b", "c")]
 
 
-PROBLEMS = [
-    ("c broken - text=bad", {}, "1 broken-line: bad"),
-    ("c noise -; c broken - text=bad word=bad-clock; s send a", {}, "2 bad-clock: bad"),
-    (
-        "s send a; c unclear a; c unclear b; c unclear a word=saw",
-        {}, "2 no-kind: the line names a message, but has no kind",
-    ),
-    (
-        "s send a; s send b time=1; s other -",
-        {"order": "time"}, "1 time-order: an event without a time; it stays behind the line before it",
-    ),
-    ("s other -; s send a; t send a", {}, "3 sent-twice: message a is sent again (first in line 2)"),
-    ("s send a; c deliver b", {}, "2 never-sent: message b is delivered or received, and never sent"),
-    (
-        "s send a to=d key=k; c deliver a; d deliver a",
-        KEY, "2 not-addressed: message a is delivered at c, to which it is not addressed",
-    ),
-    (
-        SENDS + "c receive a; c deliver a; c receive b; c receive b",
-        {}, "6 received-twice: message b arrives again at c",
-    ),
-    (
-        "s send a; mail deliver a; t other -; Mail other -; u other -",
-        {}, "4 two-spellings: Mail and mail were taken as two processes",
-    ),
-    (SENDS + "c deliver a failed=yes; c deliver b", {}, "4 never-handled: b is handled, but the earlier a never is"),
-    (
-        SPAN_SENDS + "c DELIVER b time=5; c DELIVER a time=5",
-        KEY, "3 concurrent: b is handled before a, which may be the earlier one",
-    ),
-    (
-        "s send a; s send b; c deliver a time=3 end=9; c deliver b time=4 end=5",
-        {}, "4 overlap: the handler of b ends before that of the earlier a",
-    ),
-    (SENDS + "job-1 deliver a time=3; job-2 deliver b", KEY, "4 no-times: b and a are handled by different replicas"),
-    (SENDS + "job-1 deliver a; job-2 deliver b time=3", KEY, "4 no-times: b and a are handled by different replicas"),
-    (
-        SENDS + "job-1 deliver a time=0.5; job-2 deliver b time=9",
-        KEY, "4 clock-skew: b and a are handled by replicas whose clocks differ by 0.5 s or more",
-    ),
-    (
-        SENDS + "job-1 deliver a time=3; job-2 deliver b time=4",
-        KEY | {"skew": 2}, "4 within-skew: b and a are too close",
-    ),
-    (
-        "s send a key=k time=1; t send b key=k time=31; c deliver b time=40; c deliver a time=41",
-        KEY, "4 reversed-by-time: key k: a is handled after b, although s sent it 30.0 s before t sent b",
-    ),
-    ("s send a key=k; c deliver a key=j", KEY, "2 two-keys: a is delivered with the key j, but also has the key k"),
-    (
-        "s send a key=k; s send b key=K; c deliver b; c deliver a",
-        KEY, "3 key-spellings: b and a are not in order; their keys differ in case",
-    ),
-    (
-        "s send a key=K; s send b key=k; s send d key=K; c deliver d; c deliver a; c deliver b",
-        KEY, "4 key-spellings: d and b are not in order; their keys differ in case",
-    ),
-    (
-        "s send a key=k; s send b key=K; job-1 deliver b time=3; job-2 deliver a time=9",
-        KEY, "3 key-spellings: b and a are not in order; their keys differ in case",
-    ),
-    (
-        SENDS + "c deliver a; c deliver b; c deliver a",
-        {}, "4 delivered-twice: b is not in order with the last delivery of a",
-    ),
-    (
-        SENDS + "c deliver a time=3 end=4; c deliver b time=5 end=8; c deliver a time=6 end=7",
-        KEY, "5 delivered-twice: a is not in order with the last delivery of b",
-    ),
-    (
-        SPAN_SENDS + POLLS,
-        {}, "3 two-readings: b comes before a if the receive spans are polls, but not if they are handlers",
-    ),
-    (
-        SPAN_SENDS + "c DELIVER a latest_end=9; c DELIVER b end=5",
-        KEY, "4 two-readings: b may be handled before or during a",
-    ),
-    (
-        "s SEND a; s SEND b; c DELIVER a latest_end=9; c DELIVER b end=5",
-        {}, "4 two-readings: the handler of b ends before that of the earlier a",
-    ),
-    ("s SEND a; c deliver a; c SEND b", {}, "2 spans-and-lines: c has both spans and lines"),
-]  # fmt: skip
-
-
-@pytest.mark.parametrize(("log", "rules", "problem"), PROBLEMS, ids=[one[2].split()[1][:-1] for one in PROBLEMS])
-def test_a_problem_names_its_line_and_is_counted_even_if_it_is_not_listed(monkeypatch, log, rules, problem):
+def assert_problem(log, problem, **rules):
+    """The log has exactly this problem. With a renamed copy of the log, a second one is counted even if not listed."""
     found, code = analyse(log, **rules), problem.split()[1][:-1]
     assert (list_problems(found), +found.problem_counts) == ([problem], {code: 1})
     renamed = re.sub(r"(^|; )(\S+ \w+ )(\w?)", lambda m: f"{m[1]}x{m[2]}{m[3] * 2}", log)
-    monkeypatch.setattr(execution_analysis, "MAX_LISTED", 1)
-    twice = analyse(log + "; " + re.sub("(key|to)=", r"\1=x", renamed), **rules)
+    with mock.patch.object(execution_analysis, "MAX_LISTED", 1):
+        twice = analyse(log + "; " + re.sub("(key|to)=", r"\1=x", renamed), **rules)
     assert (len(twice.problems), +twice.problem_counts) == (1, {code: 2})
+
+
+def judge(log, **rules):
+    """Return whether the log has a violation, and its problems. All other findings must agree with these."""
+    found = analyse(log, **rules)
+    assert +found.problem_counts == Counter(problem.code for problem in found.problems)
+    assert (found.verdict in ("race", "fifo", "none")) == found.is_violated
+    assert found.overtook_undelivered == 0 and len(found.check.early.event) == len(found.early)
+    return found.is_violated, list_problems(found)
+
+
+HOLDS, VIOLATED = (False, []), (True, [])
+
+
+class TestLines:
+    def test_a_broken_line_is_a_problem_and_one_without_an_event_is_not(self):
+        assert_problem("c broken - text=bad", "1 broken-line: bad")
+        assert_problem("c noise -; c broken - text=bad word=bad-clock; s send a", "2 bad-clock: bad")
+
+    def test_a_line_without_a_kind_is_a_problem_if_it_names_a_sent_message(self):
+        text = "no-kind: the line names a message, but has no kind"
+        assert_problem("s send a; c unclear a; c unclear b; c unclear a word=saw", f"2 {text}")
+        log = "s send a; c other - text=about_a; c other - text=received_a; c other - text=received_b"
+        assert judge(log) == (False, [f"3 {text}"])
+
+    def test_names_of_processes_that_differ_only_in_case_are_a_problem(self):
+        for first, second in (("mail", "Mail"), ("Mail", "mail")):
+            log = f"s send a; {first} deliver a; t other -; {second} other -; u other -"
+            assert_problem(log, f"4 two-spellings: {second} and {first} were taken as two processes")
+
+    def test_a_message_needs_exactly_one_send(self):
+        assert_problem("s other -; s send a; t send a", "3 sent-twice: message a is sent again (first in line 2)")
+        assert_problem("s send a; c deliver b", "2 never-sent: message b is delivered or received, and never sent")
+
+    def test_a_message_may_arrive_only_at_its_destinations_and_only_once(self):
+        text = "2 not-addressed: message a is delivered at c, to which it is not addressed"
+        assert_problem("s send a to=d key=k; c deliver a; d deliver a", text, **KEY)
+        log = SENDS + "c receive a; c deliver a; c receive b; c receive b"
+        assert_problem(log, "6 received-twice: message b arrives again at c")
+
+
+class TestAttempts:
+    def test_a_predecessor_that_always_fails_leaves_the_answer_open(self):
+        text = "4 never-handled: b is handled, but the earlier a never is"
+        assert_problem(SENDS + "c deliver a failed=yes; c deliver b", text)
+
+    def test_it_is_a_problem_if_each_of_several_deliveries_fails_or_lacks_the_key(self):
+        expected = False, ["3 none-compared: each delivery failed or lacks the key"]
+        assert judge(SENDS + "c deliver a failed=yes; c deliver b failed=yes") == expected
+        assert judge("s send a key=k; s send b; c deliver a failed=yes; c deliver b", **KEY) == expected
+        many = ";".join(f"s send m{n}; c deliver m{n} failed=yes" for n in range(260))
+        assert +analyse(many).problem_counts == {"none-compared": 1}
+
+    def test_no_delivery_a_single_failure_or_failures_beside_a_success_are_no_problem(self):
+        assert judge("s send a key=k", **KEY) == judge("s send a; c deliver a failed=yes") == HOLDS
+        assert judge(SENDS + "c deliver a failed=yes; c deliver b failed=yes; d deliver a") == HOLDS
+
+    def test_the_chosen_attempt_decides(self):
+        log = SENDS + "c deliver a; c deliver b; c deliver a"
+        assert (judge(log, attempt="first"), judge(log, attempt="last")) == (HOLDS, VIOLATED)
+
+    def test_a_second_success_that_is_out_of_order_is_a_problem_unless_the_first_is_too(self):
+        text = "4 delivered-twice: b is not in order with the last delivery of a"
+        assert_problem(SENDS + "c deliver a; c deliver b; c deliver a", text)
+        assert judge(SENDS + "c deliver b; c deliver a; c deliver a") == VIOLATED
+
+    def test_a_second_success_that_overlaps_is_a_problem_only_in_a_check_of_keys(self):
+        log = SENDS + "c deliver a time=3 end=4; c deliver b time=5 end=8; c deliver a time=6 end=7"
+        assert_problem(log, "5 delivered-twice: a is not in order with the last delivery of b", **KEY)
+        assert judge(SENDS + "c deliver a time=3 end=4; c deliver a time=5 end=9; c deliver b time=6 end=7") == HOLDS
+
+
+class TestKeysAndReplicas:
+    def test_overlapping_handlers_are_a_problem_without_keys_and_a_race_in_a_check_of_keys(self):
+        handlers = "c deliver a time=3 end=9; c deliver b time=4 end=5"
+        text = "4 overlap: the handler of b ends before that of the earlier a"
+        assert_problem("s send a; s send b; " + handlers, text)
+        assert (judge(SENDS + handlers), analyse(SENDS + handlers, **KEY).verdict) == (HOLDS, "race")
+
+    @pytest.mark.parametrize(("first", "second"), [("time=3", ""), ("", "time=3"), ("", "")])
+    def test_replicas_have_no_order_unless_both_have_times(self, first, second):
+        log = f"{SENDS}job-1 deliver a {first}; job-2 deliver b {second}"
+        assert_problem(log, "4 no-times: b and a are handled by different replicas", **KEY)
+
+    def test_replicas_have_no_order_within_the_error_of_their_clocks(self):
+        text = "4 clock-skew: b and a are handled by replicas whose clocks differ by 0.5 s or more"
+        assert_problem(SENDS + "job-1 deliver a time=0.5; job-2 deliver b time=9", text, **KEY)
+        log = SENDS + "job-1 deliver a time=3; job-2 deliver b time=4"
+        assert_problem(log, "4 within-skew: b and a are too close", skew=2, **KEY)
+
+    def test_unrelated_messages_of_a_key_that_are_handled_against_their_send_times_are_a_problem(self):
+        log = "s send a key=k time=1; t send b key=k time=31; c deliver b time=40; c deliver a time=41"
+        text = "4 reversed-by-time: key k: a is handled after b, although s sent it 30.0 s before t sent b"
+        assert_problem(log, text, **KEY)
+
+    def test_a_message_with_two_keys_is_a_problem(self):
+        text = "2 two-keys: a is delivered with the key j, but also has the key k"
+        assert_problem("s send a key=k; c deliver a key=j", text, **KEY)
+
+    def test_disorder_between_keys_that_differ_in_case_is_a_problem(self):
+        text = "3 key-spellings: b and a are not in order; their keys differ in case"
+        for deliveries in ("c deliver b; c deliver a", "job-1 deliver b time=3; job-2 deliver a time=9"):
+            assert_problem("s send a key=k; s send b key=K; " + deliveries, text, **KEY)
+
+    def test_only_disorder_within_one_spelling_of_a_key_is_a_violation(self):
+        log = "s send a key=K; s send b key=k; s send d key=K; c deliver d; c deliver a; c deliver b"
+        assert_problem(log, "4 key-spellings: d and b are not in order; their keys differ in case", **KEY)
+        assert judge(SENDS + "s send d key=K; c deliver b; c deliver a; c deliver d", **KEY) == VIOLATED
 
 
 BACKWARDS = "time-order: the time of c goes backwards; by the times, causal order"
 EQUAL = "equal-times: another event of its process has the same time"
-NONE_COMPARED = "none-compared: each delivery failed or lacks the key"
 NO_ROW_ORDER = {"has_row_order": False}
+
+
+class TestTimes:
+    def test_an_event_of_a_message_needs_a_time_if_times_give_the_order(self):
+        text = "1 time-order: an event without a time; it stays behind the line before it"
+        assert_problem("s send a; s send b time=1; s other -", text, order="time")
+
+    def test_a_violation_that_only_the_lines_or_only_the_times_show_is_a_problem(self):
+        log = "s send a time=9; s send b time=9; s other - time=0; c deliver b time=4; c send e; c deliver a time=3.5"
+        assert judge(log + "; c send d time=3") == (False, [f"6 {BACKWARDS} holds"])
+        assert judge(SENDS + "c deliver a time=4; c deliver b time=3") == (False, [f"4 {BACKWARDS} is violated"])
+
+    def test_times_that_go_backwards_are_no_problem_if_they_give_the_same_verdict(self):
+        assert judge(SENDS + "c deliver b time=5; c deliver a time=6; c send d time=3") == VIOLATED
+        assert judge(SENDS + "c deliver a time=5; c deliver b time=6; c send d time=3") == HOLDS
+
+    def test_the_lines_decide_on_request_between_equal_times_and_if_the_times_have_a_cycle(self):
+        assert judge(SENDS + "c deliver b time=4; c deliver a time=3", order="lines") == VIOLATED
+        assert judge(SENDS + "c deliver b time=3; c deliver a time=3") == VIOLATED
+        assert judge(SENDS + "c deliver b time=5; c deliver a time=6; c send d time=7; s deliver d time=0") == VIOLATED
+
+    def test_in_rows_without_an_order_equal_times_leave_the_answer_open(self):
+        for deliveries in ("c deliver b time=3; c deliver a time=3", "c deliver a time=3; c deliver b time=3"):
+            assert judge(SENDS + deliveries, **NO_ROW_ORDER) == (False, [f"4 {EQUAL}"])
+
+    def test_a_violation_stands_if_equal_times_do_not_decide_it(self):
+        log = SENDS + "c deliver b time=3; c deliver a time=4; c send d time=4"
+        assert judge(log, **NO_ROW_ORDER) == (True, [f"5 {EQUAL}"])
+        log = SENDS + "c deliver b time=2; c other - time=2; c deliver a time=4; c send d time=3"
+        assert judge(log, **NO_ROW_ORDER) == VIOLATED
+
+    def test_equal_times_are_listed_once_and_all_counted(self):
+        found = analyse("s send a time=1; s send b time=1; s send d time=1", **NO_ROW_ORDER)
+        assert (list_problems(found), found.problem_counts["equal-times"]) == ([f"2 {EQUAL}"], 2)
+
+
+OPEN_OVERLAP = "s SEND a; s SEND b; c DELIVER a latest_end=9; c DELIVER b end=5"
+
+
+class TestReadingsOfSpans:
+    def test_spans_with_equal_times_have_no_order(self):
+        text = "3 concurrent: b is handled before a, which may be the earlier one"
+        assert_problem(SPAN_SENDS + "c DELIVER b time=5; c DELIVER a time=5", text, **KEY)
+
+    def test_a_violation_that_only_polls_would_have_is_a_problem(self):
+        text = "3 two-readings: b comes before a if the receive spans are polls, but not if they are handlers"
+        assert_problem(SPAN_SENDS + POLLS, text)
+
+    def test_a_violation_stands_if_both_readings_have_it(self):
+        log = SPAN_SENDS + "c DELIVER b time=3; c DELIVER a time=6 earliest_tick=5 earliest_time=5 latest_end=6"
+        assert judge(log) == VIOLATED
+
+    def test_a_handler_that_may_still_run_is_a_problem_in_a_check_of_keys(self):
+        log = SPAN_SENDS + "c DELIVER a latest_end=9; c DELIVER b end=5"
+        assert_problem(log, "4 two-readings: b may be handled before or during a", **KEY)
+
+    def test_a_handler_that_may_end_after_a_later_one_is_a_problem(self):
+        text = "4 two-readings: the handler of b ends before that of the earlier a"
+        assert_problem(OPEN_OVERLAP, text)
+        assert judge(OPEN_OVERLAP) == (False, [text])
+
+    def test_a_possible_overlap_is_not_reported_beside_a_violation_or_another_problem(self):
+        assert judge(OPEN_OVERLAP + "; d DELIVER b; d DELIVER a") == VIOLATED
+        assert judge(OPEN_OVERLAP + "; c broken - text=bad") == (False, ["5 broken-line: bad"])
+
+    def test_the_keys_of_findings_that_depend_on_a_reading_are_listed_only_for_a_check_of_keys(self):
+        assert analyse(SPAN_SENDS + POLLS, **KEY).uncertain_keys == ["k"]
+        assert analyse(SPAN_SENDS + POLLS).uncertain_keys == []
+
+
 REVERSED_SPANS = SPAN_SENDS + "c DELIVER b; c DELIVER a"
-BOTH_MIXED = ["5 spans-and-lines: c has both spans and lines", "6 spans-and-lines: s has both spans and lines"]
-OUTCOMES = {
-    "only the lines show a violation": (
-        "s send a time=9; s send b time=9; s other - time=0; c deliver b time=4; c send e; c deliver a time=3.5; "
-        "c send d time=3", {}, False, [f"6 {BACKWARDS} holds"],
-    ),
-    "only the times show a violation": (
-        SENDS + "c deliver a time=4; c deliver b time=3", {}, False, [f"4 {BACKWARDS} is violated"],
-    ),
-    "the lines are trusted": (SENDS + "c deliver b time=4; c deliver a time=3", {"order": "lines"}, True, []),
-    "lines and times show a violation": (
-        SENDS + "c deliver b time=5; c deliver a time=6; c send d time=3", {}, True, [],
-    ),
-    "neither lines nor times show one": (
-        SENDS + "c deliver a time=5; c deliver b time=6; c send d time=3", {}, False, [],
-    ),
-    "the times have a cycle": (
-        SENDS + "c deliver b time=5; c deliver a time=6; c send d time=7; s deliver d time=0", {}, True, [],
-    ),
-    "equal times decide": (SENDS + "c deliver b time=3; c deliver a time=3", NO_ROW_ORDER, False, [f"4 {EQUAL}"]),
-    "equal times in order": (SENDS + "c deliver a time=3; c deliver b time=3", NO_ROW_ORDER, False, [f"4 {EQUAL}"]),
-    "equal times do not decide": (
-        SENDS + "c deliver b time=3; c deliver a time=4; c send d time=4", NO_ROW_ORDER, True, [f"5 {EQUAL}"],
-    ),
-    "equal times elsewhere": (
-        SENDS + "c deliver b time=2; c other - time=2; c deliver a time=4; c send d time=3", NO_ROW_ORDER, True, [],
-    ),
-    "lines order equal times": (SENDS + "c deliver b time=3; c deliver a time=3", {}, True, []),
-    "two failures": (SENDS + "c deliver a failed=yes; c deliver b failed=yes", {}, False, [f"3 {NONE_COMPARED}"]),
-    "a failure and no key": (
-        "s send a key=k; s send b; c deliver a failed=yes; c deliver b", KEY, False, [f"3 {NONE_COMPARED}"],
-    ),
-    "one failure alone": ("s send a; c deliver a failed=yes", {}, False, []),
-    "two failures and a success": (
-        SENDS + "c deliver a failed=yes; c deliver b failed=yes; d deliver a", {}, False, [],
-    ),
-    "an overlap in a log with keys": (SENDS + "c deliver a time=3 end=9; c deliver b time=4 end=5", {}, False, []),
-    "the first attempt counts": (SENDS + "c deliver a; c deliver b; c deliver a", {"attempt": "first"}, False, []),
-    "the last attempt counts": (SENDS + "c deliver a; c deliver b; c deliver a", {"attempt": "last"}, True, []),
-    "every attempt is late": (SENDS + "c deliver b; c deliver a; c deliver a", {}, True, []),
-    "the last attempt overlaps": (
-        SENDS + "c deliver a time=3 end=4; c deliver a time=5 end=9; c deliver b time=6 end=7", {}, False, [],
-    ),
-    "one spelling is violated": (SENDS + "s send d key=K; c deliver b; c deliver a; c deliver d", KEY, True, []),
-    "both readings are violated": (
-        SPAN_SENDS + "c DELIVER b time=3; c DELIVER a time=6 earliest_tick=5 earliest_time=5 latest_end=6",
-        {}, True, [],
-    ),
-    "an overlap is open": (
-        "s SEND a; s SEND b; c DELIVER a latest_end=9; c DELIVER b end=5", {}, False,
-        ["4 two-readings: the handler of b ends before that of the earlier a"],
-    ),
-    "a violation hides an open overlap": (
-        "s SEND a; s SEND b; c DELIVER a latest_end=9; c DELIVER b end=5; d DELIVER b; d DELIVER a", {}, True, [],
-    ),
-    "a problem hides an open overlap": (
-        "s SEND a; s SEND b; c DELIVER a latest_end=9; c DELIVER b end=5; c broken - text=bad",
-        {}, False, ["5 broken-line: bad"],
-    ),
-    "a text has a verb and an id": (
-        "s send a; c other - text=about_a; c other - text=received_a; c other - text=received_b",
-        {}, False, ["3 no-kind: the line names a message, but has no kind"],
-    ),
-    "spans and lines meet once": ("s SEND a; c DELIVER a; c send b; d deliver b", {}, False, []),
-    "spans and lines meet with keys": (
-        "s SEND a key=k; c DELIVER a; c other -; c send b; c send d",
-        KEY, False, ["4 spans-and-lines: c has both spans and lines"],
-    ),
-    "no process is mixed": ("s SEND a key=k; c deliver a; s other a word=log", KEY, False, []),
-    "a mixed process only delivers": ("s SEND a; t send b; c DELIVER a; c deliver b", {}, False, []),
-    "a mixed process delivers and sends": (
-        "s SEND a; t send b; c DELIVER a; c deliver b; c send d",
-        {}, False, ["4 spans-and-lines: c has both spans and lines"],
-    ),
-    "a mixed process only sends": ("s SEND a; s send b", {}, False, []),
-    "a plain check of mixed processes": (REVERSED_SPANS + "; c send d; s deliver d", {}, False, BOTH_MIXED),
-    "keys at mixed processes": (REVERSED_SPANS + "; c send d; s deliver d", KEY, True, BOTH_MIXED),
-    "handlers at mixed processes": (REVERSED_SPANS + " end=4; c send d; s deliver d", {}, True, BOTH_MIXED),
-    "a message has spans and lines": (REVERSED_SPANS + "; c send d; s deliver d; e deliver a", KEY, False, BOTH_MIXED),
-    "a span overlaps a line": (
-        "s SEND a key=k; t send b key=k; c DELIVER a end=9; c deliver b time=4 end=5",
-        KEY, False, ["4 spans-and-lines: c has both spans and lines"],
-    ),
-    "two spans overlap": (SPAN_SENDS + "c DELIVER a end=9; c DELIVER b end=5; c send d", KEY, True, BOTH_MIXED[:1]),
-}  # fmt: skip
+MIXED = "spans-and-lines: c has both spans and lines"
+BOTH_MIXED = [f"5 {MIXED}", "6 spans-and-lines: s has both spans and lines"]
 
 
-@pytest.mark.parametrize("case", OUTCOMES)
-def test_a_violation_stands_only_if_every_interpretation_of_the_log_has_one(case):
-    log, rules, is_violated, problems = OUTCOMES[case]
-    found = analyse(log, **rules)
-    assert (found.is_violated, list_problems(found)) == (is_violated, problems)
-    assert +found.problem_counts == Counter(problem.code for problem in found.problems)
-    assert (found.verdict in ("race", "fifo", "none")) == is_violated
-    assert found.overtook_undelivered == 0 and len(found.check.early.event) == len(found.early)
+class TestSpansAndLines:
+    def test_a_mixed_process_is_a_problem_if_a_message_has_both_or_keys_are_checked(self):
+        assert_problem("s SEND a; c deliver a; c SEND b", f"2 {MIXED}")
+        assert judge("s SEND a key=k; c DELIVER a; c other -; c send b; c send d", **KEY) == (False, [f"4 {MIXED}"])
+
+    def test_local_events_make_no_process_mixed(self):
+        assert judge("s SEND a key=k; c deliver a; s other a word=log", **KEY) == HOLDS
+
+    def test_a_mixed_process_is_no_problem_if_causality_does_not_pass_there_and_back(self):
+        assert judge("s SEND a; c DELIVER a; c send b; d deliver b") == judge("s SEND a; s send b") == HOLDS
+        assert judge("s SEND a; t send b; c DELIVER a; c deliver b") == HOLDS
+
+    def test_a_process_that_delivers_both_kinds_and_sends_is_a_problem(self):
+        assert judge("s SEND a; t send b; c DELIVER a; c deliver b; c send d") == (False, [f"4 {MIXED}"])
+
+    def test_a_violation_at_mixed_processes_stands_only_with_keys_or_handlers(self):
+        lines = "; c send d; s deliver d"
+        assert judge(REVERSED_SPANS + lines) == (False, BOTH_MIXED)
+        assert judge(REVERSED_SPANS + lines, **KEY) == judge(f"{REVERSED_SPANS} end=4{lines}") == (True, BOTH_MIXED)
+
+    def test_no_violation_stands_if_a_message_has_spans_and_lines(self):
+        assert judge(REVERSED_SPANS + "; c send d; s deliver d; e deliver a", **KEY) == (False, BOTH_MIXED)
+
+    def test_a_span_and_a_line_that_overlap_are_no_race(self):
+        log = "s SEND a key=k; t send b key=k; c DELIVER a end=9; c deliver b time=4 end=5"
+        assert judge(log, **KEY) == (False, [f"4 {MIXED}"])
+        log = "c SEND a key=k; c send b key=k time=2; job-1 deliver b time=3 end=9; job-2 DELIVER a end=5"
+        assert judge(log, **KEY) == (False, [f"2 {MIXED}"])
+
+    def test_two_spans_that_overlap_are_a_race_even_at_a_mixed_process(self):
+        assert judge(SPAN_SENDS + "c DELIVER a end=9; c DELIVER b end=5; c send d", **KEY) == (True, [f"5 {MIXED}"])
 
 
-def test_equal_times_are_listed_once_and_all_counted():
-    found = analyse("s send a time=1; s send b time=1; s send d time=1", **NO_ROW_ORDER)
-    assert (list_problems(found), found.problem_counts["equal-times"]) == ([f"2 {EQUAL}"], 2)
-
-
-def test_the_keys_of_findings_that_depend_on_a_reading_are_listed_only_for_a_check_of_keys():
-    assert analyse(SPAN_SENDS + POLLS, **KEY).uncertain_keys == ["k"]
-    assert analyse(SPAN_SENDS + POLLS).uncertain_keys == []
-
-
-@pytest.mark.parametrize(
-    ("column", "values", "order", "lines"),
-    [
-        ("time", "3 2 2 1", None, "4321"), ("time", "2 2 1", None, "321"), ("time", "2 1 1", None, "321"),
-        ("time", "2 1", None, "21"), ("time", "2 2 2", "time", "123"), ("time", "3 1 1.5", None, "123"),
-        ("time", "3 2 1", "lines", "123"), ("time", "3 - 1", None, "123"), ("time", "1 1 0 2", "time", "3124"),
-        ("time", "- 3 - -5", "time", "1423"), ("end=9 time", "3 1 2", None, "231"),
-        ("end=9 time", "3 1 2", "lines", "123"), ("sequence", "2 0 1", None, "231"), ("sequence", "2 1 0", None, "321"),
-        ("sequence", "- 0 1", None, "231"),
-    ],
-)  # fmt: skip
-def test_events_are_put_in_the_order_in_which_they_happened(column, values, order, lines):
+def order_lines(column, values, order=None):
+    """Return the lines, in the order of the analysis, of local events that have these values; "-" stands for none."""
     log = ";".join(f"p other - {column}={value}" if value != "-" else "p other -" for value in values.split())
-    assert "".join(map(str, analyse(log, order=order).execution.line)) == lines
+    return "".join(map(str, analyse(log, order=order).execution.line))
+
+
+class TestOrderOfEvents:
+    def test_a_log_with_the_newest_event_first_is_reversed(self):
+        logs = "3 2 2 1", "2 2 1", "2 1 1", "2 1"
+        assert [order_lines("time", times) for times in logs] == ["4321", "321", "321", "21"]
+
+    def test_the_lines_keep_their_order_on_request_or_if_not_all_times_fall(self):
+        assert order_lines("time", "3 1 1.5") == order_lines("time", "3 - 1") == "123"
+        assert order_lines("time", "3 2 1", "lines") == "123"
+
+    def test_times_give_the_order_on_request_and_lines_break_ties(self):
+        logs = "2 2 2", "1 1 0 2", "- 3 - -5"
+        assert [order_lines("time", times, "time") for times in logs] == ["123", "3124", "1423"]
+
+    def test_handlers_are_ordered_by_their_start_unless_the_lines_are_trusted(self):
+        assert [order_lines("end=9 time", "3 1 2", order) for order in (None, "lines")] == ["231", "123"]
+
+    def test_spans_come_in_their_own_sequence_and_before_lines(self):
+        assert [order_lines("sequence", values) for values in ("2 0 1", "2 1 0", "- 0 1")] == ["231", "321", "231"]
 
 
 def test_an_unclear_event_is_local_and_a_line_without_an_event_is_dropped():
@@ -360,21 +416,23 @@ def test_a_log_that_is_too_large_is_incomplete(monkeypatch):
     assert found.verdict == other.verdict == "incomplete"
 
 
+def test_a_note_counts_the_sends_that_were_taken_as_retries():
+    found = analyse(SENDS + "s other -; s send a; s send a; s send b; c deliver a")
+    assert found.notes == ["sends that repeat an id were taken as retries: 3"]
+
+
 ARRIVALS = "s send a; c receive a; c receive a; c receive a; c deliver a"
 
 
-@pytest.mark.parametrize(
-    ("log", "rules", "note"),
-    [
-        (SENDS + "s send d; s send a; s send a", {}, "sends that repeat an id were taken as retries: 2"),
-        (ARRIVALS + "; c deliver z", {}, "repeated arrivals, which do not change the order of deliveries: 2"),
-        (ARRIVALS, KEY, "repeated arrivals, which do not change the order of deliveries: 2"),
-        (ARRIVALS + "; c deliver a", {}, "the first successful attempt of each message counts; other attempts: 1"),
-        (ARRIVALS + "; c deliver a", {"attempt": "last"}, "the last attempt of each message counts; other attempts: 1"),
-    ],
-)
-def test_a_note_counts_the_events_that_were_set_aside(log, rules, note):
-    assert analyse(log, **rules).notes == [note]
+def test_a_note_counts_the_repeated_arrivals():
+    notes = ["repeated arrivals, which do not change the order of deliveries: 2"]
+    assert analyse(ARRIVALS + "; c deliver z").notes == analyse(ARRIVALS, **KEY).notes == notes
+
+
+def test_a_note_counts_the_attempts_that_were_set_aside():
+    for attempt, which in (("successful", "first successful"), ("last", "last")):
+        notes = analyse(ARRIVALS + "; c deliver a", attempt=attempt).notes
+        assert notes == [f"the {which} attempt of each message counts; other attempts: 1"]
 
 
 def test_attempts_that_do_not_count_become_local_events_and_so_do_receipts_without_one_that_counts():
@@ -416,6 +474,12 @@ def test_only_ids_show_that_a_receipt_without_news_was_overtaken(form, verdict, 
     found = analyse(";".join(line.format(form.format(*event)) for line, event in zip(CLOCKS, events, strict=True)))
     assert (found.verdict, [problem.code for problem in found.problems], found.notes) == (verdict, codes, notes)
     assert found.by_clocks == bool(codes)
+
+
+def test_texts_give_no_ids_if_a_clock_learns_something_without_a_receipt():
+    log = 'p other - text=send_m1 clock={"p":1}; q other - text=deliver_m1 clock={"p":1,"q":1}; '
+    found = analyse(log + 'q other - text=work clock={"p":1,"q":2}; p other - text=rest clock={"p":2,"q":2}')
+    assert (found.by_clocks, found.notes) == (True, [])
 
 
 def test_with_ids_the_other_faults_of_clocks_are_still_reported():
