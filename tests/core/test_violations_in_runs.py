@@ -1,26 +1,17 @@
-"""Tests that violations in a single run are found, reported at the right step, and explained.
+"""Tests that violations of the built-in properties in a finite run are found, reported at their step, and explained.
 
-2.1 is the first message of process 2. A fact (m, d) says that process d must still get message m. A lasso is a run
-whose last steps repeat for ever. `ENDINGS` has short runs, each with the properties that its end violates.
+2.1 is the first message of process 2. A fact (m, d) says that process d must still get message m. `ENDINGS` has short
+runs, each with the properties that its end violates.
 """
 
 import random
-from collections import deque
-from dataclasses import dataclass, replace
 from itertools import combinations
-from typing import NamedTuple
 
 import pytest
 
-from precede.checker.core.causal_past import Past
-from precede.checker.core.external import Body, ProgramState
-from precede.checker.core.properties import BUILT_IN_PROPERTIES, NO_FAILURE_PROPERTY, select_properties
-from precede.checker.core.result import Counterexample, FaultEvent, InternalEvent, JointEvent, ReceiveEvent
-from precede.checker.core.scenario import parse_scenario
-from precede.checker.core.semantics import Run
+from precede.checker.core.properties import BUILT_IN_PROPERTIES, NO_FAILURE_PROPERTY
+from precede.checker.core.result import Counterexample, FaultEvent, JointEvent, ReceiveEvent
 from precede.checker.core.semantics.explanations import (
-    explain_lasso,
-    explain_user_violation,
     explain_violation,
     find_first_violation,
     replay_and_explain,
@@ -28,34 +19,32 @@ from precede.checker.core.semantics.explanations import (
 from precede.checker.core.semantics.local_steps import LocalState
 from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.semantics.violations import (
-    LoopMonitor,
     find_disagreement,
     find_inversion,
     find_overtaking,
     is_violated_in_state,
     is_waiting_needlessly,
 )
-from precede.models import Joint, Message, Packet, Signal, Step
+from precede.models import Joint, Message, Step
 from tests.common.fixtures.schedules import TRIANGLE
-from tests.common.fixtures.toy_models import Ack, Anywhere, Choosing, Deaf, Relay, Views, calls_of_toy, send
+from tests.common.fixtures.toy_models import Ack, Anywhere, Choosing, Relay, send
+from tests.common.fixtures.toy_runs import (
+    Facts,
+    Mute,
+    Reported,
+    SendsTwice,
+    as_read,
+    crash,
+    lose,
+    monitor_step,
+    receive,
+    run_of,
+)
 
 
 class Refusing(Anywhere):
     def receive(self, state, packet):
         return None
-
-
-class Mute(Anywhere):
-    def send(self, state, message):
-        return None if state == 2 else super().send(state, message)
-
-
-class SendsTwice(Anywhere):
-    def start(self, me, processes):
-        return 0
-
-    def send(self, state, message):
-        return None if state == 2 else super().send(state + 1, message)
 
 
 class Alternating(Anywhere):
@@ -119,64 +108,6 @@ class Echoing(Anywhere):
 class Unheard(Ack):
     def signal(self, state, signal):
         return None
-
-
-@dataclass(frozen=True)
-class Facts(Anywhere):
-    """A process that has sent holds `stored`, one that has not holds `idle`, and each packet holds `carried`."""
-
-    stored: tuple = ()
-    carried: tuple = ()
-    idle: tuple = ()
-
-    def start(self, me, processes):
-        return me, False
-
-    def send(self, state, message):
-        step = super().send((state[0], True), message)
-        return step._replace(packets=(Signal(message.sender, 1, "hello"), *step.packets))
-
-    def signal(self, state, signal):
-        return Step(state)
-
-    def state_facts(self, state):
-        return frozenset(self.stored if state[1] else self.idle)
-
-    def packet_facts(self, packet):
-        return frozenset(self.carried)
-
-
-def receive(process, sender, number=1):
-    return ReceiveEvent(process, (sender, number))
-
-
-def receive_signal(process, sender):
-    return ReceiveEvent(process, None, 0, sender)
-
-
-def lose(process, sender):
-    return FaultEvent("lose", process, sender)
-
-
-def crash(process):
-    return FaultEvent("crash", process)
-
-
-def run_of(model, *events, script=None, **bounds):
-    calls = calls_of_toy(model, **({"sends": 6, "duplicates": 1, "losses": 2, "crashes": 1} | bounds))
-    run = Run(calls, calls.bounds, script and parse_scenario(script, "script"))
-    for event in events:
-        run.take(event)
-    return run
-
-
-def monitor_step(monitor, run, event):
-    return monitor.wrong_after(run, dict(run.locals), run.take(event))
-
-
-def as_read(name):
-    """Return a name as if read from a trace: equal to the constant in the code, but another object."""
-    return name.encode().decode()
 
 
 def too_early(process, early, late, link="in the causal past of"):
@@ -432,6 +363,17 @@ def test_without_a_schedule_facts_are_examined_at_process_1_first():
     assert explain_violation(run, "Minimality", ()).explanation.startswith("process 1 holds")
 
 
+def test_after_a_joint_step_facts_are_examined_at_process_1_first():
+    class Gathering(Facts):
+        def joint(self, states):
+            yield Joint("gather", states)
+
+    found = replay_and_explain(
+        run_of(Gathering((), OTHER_FACTS, OTHER_FACTS)), "Minimality", (send(2, 3), JointEvent())
+    )
+    assert found.explanation.startswith("process 1 holds")
+
+
 def test_a_delivery_of_an_own_message_from_before_a_restart_is_explained():
     events = send(2, 1), crash(2), FaultEvent("restart", 2), send(1, 2), receive(2, 1)
     text = "process 2 delivers 2.1, which it sent before its restart, and only to others"
@@ -452,12 +394,6 @@ def test_the_message_that_a_program_delivers_again_is_named(process):
     assert explain_violation(run, "Integrity", events).explanation.endswith("that it has delivered before")
     for claim in ("A-claim", "a-claim"):
         assert explain_violation(run, claim, events, step).explanation == f"{claim} does not hold"
-
-
-@dataclass(frozen=True)
-class Reported(ProgramState):
-    failure: str | None = None
-    reported_state: str = '{"seen": [1]}'
 
 
 def test_the_failure_of_a_program_is_quoted_up_to_500_characters():
@@ -528,282 +464,3 @@ def test_the_first_message_to_pass_an_earlier_one_of_its_sender_is_the_overtakin
             run.take(ReceiveEvent(3, message))
         passed = [(3, (s, n), (s, k)) for i, (s, n) in enumerate(order) for k in range(1, n) if (s, k) not in order[:i]]
         assert find_overtaking(run) == next(iter(passed), None)
-
-
-# Properties of the user
-
-
-def property_of(function):
-    (item,) = select_properties([function], Anywhere())
-    return replace(item, kind=as_read(item.kind))
-
-
-def quiet_state(process, state, past):
-    """Nobody sends."""
-    return not past.sent
-
-
-def quiet_step(process, before, event, after):
-    return not isinstance(event, Message)
-
-
-def quiet_system(states, deliveries):
-    return not any(deliveries)
-
-
-def plain_packet(packet):
-    return packet.control != "ack"
-
-
-def first_message(packet, past):
-    return packet.message.number == 1
-
-
-def test_each_kind_of_property_is_evaluated_on_what_a_step_has_changed():
-    functions = quiet_state, quiet_step, quiet_system, plain_packet, first_message
-    monitor, run = Monitor(("CausalOrder", *map(property_of, functions))), run_of(Ack(), restarts=1)
-    assert monitor.wrong_at_start(run) == set()
-    assert monitor.evaluated == {"quiet_state": 3, "quiet_system": 1}
-    # Each event has the properties that it violates, and the number of evaluations of each of the functions.
-    for event, wrong, counts in [
-        (send(2, 1, 3), {quiet_state, quiet_step}, [1, 1, 1, 2, 2]),
-        (receive(3, 2), {quiet_state, quiet_system, plain_packet}, [1, 1, 1, 1, 0]),
-        (FaultEvent("duplicate", 2, 3), {quiet_system}, [0, 0, 1, 0, 0]),
-        (receive_signal(2, 3), {quiet_state, quiet_system}, [1, 1, 1, 0, 0]),
-        (crash(2), {quiet_system}, [0, 0, 1, 0, 0]),
-        (FaultEvent("restart", 2), {quiet_state, quiet_system}, [1, 0, 1, 0, 0]),
-    ]:
-        monitor.evaluated.clear()
-        assert monitor_step(monitor, run, event) == {function.__name__ for function in wrong}
-        assert [monitor.evaluated[function.__name__] for function in functions] == counts
-    assert monitor.skipped == {"first_message": 1}
-    assert monitor.refused.keys() == {"quiet_state", "quiet_step", "quiet_system", "plain_packet"}
-    assert monitor.refused["plain_packet"]["past"] == run.pasts[3]
-
-
-def test_a_signal_is_checked_by_the_properties_of_the_user_alone():
-    item = property_of(plain_packet)
-    monitor = Monitor((replace(item, name="claim", covers_signals=False), item))
-    assert monitor_step(monitor, run_of(Facts()), send(2, 3)) == set()
-    assert monitor.evaluated == {"claim": 1, "plain_packet": 2}
-
-
-@pytest.mark.parametrize(
-    ("model", "event", "bounds"),
-    [
-        (Views(), JointEvent(), {}),
-        (Anywhere(), send(1, 2), {"channel": "rendezvous", "duplicates": 0, "losses": 0, "crashes": 0}),
-    ],
-)
-def test_a_joint_step_or_a_rendezvous_is_no_local_step(model, event, bounds):
-    monitor = Monitor((property_of(quiet_step),))
-    assert monitor_step(monitor, run_of(model, **bounds), event) == set()
-    assert not monitor.evaluated
-
-
-def only_process_1(process):
-    return process == 1
-
-
-def no_receipt(before, event, after):
-    return not isinstance(event, Packet)
-
-
-@pytest.mark.parametrize(
-    ("function", "events", "text", "blamed"),
-    [
-        (only_process_1, (), " at process 2", 2),
-        (
-            quiet_state,
-            (send(3, 1),),
-            ' at process 3 ("Nobody sends."); it saw state = 1; past = (sent {3.1}, delivered {})',
-            3,
-        ),
-        (quiet_step, (send(2, 1),), " at process 2; it saw before = 0; event = 2.1; after = 1", 2),
-        (
-            no_receipt,
-            (send(2, 1), receive(1, 2)),
-            " at process 1; it saw before = 0; event = 2.1 from 2 to 1 with (); after = 0",
-            1,
-        ),
-        (
-            first_message,
-            (send(2, 1), send(2, 1)),
-            "; it saw packet = 2.2 from 2 to 1 with (); past = (sent {2.1}, delivered {})",
-            2,
-        ),
-        (
-            quiet_system,
-            (send(2, 1), receive(1, 2)),
-            "; it saw states = 0 at process 1, 1 at process 2, 0 at process 3; "
-            "deliveries = (2.1) at process 1, () at process 2, () at process 3",
-            1,
-        ),
-    ],
-)
-def test_a_violated_property_of_the_user_is_explained_with_its_arguments(function, events, text, blamed):
-    expected = Counterexample(events, f"{function.__name__} does not hold{text}", blamed)
-    assert replay_and_explain(run_of(SendsTwice()), property_of(function), events) == expected
-
-
-def test_the_claim_of_a_paper_is_explained_without_its_arguments():
-    claim, events = replace(property_of(quiet_state), words=None), (send(2, 1),)
-    expected = Counterexample(events, "quiet_state does not hold", 2)
-    assert replay_and_explain(run_of(Anywhere()), claim, events) == expected
-
-
-class Pair(NamedTuple):
-    left: object
-    right: object
-
-
-@dataclass
-class Box:
-    content: object
-
-
-MESSAGE = Message(2, 1, frozenset({3}))
-(SENT,) = Past().after_send(MESSAGE).sent
-
-
-@pytest.mark.parametrize(
-    ("value", "text"),
-    [
-        (Signal(1, 2, "ack"), "a signal from 1 to 2 with 'ack'"),
-        (Packet(1, 3, MESSAGE, Body('{"n": 1}')), "2.1 from 1 to 3 with {'n': 1}"),
-        (Past().after_delivery(SENT, 3), "(sent {2.1}, delivered {2.1 at 3})"),
-        (({MESSAGE, 1}, frozenset({MESSAGE})), "({1, 2.1}, {2.1})"),
-        (Pair([MESSAGE, None], deque([MESSAGE])), "(left=[2.1, None], right=[2.1])"),
-        ({MESSAGE: Box(MESSAGE)}, "{2.1: Box(content=2.1)}"),
-        (Reported(), "{'seen': [1]}"),
-        ("x" * 400, f"'{'x' * 296}..."),
-    ],
-)
-def test_an_argument_is_shown_with_short_names_for_messages(value, text):
-    item = property_of(lambda model, state: False)
-    assert explain_user_violation(item, {"state": value}) == f"<lambda> does not hold; it saw state = {text}"
-
-
-# Lassos
-
-
-class Idling(Anywhere):
-    """Process 1 can take an internal step for ever."""
-
-    def internal(self, state):
-        return Step(state, name="idle") if state == 1 else None
-
-
-class IdlingMute(Idling, Mute):
-    pass
-
-
-class AllIdling(Anywhere):
-    def internal(self, state):
-        return Step(state, name="idle")
-
-
-class MayIdle(Idling):
-    def optional(self, state):
-        return Step(state, name="doze")
-
-
-class Gathering(Idling):
-    def joint(self, states):
-        yield Joint("gather", states)
-
-
-class Blinking(Anywhere):
-    """Each internal step of process 1 switches between accepting and refusing packets and sends."""
-
-    def internal(self, state):
-        return Step(-state, name="blink") if abs(state) == 1 else None
-
-    def send(self, state, message):
-        return super().send(state, message) if state > 0 else None
-
-    def receive(self, state, packet):
-        return super().receive(state, packet) if state > 0 else None
-
-
-class Bouncing(Anywhere):
-    """Passes every packet on to its receiver again."""
-
-    def receive(self, state, packet):
-        return Step(state, (packet._replace(sender=packet.to),))
-
-
-LOST, HALF_LOST = (send(2, 3), lose(3, 2)), (send(1, 2, 3), receive(2, 1), lose(3, 1))
-IDLE, DOZE = InternalEvent(1), InternalEvent(1, 1)
-ROUND = tuple(event for p in (1, 2, 3) for event in (InternalEvent(p), receive_signal(p % 3 + 1, p)))
-BOUNCED = send(1, 2), receive(2, 1), receive(2, 1)
-LASSOS = {
-    "a lost message": (Idling(), LOST, (IDLE,), {"Delivery"}),
-    "a lost copy": (Idling(), HALF_LOST, (IDLE,), {"Delivery", "Agreement"}),
-    "nothing is owed": (Idling(), (), (IDLE,), set()),
-    "a receipt is put off": (Idling(), (send(2, 3),), (IDLE,), set()),
-    "a receipt is enabled at times": (Blinking(), (send(2, 1),), (IDLE, IDLE), {"Delivery"}),
-    "a send is refused at times": (Blinking(), (IDLE,), (IDLE, IDLE), set()),
-    "the loop is not closed": (Blinking(), LOST, (IDLE,), set()),
-    "a receipt recurs": (Bouncing(), BOUNCED, (receive(2, 1),), {"Delivery"}),
-    "a process is put off": (AllIdling(), LOST, (IDLE, InternalEvent(2)), set()),
-    "every process steps": (AllIdling(), LOST, tuple(map(InternalEvent, (1, 2, 3))), {"Delivery"}),
-    "an optional step replaces a forced one": (MayIdle(), LOST, (DOZE,), set()),
-    "optional steps are put off": (MayIdle(), LOST, (DOZE, IDLE), {"Delivery"}),
-    "a joint step is put off": (Gathering(), LOST, (IDLE,), set()),
-    "a joint step recurs": (Gathering(), LOST, (JointEvent(), IDLE), {"Delivery"}),
-    "a send is always refused": (IdlingMute(), (), (IDLE,), {"SendProgress"}),
-    "a token circulates": (Deaf(), (send(1, 3),), ROUND, {"Delivery"}),
-}
-
-
-def is_fair_violation(run, loop, *name):
-    monitor = LoopMonitor(*name)
-    monitor.observe(run, None)
-    for event in loop:
-        monitor.observe(run, run.take(event))
-    assert not monitor.refused or name == ("SendProgress",)
-    return monitor.is_fair_violation(run)
-
-
-@pytest.mark.parametrize(("model", "stem", "loop", "violated"), LASSOS.values(), ids=LASSOS)
-def test_a_loop_violates_liveness_only_if_it_is_closed_and_weakly_fair(model, stem, loop, violated):
-    run, names = run_of(model, *stem), map(as_read, ("Delivery", "Agreement", "SendProgress"))
-    assert {name for name in names if is_fair_violation(run.branch(), loop, name)} == violated
-
-
-def test_a_loop_that_puts_off_a_scripted_send_or_a_timer_is_unfair():
-    script = "processes 3\na: 2 -> 3\nb: 3 -> 1"
-    assert not is_fair_violation(run_of(Idling(), *LOST, script=script), (IDLE,))
-    run = run_of(Idling(), *LOST, send(3, 1), receive(1, 3), script=script)
-    assert is_fair_violation(run, (IDLE,))
-    run.stopped_timers = lambda: [2]
-    assert not is_fair_violation(run, (IDLE,))
-
-
-FOR_EVER = "can go on for ever, fairly, and"
-
-
-@pytest.mark.parametrize(
-    ("name", "steps", "expected"),
-    [
-        ("Delivery", 1, (f"the last step {FOR_EVER} these are never delivered: 1.1 to 3", 3, (1, 1))),
-        ("Delivery", 4, (f"the last 4 steps {FOR_EVER} these are never delivered: 1.1 to 3", 3, (1, 1))),
-        (
-            "Agreement",
-            2,
-            (f"the last 2 steps {FOR_EVER} process 3 never delivers 1.1, which process 2 has delivered", 3, (1, 1)),
-        ),
-        ("SendProgress", 1, ("the algorithm takes steps for ever, but process 2 cannot send to 1", 2)),
-    ],
-)
-def test_a_lasso_is_explained_with_the_length_of_its_loop(name, steps, expected):
-    events = (*HALF_LOST, *[IDLE] * steps)
-    assert explain_lasso(run_of(IdlingMute()), as_read(name), events, 3) == Counterexample(events, *expected, loop=3)
-
-
-def test_a_lasso_blames_a_send_that_is_refused_throughout_its_loop():
-    class BlinkingMute(Blinking, Mute):
-        pass
-
-    assert explain_lasso(run_of(BlinkingMute()), "SendProgress", (IDLE,) * 3, 1).process == 2
