@@ -206,6 +206,19 @@ class TestWaiting:
             pass_frames(sender, two)
         assert two.waiting() == [(1, 1, {2}, "refused"), (3, 1, {2}, "buffered"), (3, 2, {2}, "refused")]
 
+    def test_a_buffered_message_is_listed_once_although_another_packet_with_it_is_refused(self):
+        class Repeating(Deaf):
+            def send(self, state, message):
+                return Step(state, [Signal(state.j, 2, message), Packet(state.j, 2, message, None)])
+
+            def signal(self, state, signal):
+                return Step(state)
+
+        one, two = start_pair(Repeating)
+        one.send(b"", 2)
+        pass_frames(one, two)
+        assert two.waiting() == [(1, 1, {2}, "buffered")]
+
 
 class TestLimits:
     @pytest.mark.parametrize(("model", "to_others"), [(Null, 3), (Indirect, 0)])
