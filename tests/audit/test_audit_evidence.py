@@ -74,6 +74,12 @@ def test_a_log_without_a_pair_is_incomplete_and_names_its_cause(tmp_path, cause)
     assert code == 3 and last_line.endswith(note)
 
 
+@pytest.mark.parametrize(("more", "cause"), [("", "distinct-keys"), ("; t send x k=0; c consume x", "unordered-keys")])
+def test_hundreds_of_keys_are_blamed_as_a_few_are(tmp_path, more, cause):
+    log = write_log(tmp_path, events(";".join(f"s send m{n} k={n}; c consume m{n}" for n in range(260)) + more))
+    assert precede.audit(log, **KEY).as_json()["executions"][0]["why_no_pairs"] == cause
+
+
 def test_every_cause_is_tested_and_documented():
     assert CAUSES.keys() - LOGS_BY_CAUSE.keys() == {"clocked-exchange", "unrelated"}  # these hold, and are tested below
     manual = (Path(__file__).parents[2] / "docs" / "reference" / "audit.md").read_text("utf-8")
