@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import hashlib
 import platform
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
@@ -19,10 +20,12 @@ from typing import NamedTuple
 
 from precede.checker.core.claims import CLAIMS_PACKAGE, load_claims
 from precede.checker.core.loading import LoadedModel
-from precede.checker.core.loading.digest import model_digest
+from precede.checker.core.loading.digest import MODELS_FOLDER, find_source_files, model_digest
+from precede.checker.core.model_calls.full_checks import checks_every_call
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.java import select_jar
-from precede.checker.support.version import VERSION
+from precede.checker.support.native import kernels
+from precede.checker.support.version import IMPORT_TIME, VERSION
 from . import engine_tasks
 from .import_graph import PACKAGE_FOLDERS, collect_files
 from .tasks import Task
@@ -41,11 +44,17 @@ class Dependencies(NamedTuple):
     tools: tuple[str, ...]
 
 
-def hash_dependencies(task: Task, names: Sequence[str]) -> str:
-    """Return a hash that changes with anything that the task's outcomes for these property names depend on."""
+def hash_dependencies(task: Task, names: Sequence[str]) -> str | None:
+    """Return a hash that changes with anything that the task's outcomes for these property names depend on.
+
+    Return None if one of the files has changed while this process runs, since it may have loaded either text.
+    """
     files, models, tools = find_dependencies(task, names)
+    if any(map(_has_changed_since_import, files)):
+        return None
     digests = [model_digest(loaded.model) for loaded in models]
-    text = repr((VERSION, platform.python_version(), tools, digests, _hash_files(files)))
+    modes = checks_every_call(), kernels.MODE, kernels.BOUNDS_CHECKS  # whoever sets one wants a result confirmed
+    text = repr((VERSION, platform.python_version(), tools, modes, digests, _hash_files(files)))
     return hashlib.sha256(text.encode()).hexdigest()
 
 
@@ -92,6 +101,9 @@ def _find_by_kind(task: Task) -> Dependencies:
 def _for_search(models: Sequence[LoadedModel], *modules: str, tools: Sequence[str] = ()) -> Dependencies:
     """Return the dependencies of a task that searches these models, and uses further modules of the checker."""
     files = _collect_files(tuple(f"precede.checker.{module}" for module in (*SEARCH_MODULES, *modules)))
+    # A model's digest leaves out the modules from which it imports only types and constants.
+    sources = (file for loaded in models for file in find_source_files(loaded.model) if file.parent == MODELS_FOLDER)
+    files |= _collect_files(tuple(sorted(f"precede.models.{file.stem}" for file in sources)))
     return Dependencies(files, tuple(models), (*map(_describe_library, SEARCH_LIBRARIES), *tools))
 
 
@@ -115,6 +127,15 @@ def _for_written_proofs(ids: tuple[str, ...]) -> Dependencies:
 @cache
 def _collect_files(modules: tuple[str, ...]) -> frozenset[Path]:
     return frozenset(collect_files(modules))
+
+
+def _has_changed_since_import(file: Path) -> bool:
+    """A time in the future comes from another machine's clock, and is no sign of an edit."""
+    try:
+        status = file.stat()
+    except OSError:
+        return True
+    return any(IMPORT_TIME < changed <= time.time() for changed in (status.st_mtime, status.st_ctime))
 
 
 @cache

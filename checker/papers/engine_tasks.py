@@ -446,9 +446,9 @@ class ModelProofTask:
     def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Attempt the proof."""
         started = time.perf_counter()
-        theorem = run_proof(self.options).as_json()
-        outcomes = {name: Outcome(found["verdict"]) for name, found in theorem["properties"].items()}
-        return TaskResult("Z3", outcomes, self.bound, time.perf_counter() - started)
+        proof = run_proof(self.options)
+        outcomes = {name: Outcome(found["verdict"]) for name, found in proof.as_json()["properties"].items()}
+        return TaskResult("Z3", outcomes, self.bound, time.perf_counter() - started, stopped=proof.stopped)
 
 
 @dataclass(frozen=True)

@@ -56,7 +56,6 @@ class ResultCache:
             raise UsageError(f"--keep {path}: this file holds something else; name a new one")
         self._path = path
         self._secret = _load_secret()
-        self._dependencies: dict[tuple[str, ...], str] = {}  # their hash, by (task key, *property names)
         self._entries: dict[str, list[_Entry]] = {}  # by task key, the oldest first
         for entry in filter(None, map(self._parse_entry, lines[1:])):
             self._entries.setdefault(entry.key, []).append(entry)
@@ -67,25 +66,18 @@ class ResultCache:
 
     def get(self, task: Task, names: Sequence[str], context: TaskContext) -> TaskResult | None:
         """Return the cached result of a task if it covers all these property names; else None."""
-        key = self._cache_key(task, context)
-        self._hash_dependencies(key, task, names)  # now, since the sources may be edited during a long run
-        for entry in reversed(self._entries.get(key, ())):
-            if set(names) <= set(entry.names) and entry.dependencies == self._hash_dependencies(key, task, entry.names):
+        for entry in reversed(self._entries.get(self._cache_key(task, context), ())):
+            if set(names) <= set(entry.names) and entry.dependencies == hash_dependencies(task, entry.names):
                 result = deserialize_result(entry.result, lambda name: recompute_trace(task, name, context))
                 return replace(result, is_cached=True)
         return None
 
     def put(self, task: Task, names: Sequence[str], context: TaskContext, result: TaskResult) -> None:
-        """Append the result of a task to the file immediately."""
-        key = self._cache_key(task, context)
-        text = json.dumps(_Entry(key, list(names), self._hash_dependencies(key, task, names), serialize_result(result)))
-        self._append(json.dumps([text, self._sign(text)]))
-
-    def _hash_dependencies(self, key: str, task: Task, names: Sequence[str]) -> str:
-        """Return the hash of the task's dependencies as they were when it was first asked for."""
-        if (key, *names) not in self._dependencies:
-            self._dependencies[key, *names] = hash_dependencies(task, names)
-        return self._dependencies[key, *names]
+        """Append the result of a task to the file immediately, unless its sources were edited while precede ran."""
+        if dependencies := hash_dependencies(task, names):
+            entry = _Entry(self._cache_key(task, context), list(names), dependencies, serialize_result(result))
+            text = json.dumps(entry)
+            self._append(json.dumps([text, self._sign(text)]))
 
     def _cache_key(self, task: Task, context: TaskContext) -> str:
         text = repr((task.key, context.seeds))

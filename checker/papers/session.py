@@ -15,7 +15,7 @@ from functools import partial
 from typing import NamedTuple
 
 from precede.checker.support.errors import PrecedeError
-from precede.checker.support.stop_reason import raise_if_interrupted
+from precede.checker.support.stop_reason import is_interrupt, raise_if_interrupted
 from .result_cache import ResultCache, recompute_trace
 from .rows import Evidence, RegistryRow
 from .rules import Observation, derive_aspect_verdicts, derive_verdict, is_relevant, make_observation
@@ -234,9 +234,9 @@ class Session:
         return self._results[shared.task.key]
 
     def _store(self, shared: SharedTask, result: TaskResult) -> None:
-        """Cache the result of a task, unless it ended early with something undecided."""
-        undecided = any(outcome.verdict in ("failed", "incomplete") for outcome in result.outcomes.values())
-        if self.kept and not (result.stopped is not None and undecided):
+        """Cache the result of a task, unless it was interrupted, or ended early with something undecided."""
+        undecided = any(outcome.verdict in ("failed", "incomplete", "open") for outcome in result.outcomes.values())
+        if self.kept and not (is_interrupt(result.stopped) or (result.stopped is not None and undecided)):
             self.kept.put(shared.task, tuple(shared.names), self.tools, result)
 
     def _execute_and_store(self, shared: SharedTask) -> TaskResult:

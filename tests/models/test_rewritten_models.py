@@ -223,7 +223,7 @@ def test_digests_are_those_of_the_release(name, readings, released):
 def test_an_edit_of_a_rewritten_model_changes_its_digest(tmp_path, monkeypatch):
     file = shutil.copy(MODELS_FOLDER / "rst.py", tmp_path / "rst.py")
     monkeypatch.setattr(digest, "MODELS_FOLDER", tmp_path)
-    monkeypatch.setattr(digest, "_source_files", lambda model: {file})
+    monkeypatch.setattr(digest, "find_source_files", lambda model: {file})
     before = model_digest(CATALOG["rst"]())
     shutil.copy(released_file("rst"), file)
     assert model_digest(CATALOG["rst"]()) == before

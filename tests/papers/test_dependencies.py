@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from precede.checker.cli.evidence import build_task
-from precede.checker.core.loading.digest import _source_files
 from precede.checker.papers import dependencies, load_registry
 from precede.checker.papers.dependencies import find_dependencies, hash_dependencies
 from precede.checker.papers.import_graph import PACKAGE_FOLDERS
@@ -61,6 +60,21 @@ def test_an_edit_repeats_only_the_tasks_that_it_can_affect(edited, repeated, mon
 
 
 @pytest.mark.slow
+def test_a_task_depends_on_a_module_from_which_its_model_imports_only_a_type():
+    task = make_task("check majority-echo --sends 1", "CausalOrder")
+    assert TOP / "models/eager_relay.py" in find_dependencies(task, ["CausalOrder"]).files
+
+
+@pytest.mark.slow
+def test_full_checks_do_not_reuse_the_results_of_sampled_checks(monkeypatch):
+    task, hashes = make_task("check rst --sends 1", "CausalOrder"), []
+    for value in ("0", "1", "0"):
+        monkeypatch.setenv("PRECEDE_FULL_CHECKS", value)
+        hashes.append(hash_dependencies(task, ["CausalOrder"]))
+    assert hashes[0] == hashes[2] != hashes[1]
+
+
+@pytest.mark.slow
 def test_every_task_of_the_registry_declares_its_dependencies():
     evidence = [(row, one) for row in load_registry() for one in row.evidence]
     hashes = {hash_dependencies(build_task(row, one), list(one.expect)) for row, one in evidence}
@@ -98,6 +112,4 @@ def test_a_task_runs_no_file_that_it_does_not_declare(command, name):
         finally:
             sys.setprofile(None)
     ours = {Path(file) for file in executed if any(map(Path(file).is_relative_to, PACKAGE_FOLDERS.values()))}
-    files, models, _ = find_dependencies(task, [name])
-    undeclared = ours - files.union(*(_source_files(loaded.model) for loaded in models))
-    assert len(ours) > 5 and undeclared <= HOOKS
+    assert len(ours) > 5 and ours - find_dependencies(task, [name]).files <= HOOKS

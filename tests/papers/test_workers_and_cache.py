@@ -20,6 +20,7 @@ from precede.checker.papers.loader import parse_rows
 from precede.checker.papers.result_cache import ResultCache
 from precede.checker.papers.tasks import Outcome, TaskResult, fast_java_startup
 from precede.checker.papers.workers import Job, WorkerPool
+from precede.checker.prover.invariants import theorem
 from precede.checker.support.errors import ModelError
 from tests.common.support.registry_sessions import session_of
 
@@ -159,6 +160,30 @@ def test_the_cache_is_valid_only_for_the_same_sources_and_user(asked, tmp_path, 
     monkeypatch.setattr("precede.checker.papers.dependencies.VERSION", "another")
     decide()
     assert len(asked) == 4
+
+
+@pytest.mark.slow
+def test_a_process_does_not_use_the_cache_for_sources_that_changed_after_their_import(asked, tmp_path, monkeypatch):
+    def decide(model):
+        list(session_of(make_rows(f"check {model} --sends 1"), kept=ResultCache(tmp_path / "kept")).decide())
+
+    decide("ks")
+    monkeypatch.setattr("precede.checker.papers.dependencies.IMPORT_TIME", 0)
+    decide("ks")
+    decide("rst")
+    assert len(asked) == 3 and len((tmp_path / "kept").read_text().splitlines()) == 2
+
+
+@pytest.mark.slow
+def test_an_interrupted_proof_ends_the_command_and_is_not_cached(asked, tmp_path, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(theorem._ProofAttempt, "_prove_by_induction", interrupt)
+    rows = make_rows("prove bss", expect="CausalOrder = 'proved'")
+    with pytest.raises(KeyboardInterrupt):
+        list(session_of(rows, kept=ResultCache(tmp_path / "kept")).decide())
+    assert len((tmp_path / "kept").read_text().splitlines()) == 1
 
 
 def test_an_interrupted_command_resumes_from_the_cache(asked, tmp_path, monkeypatch, capsys):

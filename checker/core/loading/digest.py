@@ -73,7 +73,7 @@ def model_digest(model: Model) -> str:
     if isinstance(model, ExternalProgram):
         return model.digest
     hasher = hashlib.sha256(_format_configuration(model).encode())
-    for file in sorted(_source_files(model), key=lambda path: path.name):
+    for file in sorted(find_source_files(model), key=lambda path: path.name):
         hasher.update(file.name.encode() + b"\0" + _read_digested_text(file) + b"\0")
     return hasher.hexdigest()[:16]
 
@@ -107,7 +107,7 @@ def _format_configuration(model: Model) -> str:
     return ";".join(parts)
 
 
-def _source_files(model: Model) -> set[Path]:
+def find_source_files(model: Model) -> set[Path]:
     """Return the source files of a model, of the models that it wraps, and of the sibling modules that they use."""
     files: set[Path] = set()
     visited: set[int] = set()
