@@ -61,7 +61,7 @@ def release(folder, *options):
     """Return the exit code and the counts of the summary, or else the error."""
     command = [sys.executable, ROOT / ".ci" / "release.py", *options]
     done = subprocess.run(command, cwd=folder, capture_output=True, text=True)
-    counts = re.search(r"(\d+ passed, .* not run); ", done.stdout)
+    counts = re.search(r"(\d+ passed, .*); the tests took", done.stdout)
     return done.returncode, counts[1] if counts else done.stderr
 
 
@@ -82,7 +82,8 @@ def test_a_release_run_resumes_with_the_tests_that_have_not_passed(project, tmp_
     project("open('once.mark', 'x').close()", "assert os.path.exists('mended.mark')", "pytest.skip('no TeX')")
     assert release(tmp_path, "-n", workers) == (1, "1 passed, 1 failed, 1 skipped, 0 not run")
     (tmp_path / "mended.mark").touch()
-    assert release(tmp_path, "-n", workers) == (0, "2 passed, 0 failed, 1 skipped, 0 not run")
+    summary = "2 passed, 0 failed, 1 skipped, 0 not run; 1 failed in an earlier attempt"
+    assert release(tmp_path, "-n", workers) == (0, summary)
 
 
 @pytest.mark.slow
@@ -102,3 +103,46 @@ def test_results_of_two_commits_are_never_mixed(project, tmp_path):
     project("pass", "pass")
     code, error = release(tmp_path)
     assert code == 2 and "has results of commit" in error
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("setting", ["PYTEST_ADDOPTS=-v", "PYTEST_ADDOPTS=-k test_0", "PYTHONOPTIMIZE=1"])
+def test_neither_the_environment_nor_the_folder_hides_a_failure(project, tmp_path, monkeypatch, setting):
+    project("pass", "exec('assert False')")
+    monkeypatch.setenv(*setting.split("="))
+    (tmp_path / "empty").mkdir()
+    assert release(tmp_path / "empty") == (1, "1 passed, 1 failed, 0 skipped, 0 not run")
+
+
+@pytest.mark.slow
+def test_a_failure_in_a_shard_counts_although_the_test_has_passed_before(project, tmp_path):
+    project("open('once.mark', 'x').close()")
+    assert release(tmp_path)[0] == 0
+    (tmp_path / "build/release/shard-1-of-1.ndjson").write_text(
+        (tmp_path / "build/release/whole.ndjson").read_text().replace("passed", "failed")
+    )
+    assert release(tmp_path, "--summary") == (1, "0 passed, 1 failed, 0 skipped, 0 not run")
+
+
+@pytest.mark.slow
+def test_the_results_of_a_run_are_discarded_if_a_file_is_edited_during_it(project, tmp_path):
+    project("open('test_some.py', 'a').write('# edited')")
+    code, error = release(tmp_path)
+    assert code == 2 and "discarded" in error
+    subprocess.run(["git", "checkout", "-q", "."], cwd=tmp_path, check=True)
+    assert release(tmp_path, "--summary") == (3, "0 passed, 0 failed, 0 skipped, 1 not run")
+
+
+@pytest.mark.slow
+def test_a_crash_of_pytest_after_the_last_test_is_a_failure(project, tmp_path):
+    (tmp_path / "conftest.py").write_text("def pytest_sessionfinish(session): assert session.config.option.collectonly")
+    project("pass")
+    assert release(tmp_path) == (1, "1 passed, 0 failed, 0 skipped, 0 not run")
+
+
+@pytest.mark.slow
+def test_a_checkout_is_not_tested_with_the_sources_of_another(project, tmp_path):
+    project("pass")
+    (tmp_path / "checker").mkdir()
+    code, error = release(tmp_path)
+    assert code == 2 and "does not import precede from this checkout" in error
