@@ -16,7 +16,7 @@ import pytest
 from precede import prove
 from precede.checker.core.loading import load_model
 from precede.checker.prover.long_runs.model_code import ModelCode
-from precede.checker.prover.trusted.smt.solver import is_valid
+from precede.checker.prover.trusted.smt.solver import check_implication
 from precede.checker.prover.trusted.symexec.context import ignoring_bookkeeping
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
@@ -427,7 +427,8 @@ def test_a_statistic_is_tracked_if_reading_it_stores_a_key_that_cannot_be_printe
 def test_a_key_that_was_only_read_is_formatted_too():
     tag = "@dataclass(frozen=True)\nclass Tag:\n x: int\n def __repr__(self):\n  assert self.x == 0\n  return ''"
     model = translate("d = defaultdict(int, {Tag(0): 1}); d[Tag(packet.control)]", "d", tag)
-    assert any("assert" in one.text and not is_valid(one.formula) for one in model.receive.obligations)
+    assertions = [one.formula for one in model.receive.obligations if "assert" in one.text]
+    assert any(check_implication((), formula, resource_limit=1_000_000).follows is False for formula in assertions)
 
 
 @pytest.mark.parametrize(("definitions", "update", "logged"), [

@@ -4,6 +4,8 @@
 mutant is killed only by a counterexample to a condition. If the solver gives up, the mutant is undecided.
 """
 
+import logging
+import os
 from collections import defaultdict
 from contextlib import suppress
 from functools import cache
@@ -113,7 +115,11 @@ class Proof:
         verdict = PROVED
         for condition in hard:
             if not (follows := self._decide(theory, condition, invariant, RESOURCE_LIMITS)):
-                if follows is False or self._has_small_model(_negate(theory, condition, invariant)):
+                if follows is False:
+                    return KILLED
+                if self._has_small_model(_negate(theory, condition, invariant)):
+                    test = os.environ.get("PYTEST_CURRENT_TEST")
+                    logging.warning("the original has a small model too: %s, %s, %s", test, model, condition.text)
                     return KILLED
                 verdict = UNDECIDED
         return verdict
