@@ -19,6 +19,7 @@ from precede.checker.api.comparison import CompareOptions
 from precede.checker.api.minimality_check import MinimalityOptions
 from precede.checker.api.model_check import CheckOptions
 from precede.checker.api.proof import ProveOptions
+from precede.checker.core.model_calls.full_checks import checks_every_call
 from precede.checker.papers.engine_tasks import (
     BehaviourTask,
     CompareTask,
@@ -52,7 +53,8 @@ def build_task(row: RegistryRow, evidence: Evidence) -> Task:
     Raises ConfigurationError, naming the row, if the command line is invalid.
     """
     # A bare `prove` names its claims only in `expect`, and `behaviour` has a second command line, `against`.
-    key = evidence.run, evidence.against, tuple(evidence.expect) if evidence.engine == "prove" else ()
+    claims = tuple(evidence.expect) if evidence.engine == "prove" else ()
+    key = evidence.run, evidence.against, claims, checks_every_call()
     try:
         if key not in _cached_tasks:
             _cached_tasks[key] = BUILDERS[evidence.engine](evidence)
@@ -66,7 +68,7 @@ def _parse_check(words: list[str], name: str = "check") -> CheckOptions:
     """Parse a command line of `check` or its alias `name`, whose relative paths start at `PACKAGE`."""
     options = parse_check(words, name)
     path, _, model = str(options.model).rpartition(":")
-    if path.endswith(".py") and not Path(path).exists():
+    if path.endswith(".py") and Path(path).resolve() != (PACKAGE / path).resolve():
         options = replace(options, model=f"{PACKAGE / path}:{model}")
     return options if options.scenario is None else replace(options, scenario=PACKAGE / options.scenario)
 

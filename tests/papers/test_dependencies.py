@@ -67,11 +67,22 @@ def test_a_task_depends_on_a_module_from_which_its_model_imports_only_a_type():
 
 @pytest.mark.slow
 def test_full_checks_do_not_reuse_the_results_of_sampled_checks(monkeypatch):
-    task, hashes = make_task("check rst --sends 1", "CausalOrder"), []
+    tasks, hashes = [], []
     for value in ("0", "1", "0"):
         monkeypatch.setenv("PRECEDE_FULL_CHECKS", value)
-        hashes.append(hash_dependencies(task, ["CausalOrder"]))
+        tasks.append(make_task("check rst --sends 1", "CausalOrder"))
+        hashes.append(hash_dependencies(tasks[-1], ["CausalOrder"]))
     assert hashes[0] == hashes[2] != hashes[1]
+    assert tasks[0] is tasks[2] is not tasks[1]
+
+
+@pytest.mark.slow
+def test_a_file_of_the_registry_is_never_taken_from_the_current_folder(tmp_path, monkeypatch):
+    (tmp_path / "models").mkdir()
+    (tmp_path / "models/sa_witness.py").write_text("raise SystemExit")
+    monkeypatch.chdir(tmp_path)
+    task = make_task("check models/sa_witness.py:SAWitness --sends 1", "CausalOrder")
+    assert TOP / "models/sa_witness.py" in find_dependencies(task, ["CausalOrder"]).files
 
 
 @pytest.mark.slow

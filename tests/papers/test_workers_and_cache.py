@@ -217,6 +217,14 @@ def test_a_file_that_is_not_a_cache_is_not_overwritten(tmp_path, capsys):
     assert (tmp_path / "notes").read_text() == "to do\n"
 
 
+def test_the_json_result_does_not_overwrite_the_cache(tmp_path, capsys):
+    (tmp_path / "link").symlink_to(tmp_path / "kept")
+    assert (
+        run(["claims", "C-KS-T4", "--quick", "--keep", str(tmp_path / "kept"), "--json", str(tmp_path / "link")]) == 2
+    )
+    assert "--json and --keep name the same file" in capsys.readouterr().err
+
+
 def test_java_compiles_once_unless_the_user_says_how(monkeypatch):
     monkeypatch.delenv("JDK_JAVA_OPTIONS", raising=False)
     with fast_java_startup():

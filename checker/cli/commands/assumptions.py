@@ -6,16 +6,14 @@ CRDT library, which can be examined in place of an algorithm.
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import click
 
 from precede.checker.api.assumption_table import AssumptionsOptions, run_assumptions
-from precede.checker.support.errors import UsageError
 from ..common import completion
 from ..common.declared_options import declared_options
-from ..common.options import STDOUT, json_option
+from ..common.options import json_option, require_other_file
 from ..common.result_output import run_and_report
 
 
@@ -33,7 +31,5 @@ def assumptions(json_target: str | None, **values: Any) -> int:
     For a replica (--program or --replica) it answers whether the library needs causal order, FIFO, or nothing.
     """
     options = AssumptionsOptions(**values)
-    writes_both = options.write is not None and json_target not in (None, STDOUT)
-    if writes_both and Path(str(json_target)).absolute() == Path(str(options.write)).absolute():
-        raise UsageError(f"--json and --write name the same file, {options.write}")
+    require_other_file(json_target, "--write", options.write)
     return run_and_report(run_assumptions, options, None, json_target)

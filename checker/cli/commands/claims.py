@@ -18,7 +18,7 @@ from precede.checker.support.errors import HOLDS, UsageError
 from precede.checker.support.files import write_text
 from ..common.declared_options import apply_options, declared_options
 from ..common.modes import forward_to, given_parameters, reject_options, reject_other_options
-from ..common.options import console_for, json_option
+from ..common.options import console_for, json_option, require_other_file
 from ..common.result_output import run_and_report
 
 verdict_options = apply_options(
@@ -100,6 +100,7 @@ def _decide(only_list: bool, json_target: str | None, **values: Any) -> int:
 
     options = ClaimsOptions(**values)
     if not only_list:
+        require_other_file(json_target, "--keep", options.keep)
         return run_and_report(run_claims, options, None, json_target)
     reject_other_options("--list, which decides nothing", "only_list", "ids", "only_readings", "both")
     out = console_for(None)

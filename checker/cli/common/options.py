@@ -112,8 +112,14 @@ def probe_targets(json_target: str | None, trace_target: str | None = None) -> N
         require_writable(Path(trace_target), "--trace")
     if json_target is not None and json_target != STDOUT:
         require_writable(Path(json_target), "--json")
-        if trace_target is not None and Path(json_target).absolute() == Path(trace_target).absolute():
-            raise UsageError(f"--json and --trace name the same file, {json_target}")
+    require_other_file(json_target, "--trace", trace_target)
+
+
+def require_other_file(json_target: str | None, option: str, target: str | Path | None) -> None:
+    """Raise UsageError if --json would overwrite the file that another option names."""
+    writes_both = json_target not in (None, STDOUT) and target is not None
+    if writes_both and os.path.realpath(str(json_target)) == os.path.realpath(str(target)):
+        raise UsageError(f"--json and {option} name the same file, {json_target}")
 
 
 def write_json(json_target: str | None, value: Any) -> None:
