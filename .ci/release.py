@@ -3,7 +3,8 @@
 Results are recorded as they come. After Ctrl-C the same command goes on, and repeats what has not passed. Shards write
 different files, so their results can be copied into one folder and summed up with --summary. Further arguments go to
 pytest; the summary then says that tests are missing. Exit code: 0 if every test has passed or was skipped for an
-allowed reason, 1 if one failed, 3 if some were not run, and 2 if the results would mix commits, seeds or efforts.
+allowed reason, 1 if one failed, 3 if some were not run, and 2 for a wrong argument, or if the results would mix
+commits, seeds or efforts.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ import pytest
 ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT))
 
-from tests.common.support.journal import OUTCOMES, read_journal  # noqa: E402
+from tests.common.support.journal import OUTCOMES, append_entry, read_journal  # noqa: E402
 from tests.common.support.sampling import EFFORT, SEED  # noqa: E402
 from tests.common.support.tiers import read_durations, write_durations  # noqa: E402
 
@@ -32,6 +33,8 @@ INHERITED = {name: value for name, value in os.environ.items() if not name.start
 """The others could leave out tests or assertions."""
 ENVIRONMENT = INHERITED | {"CI": "true", "PYTHONHASHSEED": "0", "PYTHONPATH": str(ROOT)}
 """Skips are as strict as in CI, and a test has the same id in every shard."""
+PYTEST_ITSELF = "pytest itself"
+"""The name in the results for an error outside all tests."""
 
 
 def refuse(reason: str) -> NoReturn:
@@ -41,11 +44,11 @@ def refuse(reason: str) -> NoReturn:
 
 
 def enter_checkout() -> None:
-    """Change to the top folder of the git checkout. Exit if the tests would import precede from somewhere else."""
+    """Change to the top of the current git checkout, or else of this file's. Exit if it is not what is installed."""
     top = subprocess.run(["git", "rev-parse", "--show-toplevel"], capture_output=True, text=True)
-    if top.returncode:
+    os.chdir(top.stdout.removesuffix("\n") or ROOT)
+    if not Path(".git").exists():
         refuse("results belong to one commit: run this in a git checkout")
-    os.chdir(top.stdout.removesuffix("\n"))
     if Path("checker").is_dir():
         program = "from precede import checker; print(checker.__path__[0], end='')"
         found = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, env=ENVIRONMENT)
@@ -53,15 +56,10 @@ def enter_checkout() -> None:
             refuse(f"{sys.executable} does not import precede from this checkout: install it as the README says")
 
 
-def list_changes(*options: str) -> list[str]:
-    """Return the files that differ from the commit. The options go to `git status`."""
-    return [
-        line[3:] for line in subprocess.check_output(["git", "status", "--porcelain", *options], text=True).splitlines()
-    ]
-
-
-def describe_commit() -> str:
-    """Return the commit that is checked out, with the seed and effort."""
+def find_commit() -> str:
+    """Return the commit that is checked out, with the seed and effort. Exit if the files differ from the commit."""
+    if changes := subprocess.check_output(["git", "status", "--porcelain"], text=True).splitlines():
+        refuse(f"results belong to one commit: run this without uncommitted changes, such as {changes[0][3:]}")
     commit = subprocess.check_output(["git", "rev-parse", "HEAD"], text=True)[:12]
     return f"{commit} (seed {SEED}, effort {EFFORT:g})"
 
@@ -81,30 +79,23 @@ def read_results(folder: Path, commit: str) -> dict[str, dict[str, Any]]:
     return {entry["test"]: entry | {"has_failed": entry["test"] in failed} for entry in latest}
 
 
-def run_tests(journal: Path, commit: str, arguments: list[str]) -> int:
-    """Run pytest to its end, and return its exit code. Exit without its results if the sources change meanwhile.
-
-    Ctrl-C reaches it from the terminal, and SIGTERM is passed on as Ctrl-C.
-    """
+def run_tests(journal: Path, commit: str, arguments: list[str]) -> None:
+    """Run pytest to its end. Ctrl-C reaches it from the terminal, and SIGTERM is passed on as Ctrl-C."""
     journal.parent.mkdir(parents=True, exist_ok=True)
-    journal.touch()
-    earlier_bytes = journal.stat().st_size
+    earlier_count = len(list(read_journal(journal)))
     plugin = ["-p", "tests.common.support.journal", f"--journal={journal}", f"--journal-commit={commit}"]
     signal.signal(signal.SIGINT, lambda *_: None)
     with subprocess.Popen([*PYTEST, *plugin, *arguments], env=ENVIRONMENT, stdin=subprocess.DEVNULL) as process:
         signal.signal(signal.SIGTERM, lambda *_: process.send_signal(signal.SIGINT))
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    if describe_commit() != commit or list_changes("--untracked-files=no"):
-        os.truncate(journal, earlier_bytes)
-        refuse("the checkout has changed during the run, so the results of this run are discarded")
-    return process.returncode
-
-
-def require_no_changes() -> None:
-    """Exit if the files differ from the commit."""
-    if changes := list_changes():
-        refuse(f"results belong to one commit: run this without uncommitted changes, such as {changes[0]}")
+    code = process.returncode
+    if code == pytest.ExitCode.USAGE_ERROR:
+        refuse(f"neither this command nor pytest takes {' '.join(arguments)}")
+    has_failed_test = any(entry["outcome"] == "failed" for entry in list(read_journal(journal))[earlier_count:])
+    is_explained = code in (pytest.ExitCode.OK, pytest.ExitCode.INTERRUPTED, pytest.ExitCode.NO_TESTS_COLLECTED)
+    outcome = "passed" if is_explained or has_failed_test else "failed"
+    append_entry(journal, commit=commit, test=PYTEST_ITSELF, outcome=outcome, seconds=0)
 
 
 def list_tests(selection: list[str]) -> list[str]:
@@ -118,8 +109,10 @@ def list_tests(selection: list[str]) -> list[str]:
     return tests
 
 
-def summarise(tests: list[str], results: dict[str, dict[str, Any]], subject: str, pytest_code: int) -> int:
+def summarise(tests: list[str], results: dict[str, dict[str, Any]], subject: str) -> int:
     """Print the failed tests and the summary, and return the exit code."""
+    if PYTEST_ITSELF in results and results[PYTEST_ITSELF]["has_failed"]:
+        tests = [*tests, PYTEST_ITSELF]
     outcomes = {test: results[test]["outcome"] if test in results else "not run" for test in tests}
     counts = Counter(outcomes.values())
     minutes = sum(results[test]["seconds"] for test in tests if test in results) / 60
@@ -127,9 +120,6 @@ def summarise(tests: list[str], results: dict[str, dict[str, Any]], subject: str
     print("".join(f"failed in an earlier attempt: {test}\n" for test in repeated), end="")
     print("".join(f"failed: {test}\n" for test in tests if outcomes[test] == "failed"), end="")
     verdict, code = ("FAILED", 1) if counts["failed"] else ("INCOMPLETE", 3) if counts["not run"] else ("PASSED", 0)
-    if not code and pytest_code not in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
-        print(f"failed: pytest itself, with exit code {pytest_code}")
-        verdict, code = "FAILED", 1
     numbers = ", ".join(f"{counts[outcome]:,} {outcome}" for outcome in ("passed", "failed", "skipped", "not run"))
     earlier = f"{len(repeated):,} failed in an earlier attempt; " if repeated else ""
     print(f"{verdict}: {subject}: {numbers}; {earlier}the tests took {minutes:.1f} minutes in all")
@@ -151,24 +141,24 @@ def main() -> int:
     parser.add_argument("--summary", action="store_true", help="run nothing; sum up the results of all shards")
     parser.add_argument("--record", action="store_true", help="then write the durations into tests/durations.txt")
     options, further = parser.parse_known_args()
-    if options.shard and (options.summary or options.record or not re.fullmatch(r"\d+/\d+", options.shard)):
-        parser.error("--shard takes K/N, and neither --summary nor --record")
+    parts = re.fullmatch(r"(\d+)/(\d+)", options.shard or "")
+    if options.shard and (options.summary or options.record or not (parts and 1 <= int(parts[1]) <= int(parts[2]))):
+        parser.error("--shard takes K/N with K from 1 to N, and neither --summary nor --record")
     shard = ["--shard", options.shard] if options.shard else []
     chosen_folder = options.results and options.results.resolve()
     enter_checkout()
-    require_no_changes()
-    folder, commit = chosen_folder or Path("build/release").resolve(), describe_commit()
+    folder, commit = chosen_folder or Path("build/release").resolve(), find_commit()
     read_results(folder, commit)
-    tests, pytest_code = list_tests(shard), 0
-    if not options.summary:
+    tests = list_tests(shard)
+    if not options.summary and find_commit() == commit:  # listing the tests takes long enough for an edit
         name = f"shard-{options.shard.replace('/', '-of-')}" if options.shard else "whole"
-        pytest_code = run_tests(folder / f"{name}.ndjson", commit, [*shard, *further])
-        require_no_changes()
+        run_tests(folder / f"{name}.ndjson", commit, [*shard, *further])
+    if find_commit() != commit:
+        refuse("another commit was checked out during the run")
     results = read_results(folder, commit)
     if options.record:
         record_durations(tests, results)
-    subject = f"commit {commit}" + (f", shard {options.shard}" if options.shard else "")
-    return summarise(tests, results, subject, pytest_code)
+    return summarise(tests, results, f"commit {commit}" + (f", shard {options.shard}" if options.shard else ""))
 
 
 if __name__ == "__main__":

@@ -119,25 +119,24 @@ def test_a_failure_in_a_shard_counts_although_the_test_has_passed_before(project
     project("open('once.mark', 'x').close()")
     assert release(tmp_path)[0] == 0
     (tmp_path / "build/release/shard-1-of-1.ndjson").write_text(
-        (tmp_path / "build/release/whole.ndjson").read_text().replace("passed", "failed")
+        (tmp_path / "build/release/whole.ndjson").read_text().replace("passed", "failed", 1)
     )
     assert release(tmp_path, "--summary") == (1, "0 passed, 1 failed, 0 skipped, 0 not run")
 
 
 @pytest.mark.slow
-def test_the_results_of_a_run_are_discarded_if_a_file_is_edited_during_it(project, tmp_path):
-    project("open('test_some.py', 'a').write('# edited')")
-    code, error = release(tmp_path)
-    assert code == 2 and "discarded" in error
-    subprocess.run(["git", "checkout", "-q", "."], cwd=tmp_path, check=True)
-    assert release(tmp_path, "--summary") == (3, "0 passed, 0 failed, 0 skipped, 1 not run")
+@pytest.mark.parametrize("workers", ["0", "1"])
+def test_an_edit_stops_the_run_even_if_it_is_undone_and_only_earlier_results_stay(project, tmp_path, workers):
+    wait = "\n while not os.path.exists('build/release/whole.ndjson'): pass\n "
+    project("pass", f"{wait}open('test_some.py', 'a').write('# edited'); os.system('git checkout -q .')", "pass")
+    assert release(tmp_path, "-n", workers) == (3, "1 passed, 0 failed, 0 skipped, 2 not run")
 
 
 @pytest.mark.slow
 def test_a_crash_of_pytest_after_the_last_test_is_a_failure(project, tmp_path):
     (tmp_path / "conftest.py").write_text("def pytest_sessionfinish(session): assert session.config.option.collectonly")
     project("pass")
-    assert release(tmp_path) == (1, "1 passed, 0 failed, 0 skipped, 0 not run")
+    assert release(tmp_path) == release(tmp_path, "--summary") == (1, "1 passed, 1 failed, 0 skipped, 0 not run")
 
 
 @pytest.mark.slow
@@ -146,3 +145,21 @@ def test_a_checkout_is_not_tested_with_the_sources_of_another(project, tmp_path)
     (tmp_path / "checker").mkdir()
     code, error = release(tmp_path)
     assert code == 2 and "does not import precede from this checkout" in error
+
+
+@pytest.mark.slow
+def test_a_test_that_crashes_its_worker_runs_once_and_the_others_go_on(project, tmp_path):
+    hook = "def pytest_xdist_make_scheduler(config, log): return Scheduling(config, log)"
+    (tmp_path / "conftest.py").write_text(f"from tests.common.support.shared_spark import Scheduling\n{hook}\n")
+    project("pass", "open('runs.mark', 'a', buffering=1).write('run\\n'); os._exit(1)", "pass", "pass")
+    assert release(tmp_path, "-n", "1") == (1, "3 passed, 1 failed, 0 skipped, 0 not run")
+    assert (tmp_path / "runs.mark").read_text() == "run\n"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("options", "effort"), [("--shard 3/2", "1"), ("--sumary", "1"), ("", "ten"), ("", "0")])
+def test_a_typing_mistake_is_a_usage_error(project, tmp_path, monkeypatch, options, effort):
+    project("pass")
+    monkeypatch.setenv("PRECEDE_TEST_EFFORT", effort)
+    code, error = release(tmp_path, *options.split())
+    assert code == 2 and "Traceback" not in error

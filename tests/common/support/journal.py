@@ -1,12 +1,14 @@
 """A pytest plugin that appends each test's result to a file, and leaves out the tests that the file has as passed.
 
 `.ci/release.py` uses it to resume a stopped run. Each line is a JSON object with `commit`, `test`, `outcome` and
-`seconds`.
+`seconds`. If a file of the commit is edited, the run stops, and keeps only the results from before the edit.
 """
 
 from __future__ import annotations
 
 import json
+import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -16,6 +18,8 @@ import pytest
 
 OUTCOMES = ("passed", "skipped", "failed")
 """A test's outcome is the last of these that its set-up, call or tear-down had."""
+SECONDS_BETWEEN_WRITES = 1.0
+"""Before each write, all files are looked at. That takes longer than most tests."""
 
 
 def read_journal(file: Path) -> Iterator[dict[str, Any]]:
@@ -23,6 +27,12 @@ def read_journal(file: Path) -> Iterator[dict[str, Any]]:
     for line in file.read_text("utf-8").splitlines() if file.exists() else ():
         with suppress(ValueError):
             yield json.loads(line)
+
+
+def append_entry(file: Path, **entry: Any) -> None:
+    """Append one result to a journal."""
+    with file.open("a", encoding="utf-8") as opened:
+        opened.write("\n" + json.dumps(entry))
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -46,6 +56,10 @@ class Journal:
         if self.worker is None:
             outcomes = {entry["test"]: entry["outcome"] for entry in read_journal(self.file)}
             self.passed = {test for test, outcome in outcomes.items() if outcome == "passed"}
+            names = subprocess.check_output(["git", "ls-files", "-z"], text=True).split("\0")[:-1]
+            self.edit_times = {file: _read_edit_time(file) for file in map(Path.cwd().joinpath, names)}
+            self.unwritten: list[dict[str, Any]] = []
+            self.next_write = 0.0
         else:  # a worker that replaces a crashed one must collect the same tests, although the file has grown
             self.passed = set(self.worker["passed"])
 
@@ -66,8 +80,27 @@ class Journal:
                 outcome = max((each.outcome for each in reports), key=OUTCOMES.index)
                 is_interrupted = outcome == "passed" and all(each.when != "call" for each in reports)
                 if not is_interrupted:
-                    self.append(test=report.nodeid, outcome=outcome, seconds=sum(each.duration for each in reports))
+                    seconds = sum(each.duration for each in reports)
+                    self.unwritten.append({"test": report.nodeid, "outcome": outcome, "seconds": seconds})
+                if outcome == "failed" or time.monotonic() >= self.next_write:
+                    self.write()
 
-    def append(self, **entry: Any) -> None:
-        with self.file.open("a", encoding="utf-8") as file:
-            file.write("\n" + json.dumps({"commit": self.commit, **entry}))
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_sessionfinish(self) -> None:
+        if self.worker is None and self.unwritten:
+            self.write()
+
+    def write(self) -> None:
+        """Write the newest results, or drop them and stop pytest if a file has been edited."""
+        entries, self.unwritten = self.unwritten, []
+        if edited := [file for file, before in self.edit_times.items() if _read_edit_time(file) != before]:
+            pytest.exit(f"{edited[0]} was edited during the run", pytest.ExitCode.INTERRUPTED)
+        for entry in entries:
+            append_entry(self.file, commit=self.commit, **entry)
+        self.next_write = time.monotonic() + SECONDS_BETWEEN_WRITES
+
+
+def _read_edit_time(file: Path) -> int | None:
+    with suppress(OSError):
+        return file.stat().st_mtime_ns
+    return None

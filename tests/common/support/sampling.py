@@ -12,12 +12,19 @@ from __future__ import annotations
 import math
 import os
 import random
+import sys
 from collections.abc import Mapping, Set
 
 import pytest
 
-EFFORT = float(os.environ.get("PRECEDE_TEST_EFFORT", "1"))
-SEED = int(os.environ.get("PRECEDE_TEST_SEED", "0"))
+try:
+    EFFORT = float(os.environ.get("PRECEDE_TEST_EFFORT") or 1)
+    SEED = int(os.environ.get("PRECEDE_TEST_SEED") or 0)
+    if not 0 < EFFORT < math.inf:
+        raise ValueError
+except ValueError:
+    print("PRECEDE_TEST_EFFORT takes a positive number, and PRECEDE_TEST_SEED an integer", file=sys.stderr)
+    sys.exit(2)
 
 UNDRAWN = pytest.StashKey[int]()
 """The number of cases that the samples have left out."""

@@ -15,6 +15,7 @@ from xdist.scheduler import LoadScopeScheduling
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
+    from xdist.workermanage import WorkerController
 
 FILES = (
     "test_api_spark.py",
@@ -64,3 +65,12 @@ class Scheduling(LoadScopeScheduling):
     def _split_scope(self, nodeid: str) -> str:
         scope: str = super()._split_scope(nodeid)
         return "explorations on Spark" if Path(scope).name in FILES else scope
+
+    def remove_node(self, node: WorkerController) -> str | None:
+        """Count the test that has crashed a worker as done. xdist would give it to each next worker again."""
+        units = self.assigned_work[node].values()
+        pending = [(unit, test) for unit in units for test, is_done in unit.items() if not is_done]
+        for unit, test in pending[:1]:
+            unit[test] = True
+        super().remove_node(node)
+        return pending[0][1] if pending else None
