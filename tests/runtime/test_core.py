@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 
 import pytest
+from msgpack import unpackb
 
 from precede.checker.runtime import backlog, scheduler
 from precede.checker.runtime.frames import decode_frame
@@ -242,6 +243,14 @@ class TestRestarts:
         group.cores[2].confirm(first)
         group.store(2, group.cores[2].take_output().changes)
         assert Core("ks", me=2, processes=3, stored=group.disks[2]).take_output().deliveries == [second]
+
+    def test_sends_events_and_the_lamport_time_go_on_where_they_were(self):
+        group = Group("flooding", durable=True)
+        group.send(1)
+        group.send(1)
+        group.start(1)
+        group.send(1)
+        assert unpackb(group.disks[1]["node"], strict_map_key=False)["counters"][:3] == [3, 3, 3]
 
     def test_a_node_without_its_state_is_refused_and_told(self):
         group = Group("ks")
