@@ -180,9 +180,9 @@ def run_tests(items: list[pytest.Item], limit: Callable[[pytest.Item], float]) -
 
 
 def measure_tests(items: list[pytest.Item], files: set[Path]) -> dict[str, dict]:
-    """Return the `seconds` of each test that passes, and by file and line the tests that reach it (`lines`)."""
+    """Return the processor `seconds` of each passing test, and by file and line the tests that reach it (`lines`)."""
     tracer = coverage.Coverage(data_file=None, include=list(map(str, files)), config_file=False)
-    seconds, started = {}, time.monotonic()
+    seconds, started = {}, time.process_time()
 
     def begin_test(item: pytest.Item) -> float:
         tracer.switch_context(item.nodeid)
@@ -191,8 +191,8 @@ def measure_tests(items: list[pytest.Item], files: set[Path]) -> dict[str, dict]
     with tracer.collect():
         for item, has_passed in run_tests(items, begin_test):
             if has_passed:
-                seconds[item.nodeid] = time.monotonic() - started
-            started = time.monotonic()
+                seconds[item.nodeid] = time.process_time() - started
+            started = time.process_time()
     return {"seconds": seconds, "lines": {str(file): tracer.get_data().contexts_by_lineno(str(file)) for file in files}}
 
 
