@@ -44,7 +44,7 @@ from precede.checker.prover.trusted.theories.base.axioms import (
 )
 from precede.checker.prover.trusted.theories.network import axioms as network_axioms
 from precede.checker.prover.trusted.theories.network.axioms import KNOWN
-from tests.common.support.model_proofs import has_small_model
+from tests.common.support.small_scopes import has_small_model
 
 P, N = smt.PROCESS, smt.INT
 HAS_SEND = smt.Symbol("the past of q has the send of k.t", (P, P, N), smt.BOOL)

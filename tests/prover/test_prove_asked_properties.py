@@ -7,7 +7,8 @@ import pytest
 from precede import prove
 from precede.checker.prover.invariants import theorem
 from precede.models import Model, Packet, Step
-from tests.common.support.model_proofs import has_late_counterexample, has_small_model, record_unproved_queries
+from tests.common.support.model_proofs import has_late_counterexample, record_unproved_queries
+from tests.common.support.small_scopes import has_small_model
 
 SEQUENCER = Path(__file__).parents[1] / "cases" / "prove" / "total_order.py"
 FAR = 1_000_000

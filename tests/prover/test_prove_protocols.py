@@ -16,13 +16,13 @@ from tests.common.support.model_proofs import (
     count_compared_calls,
     find_needed_queries,
     has_late_counterexample,
-    has_small_model,
     is_late_bug_refuted,
     is_proved,
     parse_options,
     record_unproved_queries,
     require_proof,
 )
+from tests.common.support.small_scopes import has_small_model
 
 sweep = pytest.mark.slow
 BUILT_IN = ["synchronous", "cykas", "mattern-fuenfrocken", "ks-sequence", "ks-lookahead KS-3e", "centralised"]

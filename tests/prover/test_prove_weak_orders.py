@@ -22,12 +22,12 @@ from tests.common.fixtures import provable_semantic as own
 from tests.common.support.model_proofs import (
     count_compared_calls,
     has_late_counterexample,
-    has_small_model,
     is_late_bug_refuted,
     parse_options,
     record_unproved_queries,
     require_proof,
 )
+from tests.common.support.small_scopes import has_small_model
 
 sweep = pytest.mark.slow
 LEMMA_8 = ("C-KS-L8", "Delivery", "NoNeedlessDelay")

@@ -23,7 +23,6 @@ from precede.checker.prover.invariants.base.strategy import Strategy
 from precede.checker.prover.invariants.ghost_counters import sampling as ghost_sampling
 from precede.checker.prover.invariants.ghost_counters.strategy import GhostCounterStrategy
 from precede.checker.prover.invariants.network import strategy as network_strategy
-from precede.checker.prover.invariants.network.small_scope import TRUE_LITERAL, SmallScope
 from precede.checker.prover.invariants.outcome import Outcome
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.invariants.weak_order.strategy import WeakOrderStrategy
@@ -34,8 +33,8 @@ from precede.checker.prover.trusted.symexec.context import ignoring_bookkeeping
 from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
 from precede.checker.prover.trusted.theories.base.conditions import DirectConditions
 from precede.checker.prover.trusted.theories.base.event_clocks import EventConditions
-from precede.checker.prover.trusted.theories.ghost_counters.axioms import AMONG_ADDRESSED, AMONG_ALL
 from precede.checker.prover.trusted.theories.weak_order.conditions import WeakConditions
+from tests.common.support.small_scopes import has_small_model, negate_condition
 
 COMPARED_RUNS = ((2, 6), (3, 7), (4, 7))
 """The processes and sends of the random runs in which a translation is compared with Python."""
@@ -128,7 +127,7 @@ def find_needed_queries(wrong, correct, name, **options) -> Iterator[terms.Term]
     goals = theory.goals_of(name, problem.bounds)
     needed = outcome.invariant if goals is None else _find_needed_conjuncts(outcome, goals)
     for condition in [*(goals or ()), *(x for conjunct in needed for x in theory.preservation_conditions(conjunct))]:
-        yield _negate(theory, condition, outcome.invariant)
+        yield negate_condition(theory, condition, outcome.invariant)
 
 
 @contextmanager
@@ -144,44 +143,19 @@ def record_unproved_queries() -> Iterator[list[terms.Term]]:
 
     with patch.object(ConditionSolver, "solve", record):
         yield queries
-    queries += [_negate(*key, conjuncts) for key, (conjuncts, follows) in last_attempts.items() if not follows]
+    queries += [negate_condition(*key, used) for key, (used, follows) in last_attempts.items() if not follows]
 
 
 def has_late_counterexample(query: terms.Term, largest: int = 3) -> bool:
     """Return whether a negated condition can be true in a small scope just if its thresholds are lowered."""
     if not _mentions_threshold(query):
         return False
-    return has_small_model(query, largest, LOWERED) and not has_small_model(query, largest)
-
-
-def has_small_model(formula: terms.Term, largest: int = 3, replaced: dict[int, int] | None = None) -> bool:
-    """Return whether the formula, with some constants `replaced`, can be true in the small scope. Raises Undecided."""
-    return _Scope(largest, replaced or {}).find_unsat_core([formula]) is None
+    return has_small_model(query, largest, lambda n: LOWERED.get(n, n)) and not has_small_model(query, largest)
 
 
 def is_proved(query: terms.Term) -> bool:
     """Return whether Z3 proves the condition of which this is the negation."""
     return bool(check_implication([query], terms.FALSE, resource_limit=RESOURCE_LIMITS[1]).follows)
-
-
-class _Scope(SmallScope):
-    """Three processes and the numbers 0 to `largest`."""
-
-    def __init__(self, largest, replaced):
-        super().__init__(3, range(largest + 1), {}, None)
-        self.largest, self.replaced = largest, replaced
-
-    def _encode_uncached(self, term, values):
-        if term.op == "const" and term.data in self.replaced:
-            return {self.replaced[term.data]: TRUE_LITERAL}
-        return super()._encode_uncached(term, values)
-
-    def _encode_free(self, name, at):
-        if name in (AMONG_ALL.position, AMONG_ADDRESSED.position):
-            # The axioms give each message its own position. With fewer positions than messages, no query has a model.
-            with patch.dict(self.domains, {terms.INT: range(3 * self.largest + 1)}):
-                return super()._encode_free(name, at)
-        return super()._encode_free(name, at)
 
 
 @cache
@@ -190,11 +164,6 @@ def _mentions_threshold(term):
         return term.data in LOWERED
     body = [term.data.body] if isinstance(term.data, terms.Binder) else []
     return any(map(_mentions_threshold, (*term.args, *body)))
-
-
-def _negate(theory, condition, conjuncts):
-    given, goal, known = theory.build_query(condition, condition.select_usable(conjuncts))
-    return terms.and_(*given, *known, terms.not_(goal))
 
 
 def _find_needed_conjuncts(outcome, goals):

@@ -9,14 +9,12 @@ import os
 from collections import defaultdict
 from contextlib import suppress
 from functools import cache
-from unittest.mock import patch
 
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base.event_clocks import EventClockStrategy
 from precede.checker.prover.invariants.base.strategy import Strategy
 from precede.checker.prover.invariants.ghost_counters.strategy import GhostCounterStrategy
-from precede.checker.prover.invariants.network.small_scope import TRUE_LITERAL, SmallScope
 from precede.checker.prover.invariants.network.strategy import DeltaStrategy, NetworkStrategy
 from precede.checker.prover.invariants.order_free import OrderFreeStrategy
 from precede.checker.prover.invariants.outcome import Outcome
@@ -33,12 +31,12 @@ from precede.checker.prover.trusted.symexec.translation.prompt_protocol import t
 from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
 from precede.checker.prover.trusted.theories.base.conditions import DirectConditions
 from precede.checker.prover.trusted.theories.base.event_clocks import EventConditions
-from precede.checker.prover.trusted.theories.ghost_counters.axioms import AMONG_ADDRESSED, AMONG_ALL
 from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostConditions
 from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
 from precede.checker.prover.trusted.theories.order_free import OrderFreeConditions
 from precede.checker.prover.trusted.theories.weak_order.conditions import WeakConditions
 from precede.proofs.framework.solver import Undecided
+from tests.common.support.small_scopes import has_small_model, negate_condition
 
 PROVED, KILLED, UNDECIDED = "proved", "killed", "undecided"
 LARGE_CONSTANT, LOWERED_CONSTANT = 10, 2
@@ -160,8 +158,7 @@ def _prove_by_induction(problem, kind):
 
 def _negate(theory, condition, conjuncts):
     """Return the negated condition with canonical names, so that unchanged conditions are the same term."""
-    given, goal, known = theory.build_query(condition, condition.select_usable(conjuncts))
-    whole = terms.and_(*given, *known, terms.not_(goal))
+    whole = negate_condition(theory, condition, conjuncts)
     return terms.substitute(whole, {x: terms.variable(f"free{i}", x.sort) for i, x in enumerate(whole.free)})
 
 
@@ -169,27 +166,13 @@ def _is_unsatisfiable(formula, seed, limit):
     return check_implication([formula], terms.FALSE, resource_limit=limit, seed=seed).follows
 
 
-class _LoweringScope(SmallScope):
-    """A scope in which large constants are small, so that its few numbers reach a late bug."""
-
-    def _encode_uncached(self, term, values):
-        if term.op == "const" and term.sort == terms.INT and abs(term.data) >= LARGE_CONSTANT:
-            return {LOWERED_CONSTANT if term.data > 0 else -LOWERED_CONSTANT: TRUE_LITERAL}
-        return super()._encode_uncached(term, values)
-
-    def _encode_free(self, name, at):
-        if name in (AMONG_ALL.position, AMONG_ADDRESSED.position):
-            # The axioms give each of the nine messages its own position. With fewer positions, no query has a model.
-            with patch.dict(self.domains, {terms.INT: range(10)}):
-                return super()._encode_free(name, at)
-        return super()._encode_free(name, at)
+def _lower_constant(number):
+    if abs(number) < LARGE_CONSTANT:
+        return number
+    return LOWERED_CONSTANT if number > 0 else -LOWERED_CONSTANT
 
 
 def _has_small_model(formula):
-    """Return whether the formula can be true for 3 processes and the numbers 0 to 3.
-
-    Z3 seldom finds a model of quantifiers over all integers. The bound on numbers makes this weaker evidence.
-    """
     with suppress(Undecided):
-        return _LoweringScope(3, range(4), {}, None).find_unsat_core([formula]) is None
+        return has_small_model(formula, lower=_lower_constant)
     return False
