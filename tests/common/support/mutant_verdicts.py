@@ -4,8 +4,6 @@
 mutant is killed only by a counterexample to a condition. If the solver gives up, the mutant is undecided.
 """
 
-import logging
-import os
 from collections import defaultdict
 from contextlib import suppress
 from functools import cache
@@ -103,7 +101,7 @@ class Proof:
         for condition in dict.fromkeys([*goals, *steps]):
             if (follows := self._decide(theory, condition, invariant, RESOURCE_LIMITS[:2])) is None:
                 hard.append(condition)
-            # A small model ends the search early only if the original has none, so that the change is its cause.
+            # A small model counts only if the original has none, so that the change is its cause.
             if follows is False or (
                 follows is None
                 and self._has_small_model(_negate(theory, condition, invariant))
@@ -112,13 +110,9 @@ class Proof:
                 return KILLED
         verdict = PROVED
         for condition in hard:
-            if not (follows := self._decide(theory, condition, invariant, RESOURCE_LIMITS)):
-                if follows is False:
-                    return KILLED
-                if self._has_small_model(_negate(theory, condition, invariant)):
-                    test = os.environ.get("PYTEST_CURRENT_TEST")
-                    logging.warning("the original has a small model too: %s, %s, %s", test, model, condition.text)
-                    return KILLED
+            if (follows := self._decide(theory, condition, invariant, RESOURCE_LIMITS)) is False:
+                return KILLED
+            if follows is None:
                 verdict = UNDECIDED
         return verdict
 
