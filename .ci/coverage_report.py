@@ -28,7 +28,7 @@ RESULTS = ROOT / "build" / "coverage"
 """The folder of `data_file` in pyproject.toml."""
 
 LONGEST_TEST_SECONDS = 3
-"""Processor time. With compiled kernels, no quick test takes longer than 2 seconds."""
+"""Processor time. With compiled kernels, a quick test takes less than a second."""
 
 
 def pytest_configure() -> None:
