@@ -63,7 +63,8 @@ def run_file(path: Path) -> UserFile:
         raise UsageError(f"cannot read {str(path)!r}: {error.strerror}; give path/to/file.py:Name") from None
     with user_code_lock:
         key = path.resolve(), source
-        if key not in _loaded_files:
+        # A module knows its source by the path as typed. After a change of folder, that may name another file.
+        if key not in _loaded_files or Path(_loaded_files[key].module.__file__ or "").resolve() != key[0]:
             _loaded_files[key] = _execute_file(path, source)
         return _loaded_files[key]
 
