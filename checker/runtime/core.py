@@ -39,6 +39,7 @@ from .membership import Membership
 from .packets import PacketCodec
 from .process import Process
 from .scheduler import Scheduler
+from .step_records import StepRecord, describe_start
 
 DEFAULT_LIMIT = 10_000
 MAX_PROCESSES = 1000
@@ -90,6 +91,7 @@ class Core:
     With `confirms`, which is the default for a durable node, a delivery counts against the limit until `confirm`.
     `self_addressed` lets messages go to their own sender. A new node draws a random number, by which its peers notice
     if it loses its state; `instance` fixes that number, for tests that must be repeatable.
+    With `records_steps`, the core keeps a record of each step of the model until `take_step_records`.
 
     Raises SetupError, AlgorithmError, or StorageError for records of another node or version.
     """
@@ -106,6 +108,7 @@ class Core:
         confirms: bool | None = None,
         self_addressed: bool = False,
         instance: int | None = None,
+        records_steps: bool = False,
     ) -> None:
         _require_valid_numbers(me, processes, limit, resend_after)
         self.model = load_model(model)
@@ -131,6 +134,8 @@ class Core:
         self._scheduler = Scheduler(
             me, self._process, self._packets, self._links, self._backlog, self._contents, self._inbox
         )
+        if records_steps:
+            self._scheduler.step_records = [] if stored else [describe_start(me, processes, self.description)]
         self._stored_steps = -1
         """The number of steps at which the model's state was last stored."""
         self._suspect: bytes | None = None
@@ -233,6 +238,14 @@ class Core:
                     frames.append((peer, encode_frame(frame)))
         history, self._scheduler.history = self._scheduler.history, []
         return Output(self._take_changes(), frames, deliveries, history)
+
+    def take_step_records(self) -> list[StepRecord]:
+        """Return the records of the model's steps since the last call, for `precede audit --model`."""
+        records = self._scheduler.step_records
+        if not records:
+            return []
+        self._scheduler.step_records = []
+        return records
 
     @property
     def knows_a_peer(self) -> bool:

@@ -20,7 +20,7 @@ from .algorithms import AnyModel, load_model
 from .core import DEFAULT_LIMIT, PREVIOUS, Core, Dependency, Statistics
 from .endpoints import AnyAddress, AnyTls, Endpoints, build_endpoints
 from .errors import NodeClosed, NodeError, PeerRefused, SetupError
-from .event_log import RECORD_KEY, EventLog, LogFields
+from .event_log import EventLog, LogFields
 from .events import Delivery, Sent, Waiting
 from .network import Network, log
 from .storage import Storage
@@ -164,6 +164,7 @@ class Node:
             stored=stored,
             confirms=True,
             self_addressed=settings.self_addressed,
+            records_steps=settings.log is not None,
         )
         self._loop = asyncio.get_running_loop()
         self._network = Network(self._core, self._endpoints, self._schedule_flush, self._fail)
@@ -363,8 +364,8 @@ class Node:
                 self._last_read = None
             self._retry_blocked_sends()
             changes, frames, deliveries, history = self._core.take_output(self._network.writable)
-            if self._log and (history or changes):
-                changes[RECORD_KEY] = self._log.write(history)
+            if self._log and ((steps := self._core.take_step_records()) or changes):
+                changes.update(self._log.write(history, steps))
             if self._storage and changes:
                 self._storage.commit(changes)
         except Exception as error:  # the user's `log_fields` may raise anything

@@ -42,7 +42,8 @@ class Transmission:
 class Outcome:
     """A snapshot of a step. A state that is not immutable is kept only in `packed_state`.
 
-    `is_atomic` says that the model delivers the messages as a set, without an order.
+    `is_atomic` says that the model delivers the messages as a set, without an order. `choice` is the index of an
+    internal step among those that were possible.
     """
 
     state: Any
@@ -50,6 +51,7 @@ class Outcome:
     transmissions: list[Transmission]
     delivered: tuple[Message, ...]
     is_atomic: bool
+    choice: int = 0
 
 
 class Process:
@@ -107,13 +109,24 @@ class Process:
 
     def list_internal_steps(self) -> Iterator[Outcome]:
         """Yield the steps that the process may take by itself now."""
+        return self.list_steps("internal")
+
+    def list_steps(self, method: str, *arguments: Any, depends_on: int | None = None) -> Iterator[Outcome]:
+        """Yield the alternatives of a method of the model; with `depends_on`, only those that depend on that event."""
+        self._dependency = depends_on
         try:
-            result = self.model.internal(self._copy_state())
-            steps = () if result is None else self._as_steps("internal", result)
-            for step in islice(steps, MAX_INTERNAL_ALTERNATIVES):
-                yield self._snapshot_step("internal", step)
+            result = getattr(self.model, method)(self._copy_state(), *arguments)
+            steps = () if result is None else self._as_steps(method, result)
+            if depends_on is not None:
+                steps = (step for step in steps if not isinstance(step, Step) or step.depends_on == depends_on)
+            for choice, step in enumerate(islice(steps, MAX_INTERNAL_ALTERNATIVES)):
+                outcome = self._snapshot_step(method, step)
+                outcome.choice = choice
+                yield outcome
         except Exception as error:
-            raise self._explain("internal", error) from error
+            raise self._explain(method, error) from error
+        finally:
+            self._dependency = None
 
     def take(self, outcome: Outcome) -> None:
         """Go to the state of a step that was found in the current state."""

@@ -22,6 +22,7 @@ from .inbox import Inbox
 from .link import Link
 from .packets import Addressed, Arrival, Content, PacketCodec
 from .process import Outcome, Process
+from .step_records import Cause, StepRecord, describe_step
 
 MAX_STEPS_AT_ONCE = 10_000
 """After so many steps the rest waits for a tick, so that a model that never rests cannot block its caller."""
@@ -43,6 +44,8 @@ class Scheduler:
         self._backlog, self._contents, self._inbox = backlog, contents, inbox
         self._is_direct = process.model.direct
         self.history: list[Sent | Delivery] = []
+        self.step_records: list[StepRecord] | None = None
+        """If this is a list, it collects a record of each step."""
         self.sends = 0
         self.events = 0
         """The number of sends and deliveries."""
@@ -91,7 +94,7 @@ class Scheduler:
         self.events += 1
         sent = make_tuple(Sent, (*message, payload, self.events))
         self.history.append(sent)
-        self._take(outcome, encoded, (content,))
+        self._take((message, depends_on), outcome, encoded, (content,))
         return sent
 
     def admit(self, arrival: Arrival) -> None:
@@ -154,7 +157,7 @@ class Scheduler:
         encoded = [] if self._is_direct else self._encode_buffered(outcome, contents)
         if queue:
             self._backlog.remove(queue)
-        self._take(outcome, encoded, contents)
+        self._take(arrival, outcome, encoded, contents)
         return True
 
     def _take_urgent_internal_step(self) -> bool:
@@ -165,7 +168,7 @@ class Scheduler:
         self._is_internal_due = self._has_paced_step = False
         for outcome in self._process.list_internal_steps():
             if outcome.delivered or any(map(self._contents.is_new_to_peers, _list_carried(outcome))):
-                self._take(outcome, self._encode_buffered(outcome, ()), ())
+                self._take(None, outcome, self._encode_buffered(outcome, ()), ())
                 return True
             self._has_paced_step = True
         return False
@@ -192,7 +195,7 @@ class Scheduler:
         if not steps:
             return False
         outcome = self._draw.choice(steps)  # taking turns could fall in step with the model, and always skip one
-        self._take(outcome, self._encode_buffered(outcome, ()), ())
+        self._take(None, outcome, self._encode_buffered(outcome, ()), ())
         return True
 
     def _encode_buffered(self, outcome: Outcome, arrived: tuple[Content, ...]) -> list[Addressed]:
@@ -211,10 +214,12 @@ class Scheduler:
                 )
         return [(sent.to, self._packets.encode(sent, find_content)) for sent in outcome.transmissions]
 
-    def _take(self, outcome: Outcome, encoded: list[Addressed], arrived: tuple[Content, ...]) -> None:
+    def _take(self, cause: Cause, outcome: Outcome, encoded: list[Addressed], arrived: tuple[Content, ...]) -> None:
         """Carry out a step. Nothing here can fail."""
         self._process.take(outcome)
         self.steps += 1
+        if self.step_records is not None:
+            self.step_records.append(describe_step(cause, outcome))
         if self._backlog.size:
             self._backlog.forget_refusals()
         for to, data in encoded:
