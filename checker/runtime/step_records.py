@@ -29,8 +29,11 @@ _all_integers = frozenset({int}).issuperset
 
 
 def locate_steps(log: Path) -> Path:
-    """Return the file of steps that belongs to a log. It is hidden, so that readers of the folder skip it."""
-    return log.with_name(f".{log.name}.steps")
+    """Return the file of steps that belongs to a log.
+
+    It is named like a hidden file of checksums, which Spark and released versions of the audit skip in a folder.
+    """
+    return log.with_name(f".{log.name}.steps.crc")
 
 
 def describe_start(me: int, processes: int, algorithm: str) -> StepRecord:
