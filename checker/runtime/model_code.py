@@ -56,6 +56,10 @@ class ModelCode:
         texts = sorted(map(_normalised_source, self._definitions)) + sorted(set(self._scalars))
         return sha256(ascii(texts + sorted(set(self._list_table_sources()))).encode()).hexdigest()[:12]
 
+    def released_digests(self) -> set[str]:
+        """Return the digests that earlier releases gave this model, which their stores and frames carry."""
+        return {self.digest()}
+
     def _list_table_sources(self) -> Iterator[str]:
         """Yield the statements that create the global lists, dicts and sets. Their contents may be those of a cache."""
         if not self._tables:

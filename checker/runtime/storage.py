@@ -1,78 +1,285 @@
-"""Keeps the records of a durable node in an SQLite file."""
+"""Keeps the records of a durable node in an SQLite file, with a redo log and the application's own tables.
+
+The *redo log* has the inputs since the last commit of the records; appending one costs far less than such a commit.
+`tables` has the layout, `wal` notices a lost write-ahead log, and `application_sql` restricts the application's SQL.
+"""
 
 from __future__ import annotations
 
 import os
 import sqlite3
+import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
+from typing import Any
 
+from .application_sql import ApplicationSql, Parameters
 from .errors import StorageError
 from .journal import Changes
+from .tables import PAGE_BYTES, DamagedTables, Tables, read_records
+from .wal import APPLICATION_ID, NEEDS_WAL, Checkpointer, is_damaged, locate_wal
 
-APPLICATION_ID = int.from_bytes(b"prcd")
-"""Marks an SQLite file as that of a node. The version of the records is in the record `node`."""
+LEGACY_APPLICATION_ID = int.from_bytes(b"prcd")
+"""Marks a file of earlier releases, with the one table `records`. These refuse a file with any other ID."""
+_SQLITE_SUFFIXES = ("-wal", "-shm", "-journal")
 
 
 class Storage:
-    """The file at `path`, which is created if need be, and locked while it is open. All methods raise StorageError.
+    """The file at `path`, which is created if need be, and locked while it is open. Methods raise StorageError.
 
-    A commit survives the end of the process. With `fsync` it also survives a power failure, and waits for the disk.
+    A commit or an appended entry survives the end of the process. With `fsync` it also survives a power failure, and
+    waits for the disk. A file of an earlier release is migrated at the first write.
     """
 
     def __init__(self, path: str | os.PathLike[str], fsync: bool) -> None:
-        self._path = Path(path)
-        with self._translate_errors():
-            if not self._path.exists():  # never open an existing file here: closing it would release SQLite's lock
-                self._path.touch(mode=0o600)  # it holds payloads
-            self._database = sqlite3.connect(self._path.resolve(), timeout=0, isolation_level=None)
-            try:
-                self._prepare(fsync)
-            except BaseException:
-                self._database.close()
-                raise
+        self._name = Path(path)
+        self._path = Path(os.path.realpath(path))
+        self._in_transaction = False
+        self._is_ready = False
+        """Whether the last write has succeeded, so that the file is migrated and `_tables` agrees with it."""
+        with _translate_errors(self._name), ExitStack() as on_failure:
+            if not self._path.exists():
+                _create_store(self._path)
+            self._check_files()
+            self._database = on_failure.enter_context(closing(_connect(self._path)))
+            self._tables = Tables(self._database)
+            self._check_database()
+            self._database.execute("PRAGMA journal_mode = WAL")
+            self._database.execute("PRAGMA secure_delete = FAST")  # some builds would write each freed page again
+            self._database.executescript("BEGIN EXCLUSIVE; COMMIT")
+            self._application = ApplicationSql(self._database)
+            self._checkpointer = Checkpointer(self._database, self._path, fsync)
+            on_failure.pop_all()
 
-    def _prepare(self, fsync: bool) -> None:
-        execute = self._database.execute
-        execute("PRAGMA locking_mode = EXCLUSIVE")
-        is_empty = execute("SELECT 1 FROM sqlite_master").fetchone() is None
-        if not is_empty and execute("PRAGMA application_id").fetchone() != (APPLICATION_ID,):
-            raise StorageError(f"{self._path} is a database of another program")
-        execute("PRAGMA journal_mode = WAL")
-        execute(f"PRAGMA synchronous = {'FULL' if fsync else 'NORMAL'}")
-        execute("BEGIN EXCLUSIVE")
-        execute(f"PRAGMA application_id = {APPLICATION_ID}")
-        execute("CREATE TABLE IF NOT EXISTS records (key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID")
-        execute("COMMIT")
+    def _check_files(self) -> None:
+        """Find the damage of which SQLite would remove the evidence.
+
+        Never open the main file here: closing it would release the lock of another node in this process.
+        """
+        if self._path.stat().st_size == 0:
+            raise StorageError(f"{self._name} is empty, which a node's file never is: to start a new node, delete it")
+        if is_damaged(wal := locate_wal(self._path)):
+            raise StorageError(f"{wal} is damaged: some of its transactions cannot be read")
+
+    def _check_database(self) -> None:
+        application_id = self._read_application_id()
+        if application_id == NEEDS_WAL:
+            raise StorageError(
+                f"{self._name} is incomplete: its latest changes are in {locate_wal(self._path)}, which is missing or "
+                "damaged; copy both files of a killed node, and use `backup` for a running one"
+            )
+        if application_id not in (APPLICATION_ID, LEGACY_APPLICATION_ID):
+            raise StorageError(f"{self._name} is a database of another program")
+        _check_structure(self._database)
+        self.read_appended()
+
+    def _read_application_id(self) -> int:
+        return int(self._database.execute("PRAGMA application_id").fetchone()[0])
+
+    def _is_legacy(self) -> bool:
+        return self._read_application_id() == LEGACY_APPLICATION_ID
 
     def read(self) -> dict[str, bytes]:
         """Return all records."""
-        with self._translate_errors():
-            return dict(self._database.execute("SELECT key, value FROM records"))
+        with _translate_errors(self._name):
+            return read_records(self._database, "records" if self._is_legacy() else "precede_records")
+
+    def read_appended(self) -> list[bytes]:
+        """Return the entries that were appended since the last commit, oldest first."""
+        with _translate_errors(self._name):
+            return [] if self._is_legacy() else self._tables.load()
+
+    def append(self, entry: bytes) -> None:
+        """Add an entry to the redo log. No transaction may be open."""
+        try:  # a context manager would take a good part of this method's time
+            if not (self._is_ready and self._tables.append_to_tail(entry)):
+                with self._write():
+                    self._tables.append_chunk(entry)
+        except (OSError, sqlite3.Error) as error:
+            raise _explain(self._name, error) from error
 
     def commit(self, changes: Changes) -> None:
-        """Apply all changes, or none."""
-        with self._translate_errors(), self._database:
-            self._database.execute("BEGIN")
-            self._database.executemany(
-                "INSERT OR REPLACE INTO records VALUES (?, ?)",
-                [item for item in changes.items() if item[1] is not None],
-            )
-            self._database.executemany(
-                "DELETE FROM records WHERE key = ?", [(key,) for key, value in changes.items() if value is None]
-            )
-
-    def close(self) -> None:
-        """Release the file."""
-        self._database.close()
+        """Apply the changes, clear the redo log and commit the application's SQL: all of these, or none."""
+        with _translate_errors(self._name):
+            self.require_intact()
+            with self._write():
+                self._tables.write(changes)
 
     @contextmanager
-    def _translate_errors(self) -> Iterator[None]:
-        try:
+    def _write(self) -> Iterator[None]:
+        """Commit the block's changes to the tables, together with the application's if there are any."""
+        if not self._in_transaction:
+            self._begin()
+        self._is_ready = self._in_transaction = False
+        with self._database:
             yield
-        except OSError as error:
-            raise StorageError(f"{self._path}: {error.strerror}") from error
-        except sqlite3.Error as error:
-            is_locked = getattr(error, "sqlite_errorcode", None) == sqlite3.SQLITE_BUSY
-            raise StorageError(f"{self._path}: {'another node is using it' if is_locked else error}") from error
+        self._is_ready = True
+
+    def _begin(self) -> None:
+        was_ready, self._is_ready = self._is_ready, False
+        if not was_ready:
+            if self._is_legacy():
+                _migrate(self._database)
+            self._tables.load()
+        self._checkpointer.prepare_write()
+        self._database.execute("BEGIN")
+        self._is_ready = True
+
+    @property
+    def in_transaction(self) -> bool:
+        """Whether `execute` was called since the last `commit` or `rollback`."""
+        return self._in_transaction
+
+    def execute(self, sql: str, parameters: Parameters = ()) -> list[tuple[Any, ...]]:
+        """Run one statement of the application as part of the next commit, and return its rows.
+
+        Raises sqlite3.Error if the statement fails or is not allowed.
+        """
+        self.require_intact()
+        if not self._in_transaction:
+            with _translate_errors(self._name):
+                self._begin()
+            self._in_transaction = True
+        return self._application.execute(sql, parameters)
+
+    def require_intact(self) -> None:
+        """Raise sqlite3.OperationalError if SQLite has rolled back the application's transaction by itself."""
+        if self._in_transaction and not self._database.in_transaction:
+            raise sqlite3.OperationalError("an earlier error has rolled back the transaction")
+
+    def rollback(self) -> None:
+        """Undo the application's SQL since the last commit, if there is any."""
+        if self._in_transaction:
+            self._in_transaction = False
+            with _translate_errors(self._name):
+                self._database.rollback()
+
+    def backup(self, target: str | os.PathLike[str], extra: Changes) -> None:
+        """Replace `target` atomically by a copy in one file, with the redo log and with the changes `extra`.
+
+        No transaction may be open. A failure leaves both this store and `target` as they were.
+        """
+        path = Path(os.path.realpath(target))
+        with _translate_errors(Path(target)):
+            if refusal := self._explain_refused_target(path):
+                raise StorageError(f"cannot back up to {target}: {refusal}")
+            with _create_temporary(path) as temporary:
+                with closing(_connect(temporary)) as copy:
+                    self._database.backup(copy)
+                    if self._is_legacy():
+                        _migrate(copy)
+                    _amend_copy(copy, extra)
+                temporary.replace(path)
+
+    def _explain_refused_target(self, path: Path) -> str | None:
+        if self._in_transaction:
+            return "a transaction is open"
+        if path.exists() and not path.is_file():
+            return "it is not a regular file"
+        if path.exists() and path.samefile(self._path):
+            return "it is the node's own file"
+        if path.name.endswith(_SQLITE_SUFFIXES):
+            return "SQLite uses such names for its own files"
+        for companion in (locate_wal(path), Path(f"{path}-journal")):
+            if companion.exists():
+                return f"{companion.name} exists, so a node or another program is using it, or was killed while it did"
+        return None
+
+    def close(self) -> None:
+        """Release the file. SQL that was not committed is undone."""
+        self._in_transaction = False
+        self._database.close()
+        self._checkpointer.close()
+
+
+def _connect(path: Path) -> sqlite3.Connection:
+    database = sqlite3.connect(path, timeout=0, isolation_level=None)
+    database.execute("PRAGMA locking_mode = EXCLUSIVE")
+    return database
+
+
+def _check_structure(database: sqlite3.Connection) -> None:
+    (finding,) = database.execute("PRAGMA quick_check(1)").fetchone()
+    if finding != "ok":
+        raise DamagedTables(finding.splitlines()[-1])
+
+
+def _create_store(path: Path) -> None:
+    """Create a store atomically, so that a file without the tables is always a damaged one."""
+    locate_wal(path).unlink(missing_ok=True)  # SQLite would apply the WAL of a deleted store to the new one
+    with _create_temporary(path) as temporary:
+        with closing(_connect(temporary)) as database:
+            database.execute(f"PRAGMA page_size = {PAGE_BYTES}")
+            database.execute("PRAGMA journal_mode = OFF")
+            database.execute("BEGIN")
+            database.execute(f"PRAGMA application_id = {APPLICATION_ID}")
+            Tables(database).create()
+            database.commit()
+            database.execute("PRAGMA journal_mode = WAL")
+        try:
+            path.hardlink_to(temporary)  # unlike renaming, this never replaces the file of a node that was faster
+        except OSError:
+            if not path.exists():  # the file system has no hard links
+                temporary.rename(path)
+
+
+def _migrate(database: sqlite3.Connection) -> None:
+    with database:
+        database.execute("BEGIN")
+        records: Changes = {**read_records(database, "records")}
+        database.execute("DROP TABLE records")
+        database.execute(f"PRAGMA application_id = {APPLICATION_ID}")
+        tables = Tables(database)
+        tables.create()
+        tables.write(records)
+
+
+def _amend_copy(copy: sqlite3.Connection, changes: Changes) -> None:
+    """Change the records of a backup, keep its redo log, and leave nothing in its WAL."""
+    tables = Tables(copy)
+    entries = tables.load()
+    with copy:
+        copy.execute("BEGIN")
+        tables.write(changes)
+        for entry in entries:
+            tables.append_chunk(entry)
+    copy.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()  # closing would do this too, but report no error
+
+
+@contextmanager
+def _create_temporary(path: Path) -> Iterator[Path]:
+    """Yield an empty file that the block moves to `path`. Only its owner can read it, since it will hold payloads."""
+    descriptor, name = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.", suffix=".tmp")
+    os.close(descriptor)
+    try:
+        yield Path(name)
+    finally:
+        for suffix in ("", *_SQLITE_SUFFIXES):
+            Path(name + suffix).unlink(missing_ok=True)
+    with suppress(OSError):  # not every system can sync a folder
+        folder = os.open(path.parent, os.O_RDONLY)
+        try:
+            os.fsync(folder)
+        finally:
+            os.close(folder)
+
+
+@contextmanager
+def _translate_errors(path: Path) -> Iterator[None]:
+    try:
+        yield
+    except (OSError, sqlite3.Error, UnicodeDecodeError) as error:  # the last: SQLite quotes a damaged schema
+        raise _explain(path, error) from error
+
+
+def _explain(path: Path, error: Exception) -> StorageError:
+    if isinstance(error, OSError):
+        return StorageError(f"{path}: {error.strerror}")
+    code = getattr(error, "sqlite_errorcode", None)
+    if code == sqlite3.SQLITE_BUSY:
+        return StorageError(f"{path}: another node is using it")
+    # The node's own SQL is valid, so SQLITE_ERROR means that a table or a column is missing.
+    if isinstance(error, DamagedTables | UnicodeDecodeError) or code in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_ERROR):
+        return StorageError(f"{path} is damaged: {error}")
+    return StorageError(f"{path}: {error}")

@@ -1,0 +1,103 @@
+"""Guards the write-ahead log (WAL) of a node's SQLite file: the file "...-wal", which has the latest transactions.
+
+If the WAL is missing or damaged, SQLite silently goes back to an earlier transaction. A node would then have forgotten
+messages that it has accepted. The formats of both files are in https://www.sqlite.org/fileformat2.html.
+
+**A missing WAL.** Before a node writes any data to a new WAL, it puts the database's first page there, and then sets
+the application ID to `NEEDS_WAL` in the main file alone. Whoever reads both files gets the page from the WAL, without
+that mark. Any checkpoint, even by another program, completes the main file and overwrites the mark. The mark cannot be
+set with SQL: a node killed between setting and clearing it would leave an intact store that looks incomplete.
+
+**A damaged WAL** has complete transactions after a frame with a wrong checksum.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+import struct
+from io import FileIO
+from pathlib import Path
+
+APPLICATION_ID = int.from_bytes(b"prc2")
+"""Marks an SQLite file as that of a node. The version of the records is in the record `node`."""
+NEEDS_WAL = int.from_bytes(b"prcw")
+CHECKPOINT_BYTES = 8 << 20
+"""The size of the WAL at which it is merged into the main file. Each such checkpoint waits for the disk."""
+
+_APPLICATION_ID_OFFSET = 68
+_HEADER = struct.Struct(">8I")
+_FRAME_HEADER = struct.Struct(">6I")
+_PAGE_SIZES = [1 << exponent for exponent in range(9, 17)]
+
+
+def locate_wal(path: Path) -> Path:
+    """Return the path of the WAL of a database."""
+    return Path(f"{path}-wal")
+
+
+class Checkpointer:
+    """Makes all checkpoints of a database that this process has locked. Methods raise OSError or sqlite3.Error."""
+
+    def __init__(self, database: sqlite3.Connection, path: Path, fsync: bool) -> None:
+        self._database, self._wal = database, locate_wal(path)
+        self._synchronous = "FULL" if fsync else "NORMAL"
+        self._is_marked = False
+        database.execute("PRAGMA wal_autocheckpoint = 0")
+        database.execute(f"PRAGMA journal_size_limit = {CHECKPOINT_BYTES}")  # so only a full WAL is any larger
+        self._main_file = FileIO(path, "r+")
+
+    def prepare_write(self) -> None:
+        """Start a new WAL if this is the first write, or the WAL is full. No transaction may be open."""
+        if self._is_marked and self._wal.stat().st_size <= CHECKPOINT_BYTES:
+            return
+        self._is_marked = False
+        execute = self._database.execute
+        execute("PRAGMA wal_checkpoint(RESTART)").fetchall()
+        execute("PRAGMA synchronous = FULL")  # the page that hides the mark must reach the disk before the mark
+        execute(f"PRAGMA application_id = {APPLICATION_ID}")
+        execute(f"PRAGMA synchronous = {self._synchronous}")
+        self._main_file.seek(_APPLICATION_ID_OFFSET)
+        self._main_file.write(NEEDS_WAL.to_bytes(4))
+        self._is_marked = True
+
+    def close(self) -> None:
+        """Call this after closing the database: closing any descriptor of a file releases the process's locks on it."""
+        self._main_file.close()
+
+
+def is_damaged(wal: Path) -> bool:
+    """Return whether SQLite would drop more than the last transaction, which a crash may have left incomplete."""
+    try:
+        data = memoryview(wal.read_bytes())
+    except FileNotFoundError:
+        return False
+    if len(data) < _HEADER.size:
+        return False
+    header = _HEADER.unpack_from(data)
+    byte_order, page_size, salts = ">" if header[0] & 1 else "<", header[2], header[4:6]
+    if page_size not in _PAGE_SIZES:  # SQLite ignores this file, so `NEEDS_WAL` shows if it had any data
+        return False
+    checksum = _extend_checksum((0, 0), data[:24], byte_order)
+    is_valid = checksum == header[6:]
+    dropped_commits = 0
+    frame_size = _FRAME_HEADER.size + page_size
+    for start in range(_HEADER.size, len(data) - frame_size + 1, frame_size):
+        frame = data[start : start + frame_size]
+        fields = _FRAME_HEADER.unpack_from(frame)
+        is_commit, frame_salts = fields[1] != 0, fields[2:4]
+        if is_valid:
+            checksum = _extend_checksum(checksum, frame[:8], byte_order)
+            checksum = _extend_checksum(checksum, frame[_FRAME_HEADER.size :], byte_order)
+            is_valid = frame_salts == salts and checksum == fields[4:]
+        # Frames from before the last checkpoint differ in both salts. If only one differs, that is the damage.
+        if not is_valid and is_commit and (frame_salts[0] == salts[0] or frame_salts[1] == salts[1]):
+            dropped_commits += 1
+    return dropped_commits > 1
+
+
+def _extend_checksum(checksum: tuple[int, int], data: memoryview, byte_order: str) -> tuple[int, int]:
+    first, second = checksum
+    for even, odd in struct.iter_unpack(f"{byte_order}II", data):
+        first = (first + even + second) & 0xFFFFFFFF
+        second = (second + odd + first) & 0xFFFFFFFF
+    return first, second
