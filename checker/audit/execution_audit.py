@@ -12,8 +12,9 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any, NamedTuple
 
 import pyarrow as pa
@@ -96,6 +97,7 @@ class AuditOptions(NamedTuple):
     partly_read: frozenset[int] = frozenset()
     """The indices of the logs that were only partly understood."""
     algorithm: ModelChoice | None = None  # the model that the log should follow (--model)
+    logs_with_steps: Mapping[int, Path] = {}  # by index: the logs beside which the runtime has recorded its steps
 
 
 def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
@@ -105,7 +107,9 @@ def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     needs_diagrams = options.diagrams and (options.is_stored or len(analysis.early))
     drawn = draw_diagrams(builder, options.diagrams) if needs_diagrams else []
     document = builder.document(options.is_long)
-    document["model"] = options.algorithm and check_conformance(analysis, options.algorithm, options.files)
+    document["model"] = options.algorithm and check_conformance(
+        analysis, table, options.algorithm, options.files, options.logs_with_steps
+    )
     # "No violation" means little if lines were not understood, or if nothing could be compared. A *copy* is a message
     # on its way to one destination.
     is_partly_read = not options.partly_read.isdisjoint(table["file"].unique().to_pylist())

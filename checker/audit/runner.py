@@ -13,9 +13,11 @@ pair* is two deliveries that had to be in order. A `LogSurvey` counts how much o
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
@@ -23,6 +25,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from precede.checker.core.loading.digest import model_digest
+from precede.checker.runtime.step_records import locate_steps
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.verdicts import Verdict
@@ -38,7 +41,8 @@ from .problem_codes import PROBLEM_CODES
 from .readers.detection import CLOCKS, SHIVIZ, SPANS
 from .readers.read_stats import ONE_PROCESS_HINT, STATS_COLUMNS, LogSurvey, suggest_sequence
 from .readers.sources import Log, ReadOptions, detect_logs, read_all, read_spans
-from .replay.conformance import FOLLOWS, UNDECIDED, ModelChoice, load_replayable_model
+from .replay.conformance import ModelChoice, load_replayable_model, require_replayable
+from .replay.findings import FOLLOWS, UNDECIDED
 from .tables import IGNORED, shorten
 
 if TYPE_CHECKING:
@@ -98,6 +102,8 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
         load_replayable_model.cache_clear()  # its file may have changed since an earlier audit in this process
         load_replayable_model(request.algorithm)
     logs = detect_logs(request.paths, request.read_options)
+    if request.algorithm:
+        require_replayable(request.algorithm, _find_logs_with_steps(request, logs))
     cluster = Cluster(request.master, request.memory, request.spark, request.frame)
     cluster.require_order(logs, request.rules.order)
     rules = request.rules._replace(has_row_order=cluster.has_row_order(logs, request.rules.order))
@@ -161,7 +167,14 @@ def _build_options(request: AuditRequest, logs: Sequence[Log]) -> AuditOptions:
         words=request.read_options.words,
         rules=request.rules,
         algorithm=request.algorithm,
+        logs_with_steps=_find_logs_with_steps(request, logs),
     )
+
+
+def _find_logs_with_steps(request: AuditRequest, logs: Sequence[Log]) -> dict[int, Path]:
+    """Return, by index, the logs beside which the runtime has recorded its steps. Only --model needs them."""
+    local = {log.number: log.path.absolute() for log in logs if request.algorithm and isinstance(log.path, Path)}
+    return {index: path for index, path in local.items() if os.path.isfile(locate_steps(path))}
 
 
 def _finish_rows(batches: RowBatches, store: AuditStore | None) -> Iterator[dict[str, Any]]:
@@ -295,6 +308,7 @@ def _is_violated(document: dict[str, Any]) -> bool:
 
 def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any]:
     """Describe the logs and options of an audit, so that --out is only resumed with the same ones."""
+    steps = [locate_steps(path).stat() for path in _find_logs_with_steps(request, logs).values()]
     options = {
         "fields": dict(request.read_options.fields),
         "words": dict(request.read_options.words.custom),
@@ -302,6 +316,7 @@ def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any
         "attempt": request.rules.attempt != "successful" and request.rules.attempt,
         "skew": request.rules.skew,
         "model": request.algorithm and model_digest(load_replayable_model(request.algorithm).model),
+        "steps": [[stat.st_size, stat.st_mtime_ns] for stat in steps],
     }
     return {
         **{name: value for name, value in options.items() if value},

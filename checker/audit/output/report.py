@@ -35,7 +35,7 @@ from ..handlers.handler_order import OrderRules
 from ..order.evidence import Evidence
 from ..readers.detection import CLOCKS, SHIVIZ, SPANS
 from ..readers.read_stats import LineTally, format_word_lines
-from ..replay.conformance import FOLLOWS, UNDECIDED
+from ..replay.findings import FOLLOWS, UNDECIDED
 from ..tables import list_some, shorten
 from .documents import FROM_CLOCKS, format_violation
 

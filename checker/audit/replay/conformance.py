@@ -4,6 +4,7 @@ A *model* is the algorithm as a Python class. Its `send` and `receive` return th
 wait. The model sends when the log sends. A delivery is *too early* if the model would still wait. A message is *held
 without need* if it has arrived and the model would deliver it, but its process first sends, first delivers a later
 arrival, or never delivers it. The replay stops at the first deviation, and ignores messages to their own sender.
+The logs of precede's own runtime come with all steps of the model, and `step_replay` replays those.
 
 `p` is a process and `m` a message of the log, from 0; the model numbers its processes from 1. `execution` has the log's
 events as arrays. `paired` gives each event's `role` (SEND, DELIVER or ARRIVAL), and links it to the other events of its
@@ -13,25 +14,32 @@ message.
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import pyarrow as pa
+
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel, load_model
+from precede.checker.core.loading.user_code import redirect_stdout_to_stderr
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.support.errors import UsageError
 from precede.checker.support.verdicts import Verdict, require_evidence
-from precede.models import Message, Packet, Step
+from precede.models import Message, Model, Packet, Step
 from ..execution import Execution
-from ..matching.message_pairs import ARRIVAL, Pairing
+from ..matching.message_pairs import ARRIVAL, EventOrder, Pairing
 from ..order.execution_analysis import Analysis
 from ..tables import DELIVER, SEND, shorten
+from .findings import DELIVERED_EARLY, FOLLOWS, HELD, MAX_PROCESSES, SENT_EARLY, UNDECIDED, Finding
+from .step_replay import replay_steps
 
-MAX_PROCESSES = 62
-FOLLOWS, UNDECIDED = "follows", "not judged"
-"""The two verdicts of a replay that are no deviation."""
+NO_STEPS = (
+    "a log does not show this model's own steps (signals, buffers, relays, declared dependencies). `precede run` and "
+    "precede.runtime record them in a hidden file beside each log, so copy the whole folder; for other logs leave out "
+    "--model, and the audit still checks the order of the deliveries"
+)
 
 
 class ModelChoice(NamedTuple):
@@ -51,29 +59,56 @@ class ModelChoice(NamedTuple):
 
 @cache
 def load_replayable_model(algorithm: ModelChoice) -> LoadedModel:
-    """Load the model. Raises UsageError if a message log does not determine the model's steps."""
-    loaded = load_model(*algorithm)
-    if not loaded.model.direct or loaded.model.semantic:
-        raise UsageError(
-            f"--model {algorithm.name}: a log does not show this model's own steps (signals, buffers, relays, "
-            "declared dependencies); leave out --model, and the audit still checks the order of the deliveries"
-        )
-    return loaded
+    """Load the model, once for all executions. Raises UsageError or ModelError."""
+    return load_model(*algorithm)
+
+
+def require_replayable(algorithm: ModelChoice, paths: Mapping[int, Path]) -> None:
+    """Raise UsageError if the model needs recorded steps, and no log has them. `paths` are the logs that do."""
+    if not paths and _needs_steps(load_replayable_model(algorithm).model):
+        raise UsageError(f"--model {algorithm.name}: {NO_STEPS}")
+
+
+def _needs_steps(model: Model) -> bool:
+    return not model.direct or model.semantic
 
 
 class _Deviation(Exception):
     """Ends the replay. Its arguments are the verdict, the event and an explanation."""
 
 
-def check_conformance(analysis: Analysis, algorithm: ModelChoice, files: Sequence[str]) -> dict[str, Any]:
-    """Replay an execution and return its `model` field for the JSON report. Raises ModelError if the model fails."""
+def check_conformance(
+    analysis: Analysis, table: pa.Table, algorithm: ModelChoice, files: Sequence[str], paths: Mapping[int, Path]
+) -> dict[str, Any]:
+    """Replay an execution and return its `model` field for the JSON report. Raises ModelError if the model fails.
+
+    `table` has its events, `files` the names of the logs by index, and `paths` the paths of those with a file of steps.
+    """
+    finding = _replay(analysis, table, load_replayable_model(algorithm), files, paths)
+    return {"name": algorithm.name} | finding._asdict()
+
+
+def _replay(
+    analysis: Analysis, table: pa.Table, loaded: LoadedModel, files: Sequence[str], paths: Mapping[int, Path]
+) -> Finding:
     execution, paired, order = analysis.execution, analysis.paired, analysis.order
-    result: dict[str, Any] = {"name": algorithm.name, "verdict": UNDECIDED, "file": None, "line": None, "evaluated": 0}
     if execution is None or paired is None or order is None or analysis.by_clocks or not paired.deliveries.any():
-        return result | {"explanation": "a replay needs sends and deliveries with message ids"}
+        return Finding(UNDECIDED, "a replay needs sends and deliveries with message ids")
     if not 2 <= len(execution.processes) <= MAX_PROCESSES:
-        return result | {"explanation": f"a replay needs 2 to {MAX_PROCESSES} processes"}
-    replay = _Replay(execution, paired, load_replayable_model(algorithm))
+        return Finding(UNDECIDED, f"a replay needs 2 to {MAX_PROCESSES} processes")
+    with redirect_stdout_to_stderr():
+        by_steps = replay_steps(table, loaded.model, files, paths) if paths else None
+    if _needs_steps(loaded.model) or (by_steps and by_steps.verdict == FOLLOWS):
+        return by_steps or Finding(UNDECIDED, NO_STEPS)
+    # An event that the model forbids says more than the first packet that differs.
+    by_events = _replay_events(execution, paired, order, loaded, files)
+    return by_steps if by_steps and not by_events.is_deviation else by_events
+
+
+def _replay_events(
+    execution: Execution, paired: Pairing, order: EventOrder, loaded: LoadedModel, files: Sequence[str]
+) -> Finding:
+    replay = _Replay(execution, paired, loaded)
     try:
         for event in order.events:
             replay.replay_event(int(event))
@@ -81,17 +116,16 @@ def check_conformance(analysis: Analysis, algorithm: ModelChoice, files: Sequenc
             replay.check_held(process, execution.events, None)
     except _Deviation as deviation:
         verdict, event, explanation = deviation.args
-        location = {"file": files[int(execution.file[event])], "line": int(execution.line[event])}
-        return result | location | {"verdict": verdict, "explanation": explanation, "evaluated": replay.deliveries}
-    result["evaluated"] = replay.deliveries
+        location = files[int(execution.file[event])], int(execution.line[event])
+        return Finding(verdict, explanation, *location, replay.deliveries)
     reason, remedy = "the replay ignores messages to their own sender", "audit a log with messages between processes"
     checked = require_evidence(Verdict.HOLDS, replay.deliveries, reason=reason, remedy=remedy)
     if checked.verdict != Verdict.HOLDS:
-        return result | {"explanation": checked.note}
+        return Finding(UNDECIDED, checked.note)
     waits = "the log has no arrivals, so needless waits cannot show"
     if (paired.arrived >= 0).any():
         waits = "no message was held without need"
-    return result | {"verdict": FOLLOWS, "explanation": f"the model allows every delivery; {waits}"}
+    return Finding(FOLLOWS, f"the model allows every delivery; {waits}", evaluated=replay.deliveries)
 
 
 class _Replay:
@@ -148,7 +182,7 @@ class _Replay:
         steps = self.calls.send(self.states[p], Message(me, self.sent[p], dests))
         if not steps:
             text = f"{self._process_name(p)} sent {self._message_name(m)}, but the model would wait"
-            raise _Deviation("sent too early", event, text)
+            raise _Deviation(SENT_EARLY, event, text)
         for packet in self._apply(event, p, steps).packets:
             assert isinstance(packet, Packet)
             self.packets[m, packet.to] = packet
@@ -161,7 +195,7 @@ class _Replay:
         steps = self._delivery_steps(p, m)
         if not steps:
             text = f"{self._process_name(p)} delivered {self._message_name(m)}, but the model would still hold it back"
-            raise _Deviation("delivered too early", event, text)
+            raise _Deviation(DELIVERED_EARLY, event, text)
         self.ready[p].pop(m, None)
         self.check_held(p, self.arrived[p].pop(m, event), event)
         self._apply(event, p, steps)
@@ -189,7 +223,7 @@ class _Replay:
                     instead = f"first {verb} {self._message_name(int(self.execution.message[event]))}"
                 name, line = self._message_name(m), int(self.execution.line[since])
                 text = f"the model would deliver {name} from line {line:,} on, but {self._process_name(p)} {instead}"
-                raise _Deviation("held without need", since if event is None else event, text)
+                raise _Deviation(HELD, since if event is None else event, text)
 
     def _message_name(self, m: int) -> str:
         return shorten(self.execution.message_name(m))

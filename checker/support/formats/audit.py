@@ -215,8 +215,10 @@ AUDIT = Format(
         "executions[].model": (Added[dict | None], "the replay through the model of --model; null without it"),
         "executions[].model.name": (str, "the model"),
         "executions[].model.verdict": (
-            Literal["follows", "delivered too early", "held without need", "sent too early", "not judged"],
-            "follows, delivered too early, held without need, sent too early, or not judged",
+            Literal[
+                "follows", "delivered too early", "held without need", "sent too early", "different step", "not judged"
+            ],
+            "follows, delivered too early, held without need, sent too early, different step, or not judged",
         ),
         "executions[].model.explanation": (str, "the same in a sentence"),
         "executions[].model.file": (str | None, "the log with the first event that the model does not allow, or null"),

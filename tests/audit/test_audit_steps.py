@@ -1,0 +1,208 @@
+"""`precede audit --model` on the logs of the runtime, which come with the steps of the model.
+
+Most logs are made by cores on a simulated network, with losses and restarts. Exit code 12 means violated, and 3
+incomplete.
+"""
+
+import json
+from contextlib import closing
+
+import pytest
+
+import precede
+from precede.checker.runtime.event_log import EventLog
+from precede.checker.runtime.step_records import locate_steps
+from precede.models import Model, Packet, Step
+from precede.models.catalog import CATALOG
+from precede.models.rst import RST
+from tests.common.fixtures.audit_logs import run_audit
+from tests.common.fixtures.provable_mutable import CounterClocks, HoldBack, ObjectClocks, Sequencer, StopAndWait
+from tests.common.fixtures.runnable_models import Broker, Careless, Gossip
+from tests.common.support.cores import Group
+from tests.common.support.slow_cases import sweep_except
+
+
+class Undecided(RST):
+    """A direct model with a choice at each send."""
+
+    def send(self, state, message):
+        step = super().send(state, message)
+        return [step, step._replace(state=state)]
+
+
+class Names(Model):
+    """Takes its choices from a set of strings, whose order differs between Python processes. It orders nothing."""
+
+    direct = False
+
+    def start(self, me, n):
+        return {"names": set("abcdefgh"), "chosen": ""}
+
+    def internal(self, state):
+        return [Step({"names": state["names"], "chosen": name}) for name in state["names"] if not state["chosen"]]
+
+    def send(self, state, message):
+        if state["chosen"]:
+            return Step(state | {"chosen": ""}, [Packet(message.sender, to, message, state) for to in message.dests])
+
+    def receive(self, state, packet):
+        return Step(state, delivered=[packet.message])
+
+
+class LoggedGroup(Group):
+    def __init__(self, model, **options):
+        self.events, self.steps = {}, {}
+        super().__init__(model, durable=True, records_steps=True, **options)
+
+    def collect(self, process):
+        core = self.cores[process]
+        self.events.setdefault(process, []).extend(core._scheduler.history)
+        self.steps.setdefault(process, []).extend(core.take_step_records())
+        super().collect(process)
+
+    def write_logs(self, folder):
+        for process in self.members:
+            with closing(EventLog(folder / f"process-{process}.ndjson", process, None, None)) as log:
+                log.write(self.events[process], self.steps[process])
+
+
+def record_run(folder, model, messages=12, **options):
+    group = LoggedGroup(model, **options)
+    group.run_at_random(messages, restarts=0.02)
+    group.write_logs(folder)
+    return sum(map(len, group.deliveries.values()))
+
+
+def replay(folder, model, **options):
+    (execution,) = precede.audit(folder, model=model, **options).json["executions"]
+    return execution["model"]
+
+
+@pytest.mark.parametrize("name", sweep_except([n for n in CATALOG if n not in ("synchronous", "ks-dynamic")], {"sa"}))
+def test_the_logs_of_every_built_in_model_follow_it(tmp_path, name):
+    deliveries = record_run(tmp_path, name)
+    found = replay(tmp_path, name)
+    assert (found["verdict"], found["evaluated"]) == ("follows", deliveries), found
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "model",
+    [Careless, Broker, Gossip, CounterClocks, ObjectClocks, HoldBack, StopAndWait, Sequencer, Undecided, "ks@oldest"],
+)
+def test_the_logs_of_a_users_model_follow_it(tmp_path, model):
+    deliveries = record_run(tmp_path, model)
+    found = replay(tmp_path, model)
+    assert (found["verdict"], found["evaluated"]) == ("follows", deliveries), found
+
+
+def test_messages_to_their_own_sender_are_replayed(tmp_path):
+    deliveries = record_run(tmp_path, RST(own_copy="b"), self_addressed=True)
+    found = replay(tmp_path, "rst", reading="RST-3b")
+    assert (found["verdict"], found["evaluated"]) == ("follows", deliveries)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", ["sa", "gk", Names])
+def test_the_logs_of_real_processes_follow_their_model(tmp_path, monkeypatch, model):
+    monkeypatch.setenv("PYTHONHASHSEED", "random")
+    precede.run(model, questions=20, out=tmp_path)
+    found = replay(tmp_path, model)
+    assert (found["verdict"], found["evaluated"]) == ("follows", 80), found
+
+
+def test_a_process_that_only_relays_is_replayed(tmp_path):
+    group = LoggedGroup("centralised")
+    group.send(2, 3)
+    group.send(2, 3)
+    group.run_until_quiet()
+    group.write_logs(tmp_path)
+    assert not (tmp_path / "process-1.ndjson").read_text()
+    assert replay(tmp_path, "centralised")["verdict"] == "follows"
+    locate_steps(tmp_path / "process-1.ndjson").unlink()
+    assert "transmission is not recorded" in replay(tmp_path, "centralised")["explanation"]
+
+
+def test_the_declared_dependency_of_a_send_is_replayed(tmp_path):
+    group = LoggedGroup("gk")
+    group.send(1)
+    group.pass_frames(1, 2)
+    group.send(2, depends_on=None)
+    group.pass_frames(2, 3)
+    group.write_logs(tmp_path)
+    assert replay(tmp_path, "gk")["verdict"] == "follows"
+    group.steps[2][-1]["depends_on"] = 1
+    group.write_logs(tmp_path)
+    assert replay(tmp_path, "gk")["verdict"] == "different step"
+
+
+@pytest.mark.parametrize(("ran", "model"), [("sa", "gk"), ("sa", "ks"), ("gk", "sa"), ("ks", "rst"), ("ks", "null")])
+def test_the_logs_do_not_follow_another_model(capsys, tmp_path, ran, model):
+    record_run(tmp_path, ran)
+    code, report = run_audit(capsys, tmp_path, "--model", model)
+    assert code == 12 and f"the nodes ran {ran.upper()}()" in report["executions"][0]["model"]["explanation"]
+
+
+def test_an_early_delivery_that_both_files_agree_on_is_refused_by_the_model(tmp_path):
+    group = LoggedGroup("sa")
+    group.send(1)
+    group.pass_frames(1, 2)
+    group.send(2)
+    group.run_until_quiet()
+    group.events[3].reverse()
+    group.steps[3][1:] = group.steps[3][:0:-1]
+    group.write_logs(tmp_path)
+    found = replay(tmp_path, "sa")
+    assert (found["verdict"], found["line"]) == ("delivered too early", 2)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", ["sa", "gk", HoldBack])
+def test_no_log_follows_with_a_line_that_is_dropped_repeated_or_moved(tmp_path, model):
+    record_run(tmp_path, model, messages=6)
+    log = tmp_path / "process-2.ndjson"
+    lines = log.read_text().splitlines(keepends=True)
+    assert len(lines) > 3
+    for index, line in enumerate(lines):
+        before, after = lines[:index], lines[index + 1 :]
+        for changed in (before + after, [*before, line, line, *after], [*before, *after[:1], line, *after[1:]]):
+            log.write_text("".join(changed))
+            assert (replay(tmp_path, model)["verdict"] == "follows") == (changed == lines)
+
+
+@pytest.mark.parametrize(
+    ("index", "text"),
+    [
+        (0, '{"format": "precede-steps", "version": 2}'),
+        (1, '{"step": "se'),
+        (1, json.dumps({"step": "receive", "from": 9, "packet": 1})),
+        (1, json.dumps({"step": "internal", "choice": 0, "transmits": [3]})),
+    ],
+)
+def test_damaged_steps_leave_the_audit_incomplete(capsys, tmp_path, index, text):
+    record_run(tmp_path, "sa")
+    steps = locate_steps(tmp_path / "process-2.ndjson")
+    lines = steps.read_text().splitlines()
+    lines[index] = text
+    steps.write_text("\n".join(lines))
+    code, report = run_audit(capsys, tmp_path, "--model", "sa")
+    assert code == 3 and f"{steps.name}:{index + 1} is not" in report["executions"][0]["model"]["explanation"]
+
+
+def test_a_plain_audit_finds_the_same_without_the_steps(capsys, tmp_path):
+    record_run(tmp_path, "sa")
+    with_steps = run_audit(capsys, tmp_path)
+    for log in tmp_path.glob("*.ndjson"):
+        locate_steps(log).unlink()
+    assert with_steps[0] == 0 and run_audit(capsys, tmp_path) == with_steps
+    assert replay(tmp_path, "ks")["explanation"].startswith("the model allows every delivery")
+
+
+@pytest.mark.slow
+def test_a_stored_result_is_not_reused_after_the_steps_have_changed(tmp_path):
+    logs, out = tmp_path / "logs", tmp_path / "out"
+    record_run(logs, "sa")
+    assert replay(logs, "sa", out=out)["verdict"] == "follows"
+    locate_steps(logs / "process-2.ndjson").write_text("")
+    with pytest.raises(precede.PrecedeError, match="other"):
+        replay(logs, "sa", out=out)
