@@ -59,6 +59,7 @@ LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "O
 Attempt = Literal["first", "last", "successful"]
 LOG_FORMATS = get_args(LogFormat)
 EventOrder = Literal["lines", "time"]
+Thousands = Literal[",", "."]
 MAX_FOLLOWED_LINES = 1000
 """How many of its last lines the result of `follow` keeps."""
 
@@ -81,11 +82,14 @@ class AuditOptions(SparkOptions):
     sequence: str | None = option(
         None,
         "Check a consumer's log without the sends: this field, an offset, version or log position, must rise for each "
-        "consumer and partition, or with --key for each key.",
+        "consumer and partition, or with --key for each key. A position of several fields: term,index.",
         metavar="FIELD",
     )
     gaps: bool = option(False, "With --sequence: numbers that are skipped are violations too.")
     allow_repeats: bool = option(False, "With --sequence: a position that comes again is no violation.")
+    thousands: Thousands | None = option(
+        None, "With --sequence: the mark between thousands in a position such as 1.202.", get_args(Thousands)
+    )
     attempt: Attempt = option("successful", "Which delivery of a message counts.", get_args(Attempt))
     skew: float = option(0.0, "How far the clocks of two replicas may differ: 50ms, or seconds.", metavar="TIME")
     """In seconds."""
@@ -214,6 +218,7 @@ class AuditOptions(SparkOptions):
         if self.sequence is None:
             if self.gaps or self.allow_repeats:
                 raise UsageError("--gaps and --allow-repeats are about the field of --sequence, which is not given")
+            refuse_options(self, ["thousands"], "needs --sequence")
             return
         if not (isinstance(self.sequence, str) and self.sequence):
             raise UsageError("--sequence needs the name of a field")
@@ -265,7 +270,9 @@ class AuditOptions(SparkOptions):
             fields["sequence"] = self.sequence
         parser = resolve_parser(self.parser, self.delimiter, self.sequence) if self.parser else None
         marks = list_record_marks(self.sequence) if self.sequence else ()
-        vocabulary = Vocabulary(words, ignores_payloads=bool(self.sequence), record_marks=marks)
+        vocabulary = Vocabulary(
+            words, ignores_payloads=bool(self.sequence), record_marks=marks, thousands=self.thousands
+        )
         # One reader takes all three formats of spans.
         format = "OpenTelemetry" if self.format in ("Jaeger", "Zipkin") else self.format
         return ReadOptions(parser, self.parse_limit, self.together, fields=fields, words=vocabulary, format=format)
@@ -379,6 +386,7 @@ def audit(
     sequence: str | None = None,
     gaps: bool = False,
     allow_repeats: bool = False,
+    thousands: Thousands | None = None,
     attempt: Attempt = "successful",
     skew: float = 0.0,
     verbose: bool = False,

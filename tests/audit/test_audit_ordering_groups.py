@@ -10,7 +10,7 @@ import pytest
 
 from precede.checker.audit.handlers.ordered_pairs import OrderingGroups, build_flow, combine
 from precede.checker.audit.sequences import check
-from precede.checker.audit.sequences.rules import RECORDS, SequenceCounts, SequenceFinding, SequenceRules
+from precede.checker.audit.sequences.rules import RECORDS, SequenceCounts, SequenceFinding, SequenceRules, UnusableValue
 from precede.checker.audit.tables import DELIVER, OTHER, RECEIVE, SEND
 from precede.checker.support.errors import UsageError
 
@@ -170,6 +170,8 @@ def count_by_definition(rows, rules, limit):
     )
     counts = SequenceCounts(records=len(records), lanes=lanes, pairs=positions - lanes, ties=messages - positions)
     counts.left_out = Counter(unusable=len(rows) - len(usable), keyless=len(usable) - len(records))
+    unusable = (UnusableValue("?", row["file"], row["line"]) for row in rows if row["value"] == "?")
+    counts.first_unusable = min(unusable, default=None)
     found = find_disorder(counts, records, rules)
     if rules.gaps and records:
         is_offset = rules.field == "offset"

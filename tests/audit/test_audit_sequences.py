@@ -11,6 +11,7 @@ import precede
 from precede.checker.audit.sequences.positions import parse_position
 from precede.checker.cli import run
 from tests.common.fixtures.audit_logs import write_log
+from tests.common.support.audit_comparison import follow
 
 DATA = Path(__file__).parents[1] / "data" / "instrumentations"
 
@@ -21,13 +22,6 @@ def write_records(folder, records, name="x.ndjson"):
 
 def write_csv(folder, text, name="x.csv"):
     return write_log(folder, text.replace(" ", "\n") + "\n", name)
-
-
-def follow(monkeypatch, log, **options):
-    """Follow a file that ends, and return the result."""
-    lines = log.read_bytes().splitlines(keepends=True)
-    monkeypatch.setattr("precede.checker.audit.follow.stream.stream_file", lambda path: iter(lines))
-    return precede.audit(log, follow=True, **options)
 
 
 def find_by_definition(records, lane_fields):

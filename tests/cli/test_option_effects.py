@@ -95,6 +95,7 @@ BENCHMARKS = (
     "precede.checker.analyses.live.benchmark:measure_throughput",
 )
 NO_DIAGRAM = {"--ascii": "this mode prints no diagram"}
+NO_THOUSANDS = {"--thousands": "no position of this log has grouped digits"}
 NO_SPARK = dict.fromkeys(("--master", "--memory"), "a mode of its own tries it")
 NOT_REACHED = {"--json": "the test stops before there is a result"}
 LATER_TOOLS = {"--against": "the test stops before these tools run"}
@@ -175,13 +176,18 @@ SLOW_MODES = [
     Mode("findings"),
     Mode("audit log.csv", {"--model": "rst"}, NO_SPARK | NO_PARSER | NO_REPLICAS | NO_DIAGRAM),
     Mode("audit log.csv --follow", unseen=ONE_LOG | NO_DIAGRAM),
-    Mode("audit log.csv --sequence offset", {"--sequence": "time"}, NO_SPARK | NO_PARSER | NO_DIAGRAM | ONE_LOG),
+    Mode(
+        "audit log.csv --sequence offset",
+        {"--sequence": "time"},
+        NO_SPARK | NO_PARSER | NO_DIAGRAM | ONE_LOG | NO_THOUSANDS,
+    ),
     Mode("audit log.csv --sequence time --follow --key account", only=("--window",)),
     Mode(
         "audit log.csv --sequence offset --follow",
         {"--sequence": "time", "--send": "deliver"},
         NO_DIAGRAM
         | ONE_LOG
+        | NO_THOUSANDS
         | {
             "--format": "it is detected",
             "--window": "it limits the keys",

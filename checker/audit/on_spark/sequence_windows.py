@@ -37,6 +37,7 @@ from ..sequences.rules import (
     SequenceCounts,
     SequenceFinding,
     SequenceRules,
+    UnusableValue,
 )
 from .frames import Caches, collect_rows, is_empty, join_on
 
@@ -75,13 +76,14 @@ class Records(NamedTuple):
     """If consumers, replicas and streams are integers in `frame`, which are quicker to sort: the name of each."""
     place: Sequence[str] = ("file", "line")
     """The columns that identify a record, in the order of the logs. One line may hold a whole batch."""
+    first_unusable: UnusableValue | None = None
 
 
 def check_records(records: Records, rules: SequenceRules, caches: Caches) -> SequenceCounts:
     """Check all records. Raises UsageError if gaps cannot be sought."""
     from pyspark.sql import functions as F
 
-    counts = SequenceCounts(records.compared, left_out=records.left_out)
+    counts = SequenceCounts(records.compared, left_out=records.left_out, first_unusable=records.first_unusable)
     if not records.compared:
         return counts
     if rules.gaps and not records.has_numbers:

@@ -15,6 +15,7 @@ from .encodings import Line
 from .fields import FIELD_NAMES, normalise_name
 from .line_formats import unwrap_record
 from .records import Entry, Skipped, skip_line
+from .sequence_fields import is_counter, is_log_position, split_compound
 from .vocabulary import Vocabulary
 
 CSV_SEPARATORS = ",\t;| "
@@ -34,7 +35,11 @@ class CsvHeader(NamedTuple):
 def find_header(lines: Sequence[Line], user_fields: Iterable[str], words: Vocabulary) -> CsvHeader | None:
     """Return the first leading row with the most known field names, or None if the lines are not a table."""
     usual = (name for names in FIELD_NAMES.values() for name in names)
-    known = {*usual, "key", *map(normalise_name, user_fields)} - {""}
+    known = {
+        *usual,
+        "key",
+        *(normalise_name(part) for name in user_fields for part in (name, *split_compound(name))),
+    } - {""}
     best, best_count = None, 0
     for number, line in lines[:MAX_TITLE_LINES]:
         if len(line) >= MAX_HEADER_LENGTH or "{" in line:  # a brace means JSON or a vector clock
@@ -43,6 +48,7 @@ def find_header(lines: Sequence[Line], user_fields: Iterable[str], words: Vocabu
             row = next(csv.reader([_normalise_spaces(line, separator)], delimiter=separator, skipinitialspace=True))
             names = [name.strip() for name in row]
             count = len(known.intersection(map(normalise_name, names)))
+            count = count or any(name.isidentifier() and (is_log_position(name) or is_counter(name)) for name in names)
             if count > best_count and _may_be_header(names, count, separator, words):
                 best, best_count = CsvHeader(number, separator, _make_unique(names)), count
     return best

@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import islice
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from precede.checker.spark.hdfs import HdfsPath
 from precede.checker.spark.remote_files import LogPath
@@ -26,7 +26,8 @@ from ..tables import shorten
 from . import clock_lines, csv_tables, encodings, json_documents, line_formats, parquet_logs, precede_traces, shiviz
 from .console_records import parse_console_line
 from .encodings import Line
-from .fields import LINE, STANDARD_LAYOUT, FieldLayout, infer_layout
+from .fields import LINE, STANDARD_LAYOUT, FieldLayout
+from .nested_lists import infer_nested_layout, open_lists, read_item
 from .node_console import NODE_MARKER
 from .records import Entry
 from .sentences import parse_sentence_line
@@ -121,6 +122,10 @@ class LogFormat:
 
     def read_entries(self, lines: Iterable[Line], default: str = "") -> Iterator[Entry]:
         """Parse the lines into entries, for the formats that are read line by line. `default` names the log's run."""
+        return open_lists(self.parse_lines(lines, default), self.layout)
+
+    def parse_lines(self, lines: Iterable[Line], default: str = "") -> Iterator[Entry]:
+        """Like `read_entries`, but a line with a list of records stays one entry."""
         if self.header:
             return csv_tables.read_csv_entries(self.header, lines, self.layout.words)
         if self.clock_layout:
@@ -135,7 +140,7 @@ def detect_format(path: LogPath, options: ReadOptions) -> LogFormat:
         if find_span_columns(parquet_logs.read_schema(path).names):
             return LogFormat(SPANS)
         records = parquet_logs.read_first_records(path, SAMPLE_LINES)
-        return LogFormat(PARQUET, infer_layout(records, options.fields, options.words))
+        return LogFormat(PARQUET, infer_nested_layout(records, options.fields, options.words))
     if precede_traces.is_trace(path):
         return LogFormat(TRACE)
     head = encodings.read_head(path)
@@ -152,7 +157,8 @@ def detect_format(path: LogPath, options: ReadOptions) -> LogFormat:
         raise EnvironmentProblem(f"{path}: {JEPSEN_ADVICE}")
     if has_spans(head, options):
         return _detect_otlp_logs(path, head, options) or LogFormat(SPANS)
-    if options.format == JSON or (options.format is None and json_documents.is_document(head)):
+    has_lines = "sequence" in options.fields and json_documents.has_object_lines(head)  # a line may hold a batch
+    if options.format == JSON or (options.format is None and not has_lines and json_documents.is_document(head)):
         return _document_format(path, options)
     form = _detect_from_lines(path, options, skip, blocks=4)
     if form is None and "{" in head:  # JSON or clocks may follow a preamble that is longer than the sample
@@ -189,9 +195,15 @@ def _detect_from_lines(
 
 
 def _document_format(path: LogPath, options: ReadOptions) -> LogFormat:
-    entries = json_documents.read_entries(path, options.words)
-    sample = [*entries[:SAMPLE_LINES], *entries[SAMPLE_LINES:][-SAMPLE_LINES // 4 :]]
-    return LogFormat(JSON, _infer_entry_layout(sample, options))
+    def infer(values: list[tuple[int, Any]]) -> FieldLayout:
+        sample = [*values[:SAMPLE_LINES], *values[SAMPLE_LINES:][-SAMPLE_LINES // 4 :]]
+        return _infer_entry_layout(((line, read_item(value, options.words)) for line, value in sample), options)
+
+    values = list(json_documents.read_json_values(path))
+    is_otlp = any(isinstance(value, dict) and "resourceLogs" in value for _, value in values)
+    if "sequence" in options.fields and not is_otlp and (layout := infer(values)).sought_in_lists:
+        return LogFormat(JSON, layout)
+    return LogFormat(JSON, replace(infer(json_documents.list_events(path, values)), sought_in_lists={}))
 
 
 def has_spans(head: str, options: ReadOptions) -> bool:
@@ -222,7 +234,7 @@ def _add_last_records(form: LogFormat, sample: list[Line], path: LogPath, option
         tail = file.read(TAIL_BYTES).decode(errors="replace").partition("\n")[2].replace("\r", "")
     last_number, _ = sample[-1]
     lines = [*sample, *encodings.split_block(last_number + 1, tail)]
-    return replace(form, layout=_infer_entry_layout(form.read_entries(lines), options))
+    return replace(form, layout=_infer_entry_layout(form.parse_lines(lines), options))
 
 
 def _sample_lines(lines: Iterable[Line]) -> list[Line]:
@@ -255,7 +267,7 @@ def _unknown_format_message(path: LogPath, head: str, options: ReadOptions) -> s
 def _infer_entry_layout(entries: Iterable[Entry], options: ReadOptions) -> FieldLayout:
     found = [record for _, record in entries]
     records = [record for record in found if isinstance(record, dict)]
-    layout = infer_layout(records, options.fields, options.words)
+    layout = infer_nested_layout(records, options.fields, options.words)
     # Records without a kind may pass as unrelated output only if most lines could be parsed at all.
     return layout if 2 * len(records) > len(found) else replace(layout, has_other_output=False)
 
@@ -305,13 +317,14 @@ def _find_fits(lines: Sequence[Line], options: ReadOptions) -> Iterator[_Fit]:
 
 def _measure_fit(form: LogFormat, lines: Sequence[Line], options: ReadOptions) -> _Fit:
     """Parse the lines in a format, and infer the meanings of its fields."""
-    entries = list(form.read_entries(lines))
+    entries = list(form.parse_lines(lines))
     records = [(number, record) for number, record in entries if isinstance(record, dict)]
     if not form.clock_layout:
         form = replace(form, layout=_infer_entry_layout(entries, options)) if records else form
     elif key := options.fields.get("key"):
         form = replace(form, layout=replace(form.layout, fields={**form.layout.fields, "key": [key]}))
-    return _Fit(form, len(records), {number for number, record in records if _is_event(record, form)})
+    items = open_lists(records, form.layout)
+    return _Fit(form, len(records), {number for number, one in items if isinstance(one, dict) and _is_event(one, form)})
 
 
 def _refuse_ambiguity(best: _Fit, fits: Sequence[_Fit], name: str) -> None:

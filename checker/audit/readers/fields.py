@@ -11,6 +11,7 @@ An audit with --sequence checks that a number in a consumer's records, the *posi
 which `_SequenceSample` assigns:
 
 - `sequence` is the position, `epoch` what it counts within, and `subposition` what orders the records that share one;
+- `leading` has the more significant parts of a position that the user composed of several fields;
 - `status` marks a failed attempt, and `possible_status` one that may have failed;
 - `content` is surely a part of the message, while `details` may be the message's or the consumer's own.
 """
@@ -48,11 +49,13 @@ from .sequence_fields import (
     UNNAMED_CONSUMER,
     add_key_twin,
     counts_within_partition,
+    drop_subjects,
     find_consumer_times,
     find_epoch,
     find_subposition,
     is_log_position,
     is_offset,
+    split_compound,
 )
 from .times import parse_times
 from .vocabulary import MAX_SCANNED_LENGTH, Vocabulary, says_failure
@@ -133,6 +136,8 @@ class FieldLayout:
     """Whether the events are inside a string field, as in Docker's logs."""
     has_other_output: bool = False
     """Whether the sampled records without a kind are unrelated output, with neither a verb nor a message id."""
+    sought_in_lists: Mapping[str, str] = field(default_factory=dict)
+    """If the records must be taken from lists (see `nested_lists`): the field that the user named for each meaning."""
 
     @property
     def names(self) -> list[str]:
@@ -245,6 +250,10 @@ class _Sample:
 
         # The fields of each meaning. The user's come first, and `_assign` never replaces a meaning that is here.
         self.fields = {meaning: [resolve(name)] if name else [] for meaning, name in overrides.items()}
+        if "," in (position := overrides.get("sequence", "")) and position not in self.values:
+            *self.fields["leading"], last = map(resolve, split_compound(position))
+            has_all = all(name in self.values for name in self.fields["leading"])
+            self.fields["sequence"] = [last if has_all else position]
         self.key = self.fields.pop("key", None)  # the key may have another meaning too, such as the partition
         self.kinds: dict[int, int | None] = {}  # by row, for those with a kind field; None for an unknown verb
 
@@ -458,15 +467,16 @@ class _SequenceSample(_Sample):
         # The position and its parts.
         [name] = self.fields["sequence"]
         self.fields["clock"] = []
-        self.fields["epoch"] = find_epoch(name, self.values)
-        self.fields["subposition"] = find_subposition(name, self.values)
+        others = () if self.fields.get("leading") else self.values  # the user's parts are all that there are
+        self.fields["epoch"] = find_epoch(name, others)
+        self.fields["subposition"] = find_subposition(name, others)
         self._choose_kind_if_telling(self.values.get(name, {}))
         # Who took the record, from which stream, and when.
         consumers = [one for one in self._unassigned_fields() if normalise_name(one) in CONSUMER_NAMES]
         # Hosts and pods become replicas of one consumer below. An `actor` or `site` is more likely part of the data.
         services = [one for one in self._candidates("process") if _inner(one) in SERVICE_NAMES]
         self._assign("process", [*consumers, *services])
-        self._assign("channel", self._candidates("channel") or self._list_tables())
+        self._assign("channel", drop_subjects(name, self._candidates("channel"), self.values) or self._list_tables())
         has_partitions = counts_within_partition(name, bool(self.key))
         self._assign("partition", (self._candidates("partition") or self._list_shards()) if has_partitions else [])
         self._assign("sender", [] if is_log_position(name) else self._candidates("sender"))
@@ -487,8 +497,11 @@ class _SequenceSample(_Sample):
         return FieldLayout(self.fields, self.words, examples, ignored, (), UNNAMED_CONSUMER, is_wrapped)
 
     def _candidates(self, meaning: str) -> list[str]:
-        """Leave out the key and the payload: a column `status` or `host` of a changed row is not about its consumer."""
-        names = super()._candidates(meaning)
+        """Leave out the key and the payload: a column `status` or `host` of a changed row is not about its consumer.
+
+        Nor is a part of the position, such as the `t` in MongoDB's timestamp, the time at which the consumer took it.
+        """
+        names = [name for name in super()._candidates(meaning) if not name.startswith(f"{self.fields['sequence'][0]}.")]
         return [
             name
             for name in names
@@ -516,7 +529,7 @@ class _SequenceSample(_Sample):
 
     def _choose_identity(self, position: str) -> None:
         """Choose the id, the content and the details of a message (see `message_fields`)."""
-        free = self._unassigned_fields()
+        free = [name for name in self._unassigned_fields() if not name.startswith(f"{position}.")]
         # An id differs from position to position. The `EventId` of .NET's loggers, for one, does not.
         count = len(self._distinct_values(position)) if position in self.values else 0
         varying = [name for name in free if "id" in name.lower() and 2 * len(self._distinct_values(name)) > count]

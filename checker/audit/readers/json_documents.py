@@ -17,13 +17,12 @@ from typing import Any
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem
 from .encodings import BLOCK_SIZE, MAX_TEXT_SIZE, read_chunks, read_whole_text
-from .fields import Record
-from .line_formats import unwrap_record
+from .fields import FieldLayout, Record
+from .nested_lists import open_lists, read_item
 from .records import Entry, Skipped, flatten_record
 from .span_formats import PARSE_ERRORS, parse_log_records
-from .vocabulary import Vocabulary
 
-DOCUMENT_START = re.compile(r"\s*+(?:\[[\s\[]*+\{|\{[ \t]*+\n)")
+DOCUMENT_START = re.compile(r"\s*+(?:\{\}\s*+)*+(?:\[[\s\[]*+\{|\{[ \t]*+\n)")
 _ARRAY = re.compile(r'"\s*+:\s*+\[[\s\[]*+\{')
 _AWS_PAGE = re.compile(r'\s*+\{\s*+"Records"\s*+:\s*+\[')
 """Matches the start of an answer of Kinesis, or of a batch that Lambda gets. A log may have many, one after another."""
@@ -38,6 +37,12 @@ def is_document(head: str) -> bool:
     first, _, rest = head.strip().partition("\n")
     is_wrapper = first.startswith("{") and (first.rstrip().endswith(("[", "{")) or (not rest and _ARRAY.search(first)))
     return bool(is_wrapper or DOCUMENT_START.match(head) or _AWS_PAGE.match(head))
+
+
+def has_object_lines(head: str) -> bool:
+    """Return whether a text has several lines, of which the first ones each look like one whole object."""
+    lines = [line.strip() for line in head.strip().split("\n", 3)[:3]]
+    return len(lines) > 1 and all(line[:1] == "{" and line[-1:] == "}" and "}{" not in line for line in lines)
 
 
 def read_json_values(path: LogPath, skip_broken_lines: bool = False) -> Iterator[tuple[int, Any]]:
@@ -114,9 +119,18 @@ def _scan_values(path: LogPath, text: str, first_line: int, skip_broken_lines: b
         raise EnvironmentProblem(f"{path}:{line}: the JSON array is not closed; is the file truncated?")
 
 
-def read_entries(path: LogPath, words: Vocabulary) -> list[Entry]:
+def read_entries(path: LogPath, layout: FieldLayout) -> list[Entry]:
     """Return the records of a file. If several share a line, number them from 1 in place of line numbers."""
-    found = list(read_json_values(path))
+    values = list(read_json_values(path))
+    events = values if layout.sought_in_lists else list_events(path, values)
+    entries = list(open_lists(((line, read_item(event, layout.words)) for line, event in events), layout))
+    if len({line for line, _ in entries}) < len(entries):
+        return [(number, record) for number, (_, record) in enumerate(entries, 1)]
+    return entries
+
+
+def list_events(path: LogPath, found: list[tuple[int, Any]]) -> list[tuple[int, Any]]:
+    """Return the events among the outermost values of a file, each with its line. Raises EnvironmentProblem."""
     if any(isinstance(value, dict) and "resourceLogs" in value for _, value in found):
         try:
             found = [(line, record) for line, value in found for record in parse_log_records(value)]
@@ -127,17 +141,7 @@ def read_entries(path: LogPath, words: Vocabulary) -> list[Entry]:
     elif len(found) == 1:
         [(_, document)] = found
         found = [(1, record) for record in _find_listed_records(document)] or found
-    if len({line for line, _ in found}) < len(found):
-        found = [(number, value) for number, (_, value) in enumerate(found, 1)]
-    return [
-        (
-            line,
-            unwrap_record(flatten_record(content), words)
-            if isinstance(content, dict)
-            else Skipped("not a JSON object"),
-        )
-        for line, content in found
-    ]
+    return found
 
 
 def _find_listed_records(document: Any) -> list[Any]:

@@ -32,6 +32,7 @@ _OWN = re.compile(
     r"|(?:.*(?:receive|process|handle|consume|appli|logg|ingest|deliver|finish|start)e?d?)(?:at|on|time|timestamp|ts)"
     r"(?:ms|utc)?|ts(?:ms|us|ns)?|time(?:stamp)?|tstype|timestamptype|took(?:ms)?|lag|try|tries|duplicate"
     r"|deliverytag|deliveryid|receipthandle|ackid|pendingwebhooks|offset|partition|leaderepoch|broker"
+    r"|num(?:delivered|pending)|(?:consumer|delivery)seq(?:uence)?"
     r"|host(?:name)?|pod|pid|(?:trace|span|request)id|logger(?:name)?|caller"
 )
 """Matches the names of the consumer's own fields, which may differ between two attempts at one message."""

@@ -21,6 +21,7 @@ from .encodings import split_block
 from .fields import FieldLayout
 from .line_formats import parse_json_line, read_entries
 from .message_fields import IDENTITY_MEANINGS
+from .nested_lists import open_lists
 from .records import build_events_table, normalise_table
 
 MAX_BRACKETS = 900
@@ -32,14 +33,14 @@ def parse_block(block: str, first_line: int, layout: FieldLayout, file: int, def
     fast = _parse_with_arrow(block.encode(), first_line, layout) if block.lstrip()[:1] == "{" else None
     if fast is None:
         entries = read_entries(parse_json_line, split_block(first_line, block), layout.words)
-        return build_events_table(entries, layout, file, default)
+        return build_events_table(open_lists(entries, layout), layout, file, default)
     return normalise_table(*fast, file, default, layout)
 
 
 def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tuple[pa.Table, Any] | None:
     """Return a table of the fields and the line number of each row, or None if Arrow rejects the block."""
     paths = _find_paths(layout)
-    if layout.is_wrapped or paths is None:  # wrapped: the event is a string inside the object, as in Docker's logs
+    if layout.is_wrapped or layout.sought_in_lists or paths is None:
         return None
     # Find the line feeds (byte 10). A line that is nested very deeply would crash Arrow.
     ends = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)

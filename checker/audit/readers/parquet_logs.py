@@ -22,7 +22,8 @@ from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem
 from ..tables import EVENTS
 from .fields import FieldLayout, Record, to_string
-from .records import flatten_record, normalise_table
+from .nested_lists import open_lists
+from .records import build_events_table, flatten_record, normalise_table
 from .span_rows import find_span_columns
 
 PARQUET_MAGIC = b"PAR1"
@@ -84,12 +85,16 @@ def read_first_records(path: LogPath, count: int) -> list[Record]:
     """Return the first `count` rows, and some of the last, as records. Raises EnvironmentProblem."""
     with _open_parquet(path) as source:
         batch = next(source.iter_batches(count), None)
-        maps = {column.name for column in source.schema_arrow if pa.types.is_map(column.type)}
         rows = [] if batch is None else batch.to_pylist()
         last = source.num_row_groups - 1
         if source.metadata.num_rows > count and source.metadata.row_group(last).num_rows <= 2 * BATCH_ROWS:
             rows += source.read_row_group(last)[-count // 4 :].to_pylist()
-        return [flatten_record({name: _convert_value(v, name in maps) for name, v in row.items()}) for row in rows]
+        return _convert_rows(rows, source.schema_arrow)
+
+
+def _convert_rows(rows: list[Record], schema: pa.Schema) -> list[Record]:
+    maps = {column.name for column in schema if pa.types.is_map(column.type)}
+    return [flatten_record({name: _convert_value(v, name in maps) for name, v in row.items()}) for row in rows]
 
 
 def read_schema(path: LogPath) -> pa.Schema:
@@ -150,6 +155,8 @@ def _extract_inner_field(table: pa.Table, name: str) -> pa.Array:
 
 def list_used_columns(stored: list[str], layout: FieldLayout) -> list[str]:
     """Return the columns that a layout uses, directly or through a nested field "outer.inner"; at least one."""
+    if layout.sought_in_lists:
+        return stored
     outer = {name.partition(".")[0] for name in layout.names if name not in stored}
     return [name for name in stored if name in layout.names or name in outer] or stored[:1]
 
@@ -169,6 +176,10 @@ def read_batches(
 
 def normalise_rows(table: pa.Table, lines: Any, layout: FieldLayout, file: int, default: str) -> pa.Table:
     """Convert rows with the `list_used_columns` to `EVENTS`. `lines` numbers them."""
+    if layout.sought_in_lists:
+        batches = table.to_batches(SPAN_BATCH_ROWS)
+        records = (record for batch in batches for record in _convert_rows(batch.to_pylist(), table.schema))
+        return build_events_table(open_lists(zip(map(int, lines), records, strict=True), layout), layout, file, default)
     stored = table.column_names
     for name in (name for name in layout.names if name not in stored and name.partition(".")[0] in stored):
         table = table.append_column(name, _extract_inner_field(table, name))

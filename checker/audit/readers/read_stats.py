@@ -27,6 +27,7 @@ from precede.checker.support.errors import UsageError
 from ..tables import BROKEN, IGNORED, OTHER, SEND, UNCLEAR, UNUSABLE_BITS, list_some, shorten
 from .detection import SPANS, escape_name
 from .fields import LINE, FieldLayout, to_string, unknown_field_error
+from .nested_lists import list_known_fields
 from .sequence_fields import guess_sequence_field
 from .sources import Log, ReadOptions
 
@@ -271,7 +272,9 @@ class LogSurvey:
         if (key := self.options.fields.get("key")) and not any(stats.keys for stats in self.stats):
             if any(log.form.layout.sampled_fields("key") for log in self.logs):
                 raise UsageError(f"--key {shorten(key)}: no send or delivery has this field")
-            raise unknown_field_error("key", key, (name for log in self.logs for name in log.form.layout.examples))
+            raise unknown_field_error(
+                "key", key, (name for log in self.logs for name in list_known_fields(log.form.layout))
+            )
         self.joined = {} if self.options.together else join_per_process_logs(self.stats)
         return frozenset(stats.log.number for stats in self.stats if any(stats.list_incomplete_reasons()))
 

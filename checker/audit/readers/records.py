@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import reduce
 from itertools import islice
@@ -54,7 +54,7 @@ from .fields import (
     to_string,
 )
 from .message_fields import IDENTITY_MEANINGS
-from .sequence_fields import has_record_mark, is_consumer_group, is_offset
+from .sequence_fields import has_record_mark, is_consumer_group, is_counter, is_log_position, is_offset
 from .times import SECONDS_PER_UNIT, parse_times, units_per_second
 from .vocabulary import MAX_WORD_LENGTH, Vocabulary, says_failure
 
@@ -173,8 +173,12 @@ class _Columns(NamedTuple):
 
     def read(self, meaning: str, convert: Converter | None = None) -> pa.ChunkedArray:
         """Return each row's first value with this meaning, or null; as trimmed strings unless `convert` is given."""
+        return self.read_named(self.names(meaning), convert)
+
+    def read_named(self, names: Sequence[str], convert: Converter | None = None) -> pa.ChunkedArray:
+        """Like `read`, for the fields with these names."""
         convert = convert or _to_trimmed_strings
-        found = [convert(self.table[name]) for name in self.names(meaning)]
+        found = [convert(self.table[name]) for name in names if name in self.table.column_names]
         return pc.coalesce(*found) if found else convert(pa.chunked_array([pa.nulls(self.table.num_rows, pa.string())]))
 
 
@@ -265,14 +269,39 @@ def normalise_table(
 def _read_positions(fields: _Columns) -> pa.ChunkedArray:
     """Return each row's position as "epoch/position:subposition", as far as it has these parts.
 
-    For MySQL, these are the log file, the position in it, and the row of the statement.
+    For MySQL, these are the log file, the position in it, and the row of the statement. A position that the user
+    composed of several fields is "(first, second)", with a question mark for a missing part.
     """
-    position, subposition = fields.read("sequence"), fields.read("subposition")
+    position, subposition = _read_numbers(fields, fields.layout.fields["sequence"]), fields.read("subposition")
+    if fields.has("leading"):
+        parts = [_read_numbers(fields, [name]) for name in fields.layout.fields["leading"]]
+        joined = pc.binary_join_element_wise(*(pc.fill_null(part, "?") for part in parts), position, ", ")
+        return pc.binary_join_element_wise("(", joined, ")", "")
     if fields.has("epoch"):
         position = pc.coalesce(pc.binary_join_element_wise(fields.read("epoch"), position, "/"), position)
     elif fields.has("subposition"):  # Kinesis' clients write 0 or nothing for the same record, also in different logs
         subposition = pc.if_else(pc.match_substring_regex(subposition, r"^0+(\.0)?$"), None, subposition)
     return pc.coalesce(pc.binary_join_element_wise(position, subposition, ":"), position)
+
+
+def _read_numbers(fields: _Columns, names: Sequence[str]) -> pa.ChunkedArray:
+    """Return each row's first value in these fields, without the marks that a spreadsheet puts between thousands.
+
+    Unless the user has named the mark, "1.202" stays as it is, since it may be a fraction or a release. So does
+    "1,202", except in a field such as `offset`, which has no fractions.
+    """
+    values = fields.read_named(names)
+    if pc.all(pc.ascii_is_decimal(values), min_count=0).as_py():
+        return values
+    is_whole = all(is_counter(name) or is_log_position(name) for name in names)
+    certain = " '’" + (fields.layout.words.thousands or ("," if is_whole else ""))
+    for mark in (mark for mark in " '’,." if pc.any(pc.match_substring(values, mark)).as_py()):
+        # Two marks are no decimal point. In India, the inner groups have two digits.
+        inner = rf"([{mark}]\d{{{2 if mark == ',' else 3},3}}){'*' if mark in certain else '+'}"
+        is_grouped = pc.match_substring_regex(values, rf"^-?[1-9]\d{{0,2}}{inner}[{mark}]\d{{3}}([.,]00?)?$")
+        digits = pc.replace_substring_regex(values, rf"[.,]00?$|[{mark}]", "")
+        values = pc.if_else(is_grouped, digits, values)
+    return values
 
 
 def _mark_missing_streams(fields: _Columns, kind: Any, topic: pa.ChunkedArray, partition: pa.ChunkedArray) -> Any:
@@ -319,6 +348,8 @@ def _read_keys(fields: _Columns, text: pa.ChunkedArray, topic: pa.ChunkedArray) 
     if not fields.has("key"):
         return None
     name, keys = fields.layout.fields["key"][0], fields.read("key")
+    if fields.layout.has_sequence and isinstance(fields.layout.examples.get(name), dict):  # a key of several columns
+        keys = pa.chunked_array([[key and _sort_json_keys(key) for key in keys.to_pylist()]], pa.string())
     if not fields.layout.sampled_fields("key") and text.null_count < len(text):  # it may be in "send m1 cart=7"
         literal = name.replace("\\", "")  # a backslash could end the quotation \Q...\E
         pattern = rf"(?:^|[\s,;(])\Q{literal}\E(?:=|: ?)(?P<key>[^\s,;)]+)"
@@ -390,7 +421,8 @@ def _sort_json_keys(text: str) -> str:
     """Return JSON in one spelling, since the keys of an object have no order. Other text stays as it is."""
     if JSON_OBJECT_MARK in text:
         with suppress(ValueError, RecursionError):
-            return json.dumps(json.loads(text), sort_keys=True)
+            spelled = json.dumps(json.loads(text), sort_keys=True, ensure_ascii=False)
+            return spelled.encode(errors="backslashreplace").decode()
     return text
 
 

@@ -21,18 +21,52 @@ UNNAMED_CONSUMER = "the consumer"
 LEVEL_NAMES = ("level", "levelname", "severity")
 _LOG_POSITION = re.compile(r".*(?:offset|lsn|scn)|pos|position")
 _COUNTER = re.compile(r".*(?:version|revision|sequence|sequenceno|sequencenumber|seqno|seqnum|eventnumber)|seq")
+_STREAM_SEQUENCE = re.compile(r".*(?:streamseq(?:uence)?|seq(?:uence)?stream|natssequence)|sseq")
 _TIE_BREAKER = re.compile(r"i|inc|increment|ord|ordinal|counter|logical|.*(?:index|idx|nanos|nsec|serialno)")
 """Matches the names of fields that may order the records with one position."""
 _CONSUMER_TIME = re.compile(r"(?:(applied|processed|handled)|(consumed))(?:at|on|time|timestamp|ts)(?:ms|utc)?")
 """Leaves out `received_at` and `delivered_at`, which often tell of goods, and `processing_time`, a duration."""
 _SUBPOSITIONS = {"sequencenumber": "subsequencenumber", "t": "i", "seconds": "nanos"}
 """For the names of some positions, the field beside them that certainly orders the records with one position."""
+_SOURCE_TIMES = (
+    ("timestamp", {"nextlsn"}),
+    ("timestamp", {"action", "lsn", "columns"}),
+    ("time", {"subject", "seq", "data"}),
+)
+"""The time of the commit in wal2json's two formats, and that of storing in NATS, with the fields that stand beside."""
 _DEBEZIUM_CONSTANTS = ("source.version", "source.sequence", "schema.version")
 """The release of the connector, a pair of positions in a string, and the version of the schema."""
 
 
 def _last_word(name: str) -> str:
-    return re.sub(r"[\W_]", "", name[-200:].rpartition(".")[2].lower())
+    return re.sub(r"[\W_]", "", name[-200:].rpartition(".")[2].rpartition(",")[2].lower())
+
+
+def split_compound(name: str) -> list[str]:
+    """Return the fields of a position such as "term,index", the most significant first."""
+    return [part.strip() for part in name.split(",") if part.strip()] or [name]
+
+
+def is_stream_sequence(name: str) -> bool:
+    """Return whether a field is named as the clients of NATS name the number of a message in its stream."""
+    return bool(_STREAM_SEQUENCE.fullmatch(re.sub(r"[\W_]", "", name[-200:].lower())))
+
+
+def is_subject(name: str) -> bool:
+    """Return whether a field holds subjects, of which one stream of NATS has many."""
+    return _last_word(name) == "subject"
+
+
+def is_beside_subject(name: str, names: Collection[str]) -> bool:
+    """Return whether a field is a plain `seq` or `sequence` in an object that has a subject."""
+    beside = (other for other in names if other.rpartition(".")[0] == name.rpartition(".")[0])
+    return _last_word(name) in ("seq", "sequence") and any(map(is_subject, beside))
+
+
+def drop_subjects(name: str, channels: list[str], names: Collection[str]) -> list[str]:
+    """Return the candidates for the channel, without subjects if the positions in the field `name` are a stream's."""
+    others = [channel for channel in channels if not is_subject(channel)]
+    return others if is_stream_sequence(name) or (others and is_beside_subject(name, names)) else channels
 
 
 def is_offset(name: str) -> bool:
@@ -55,7 +89,7 @@ def is_log_position(name: str) -> bool:
 
 def is_counter(name: str) -> bool:
     """Return whether a field gives each message a number of its own, as an offset or a version does, unlike a time."""
-    return is_offset(name) or bool(_COUNTER.fullmatch(_last_word(name)))
+    return is_offset(name) or is_stream_sequence(name) or bool(_COUNTER.fullmatch(_last_word(name)))
 
 
 def find_finer_position(name: str, examples: Mapping[str, Any]) -> str | None:
@@ -73,9 +107,11 @@ def guess_sequence_field(examples: Mapping[str, Any]) -> str | None:
         for name, value in examples.items()
         if not (isinstance(value, dict | list) or name.endswith(_DEBEZIUM_CONSTANTS)) and re.search(r"\d", str(value))
     ]
+    if cluster_time := next((name for name in examples if _last_word(name) == "clustertime"), None):
+        return cluster_time  # MongoDB's, which is an object
     # Offsets come last: if a Kafka record holds a database's change, the position of that change tells more.
     positions = sorted(filter(is_log_position, numbered), key=is_offset)
-    return next(iter(positions or [name for name in numbered if _COUNTER.fullmatch(_last_word(name))]), None)
+    return next(iter(positions or [name for name in numbered if is_counter(name)]), None)
 
 
 def add_key_twin(name: str) -> list[str]:
@@ -89,7 +125,7 @@ def list_record_marks(name: str) -> tuple[str, ...]:
 
     `offset=5` is none of them, since Kafka's clients log that about themselves.
     """
-    inner = _fold_spelling(name.rpartition(".")[2])
+    inner = _fold_spelling(split_compound(name)[-1].rpartition(".")[2])
     return f'"{inner}":', f"'{inner}':", "consumerrecord(topic", "\toffset:"
 
 
@@ -119,6 +155,7 @@ def is_record_timestamp(name: str, names: Iterable[str]) -> bool:
 
     Other fields beside it show that: the type of the timestamp, or all the other fields of a Kafka record, whose
     topic and partition kafkajs keeps outside its `message`. Beside a log level, the timestamp is the logger's.
+    The same goes for the `_SOURCE_TIMES` of other exports.
     """
     outer, word = name.rpartition(".")[0], _last_word(name)
     beside = {_last_word(other) for other in names if other.rpartition(".")[0] == outer and other[:1] != "("}
@@ -127,7 +164,8 @@ def is_record_timestamp(name: str, names: Iterable[str]) -> bool:
     if word in ("ts", "timestamp") and f"{word}type" in beside:
         return True
     others = {"offset", "key", "value"} if outer else {"topic", "partition", "offset", "value"}
-    return word == "timestamp" and others <= beside and beside.isdisjoint(LEVEL_NAMES)
+    shapes = [("timestamp", others), *_SOURCE_TIMES]
+    return any(word == time and fields <= beside for time, fields in shapes) and beside.isdisjoint(LEVEL_NAMES)
 
 
 def find_subposition(name: str, names: Iterable[str]) -> list[str]:

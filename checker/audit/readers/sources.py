@@ -35,6 +35,7 @@ from ..tables import EVENTS, IGNORED
 from . import encodings, json_documents, ndjson, parquet_logs, precede_traces, shiviz, spans
 from .detection import JSON, NDJSON, PARQUET, SPANS, TRACE, LogFormat, ReadOptions, detect_format, escape_name
 from .fields import unknown_field_error
+from .nested_lists import list_known_fields
 from .records import Entry, build_events_table
 from .span_files import NoSpansError, SpanFile, read_span_file
 from .span_graph import SpanGraph
@@ -197,7 +198,7 @@ def _require_fields(logs: Sequence[Log], reading: ReadOptions) -> None:
     layouts = [log.form.layout for log in logs]
     for meaning, name in reading.fields.items():
         if name and meaning != "key" and not any(layout.sampled_fields(meaning) for layout in layouts):
-            raise unknown_field_error(meaning, name, (name for layout in layouts for name in layout.examples))
+            raise unknown_field_error(meaning, name, (name for layout in layouts for name in list_known_fields(layout)))
 
 
 def read_spans(logs: list[Log], reading: ReadOptions) -> list[Log]:
@@ -326,7 +327,7 @@ def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = l
     if log.format == SPANS:
         return EVENTS.empty_table() if log.events is None else log.events
     if log.format == JSON:
-        entries = json_documents.read_entries(log.path, reading.words)
+        entries = json_documents.read_entries(log.path, log.form.layout)
     elif form.parser:
         entries = shiviz.read_entries(log.path, form.parser, reading.seconds, form.skip, reading.words, log.default)
     else:
@@ -340,7 +341,7 @@ def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = l
 def iterate_entries(log: Log, reading: ReadOptions) -> Iterable[Entry]:
     """Parse a JSON document, or a log with one record in each line, without converting it to a table."""
     if log.format == JSON:
-        return json_documents.read_entries(log.path, reading.words)
+        return json_documents.read_entries(log.path, log.form.layout)
     blocks = encodings.read_blocks(log.path)
     return log.form.read_entries((line for block in blocks for line in encodings.split_block(*block)), log.default)
 

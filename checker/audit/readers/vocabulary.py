@@ -51,6 +51,8 @@ class Vocabulary:
     """Whether a verb in a record's payload, as in {"type": "OrderDelivered"}, never makes that payload the event."""
     record_marks: tuple[str, ...] = ()
     """Texts by which a line that cannot be parsed looks like an event, even without a verb."""
+    thousands: str | None = None
+    """The mark between the groups of digits in a position, if the user has named it."""
 
     def kind(self, word: str) -> int | None:
         """Return the event kind of a word such as "PUBLISHED", "msg_recv" or "MessageSent"; None if it is unknown."""

@@ -34,6 +34,7 @@ from .rules import (
     SequenceCounts,
     SequenceFinding,
     SequenceRules,
+    UnusableValue,
 )
 
 NO_FINDING = -1
@@ -81,6 +82,10 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
     records = usable.select(usable.codes["key"] > 0) if rules.key else usable
     counts.records = len(records.rank)
     counts.left_out.update(unusable=len(rank) - len(usable.rank), keyless=len(usable.rank) - counts.records)
+    if counts.left_out["unusable"]:
+        unusable = table.select(UnusableValue._fields).filter(rank < 0)
+        [first] = unusable.sort_by([("file", "ascending"), ("line", "ascending")])[:1].to_pylist()
+        counts.first_unusable = UnusableValue(**first)
     if counts.records:
         _compare(counts, records, rules)
     if rules.gaps and counts.records:
@@ -171,7 +176,7 @@ def _add_findings(counts: SequenceCounts, kind: str, table: pa.Table, rows: Arra
     counts.findings[kind], found = len(rows), table.take(rows)
     keys = pc.unique(found["key"]).drop_null()
     counts.keys[kind] = keys.take(pc.sort_indices(keys)[:MAX_KEYS]).to_pylist()
-    first = np.lexsort((found["line"].to_numpy(), found["file"].to_numpy()))[:MAX_EXAMPLES]
+    first = np.lexsort((rows, found["line"].to_numpy(), found["file"].to_numpy()))[:MAX_EXAMPLES]
     for one, other in zip(found.take(first).to_pylist(), table.take(others[first]).to_pylist(), strict=True):
         counts.examples.append(build_finding(kind, one, other))
 

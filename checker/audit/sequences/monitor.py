@@ -41,7 +41,9 @@ from ..readers.detection import (
 )
 from ..readers.encodings import Line
 from ..readers.fields import FieldLayout, unknown_field_error
+from ..readers.json_documents import DOCUMENT_START
 from ..readers.late_fields import LateFields
+from ..readers.nested_lists import list_known_fields
 from ..readers.read_stats import ReadStats
 from ..readers.records import build_events_table
 from ..readers.sources import Log
@@ -62,6 +64,7 @@ from .rules import (
     SequenceCounts,
     SequenceFinding,
     SequenceRules,
+    UnusableValue,
 )
 
 Row = dict[str, Any]
@@ -166,6 +169,8 @@ class SequenceMonitor:
         """Use these rules from now on. They depend on the fields, which only the first lines of a log show."""
         comparisons = rules.list_comparisons(has_files=False, has_replicas=True, has_streams=True, has_consumers=True)
         self.rules = rules
+        if not self.gaps.runs:
+            self.gaps = _Gaps(rules.gap_columns)
         self.groups = {one: self.groups.get(one) or _OrderingGroups(one.columns, self.window) for one in comparisons}
 
     def fork(self) -> SequenceMonitor:
@@ -184,6 +189,8 @@ class SequenceMonitor:
         position = parse_position(record["value"])
         if position is None:
             self.counts.left_out["unusable"] += 1
+            unusable = UnusableValue(record["value"], record["file"], record["line"])
+            self.counts.first_unusable = self.counts.first_unusable or unusable
             return
         seen, is_keyless = _Seen(position, record), self.rules.key and record["key"] is None
         if self.rules.gaps and not (is_keyless and "key" in self.gaps.columns):
@@ -263,9 +270,15 @@ class _LineParser:
         self.pending += lines
         if not self.reading.parser and (len(self.sample) < SAMPLE_LINES // 10 or not self.is_ready):
             self.sample += lines
-            if has_spans("\n".join(line for _, line in self.sample[:20]), self.reading):
+            head = "".join(f"{line}\n" for _, line in self.sample[:20])
+            if has_spans(head, self.reading):
                 raise UsageError(
                     "--sequence orders spans by their start, which needs the whole log; leave out --follow"
+                )
+            if DOCUMENT_START.match(head) and not head.startswith('[\n{"'):  # such an array has an item on each line
+                raise UsageError(
+                    "--follow needs one JSON object on each line; pipe the log through `jq -c .` (arrays: "
+                    "`jq -c '.[]'`), or leave out --follow"
                 )
             self.form = detect_line_format(self.sample, self.reading, self.name) or self.form
         if not (self.form and self.is_ready):
@@ -303,7 +316,7 @@ class _LineParser:
     def require_fields(self) -> None:
         """Raise UsageError if there were lines, but without the field of --sequence or --key."""
         for meaning in self._list_missing() if self.sample else ():
-            known = self.form.layout.examples if self.form else ()
+            known = list_known_fields(self.form.layout) if self.form else ()
             raise unknown_field_error(meaning, self.reading.fields[meaning], known)
 
 

@@ -2,28 +2,52 @@
 
 A *position* is the number by which the records of a consumer must be in order, such as a Kafka offset or a database's
 log sequence number (LSN). `parse_position` turns its text into a tuple of integers that compares in the same order:
-"17" gives (17,), and Redis' "1700000000000-3" gives (1700000000000, 3).
+"17" gives (17,), and Redis' "1700000000000-3" gives (1700000000000, 3). A *compound* position is a list or an object
+of such values.
 """
 
 from __future__ import annotations
 
+import json
 import re
+import shlex
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from ..execution import Array, dictionary_encode
+from ..tables import shorten
 
 Position = tuple[int, ...]
 MAX_LENGTH = 200
-_WHOLE_NUMBER = re.compile(r"([+-]?\d+)(?:[.,]0)?", re.ASCII)  # a spreadsheet may add ".0", but "1.000" is unclear
+_WHOLE_NUMBER = re.compile(r"([+-]?\d+)(?:[.,]00?)?", re.ASCII)  # a spreadsheet may add ".0", but "1.000" is unclear
 _HEXADECIMAL = re.compile(r"0x[0-9A-F]+", re.IGNORECASE | re.ASCII)
-_POSTGRES_LSN = re.compile(r"([0-9A-F]{1,8})/([0-9A-F]{1,8})", re.IGNORECASE)
+POSTGRES_LSN = re.compile(r"([0-9A-F]{1,8})/([0-9A-F]{1,8})", re.IGNORECASE)
 _SQL_SERVER_LSN = re.compile(r"[0-9A-F]{8}:[0-9A-F]{8}:[0-9A-F]{4}", re.IGNORECASE)
-_BSON_TIMESTAMP = re.compile(r'\{"\$timestamp": \{"t": (\d+), "i": (\d+)\}\}', re.ASCII)
+_BSON_TIMESTAMP = re.compile(r"Timestamp\((?:\{ ?t: ?)?(\d+), ?(?:i: ?)?(\d+)(?: ?\})?\)", re.ASCII)
+"""Matches MongoDB's timestamp as its shells and its driver for Python print it."""
+_WRAPPERS = {"$timestamp", "$numberlong", "$numberint", "$date", "long", "int", "string", "n"}
+"""The keys that only give the type of a value, in the JSON of MongoDB, Avro and DynamoDB."""
+_PART_NAMES = (
+    ("t", "i"),
+    ("time", "inc"),
+    ("seconds", "nanos"),
+    ("seconds", "nanoseconds"),
+    ("term", "index"),
+    ("epoch", "counter"),
+    ("epoch", "offset"),
+    ("epoch", "seq"),
+    ("epoch", "sequence"),
+    ("physical", "logical"),
+    ("walltime", "logical"),
+    ("ledgerid", "entryid", "batchindex"),
+    ("file", "pos", "row"),
+)
+"""The keys of objects that are positions, the most significant first. JSON itself gives keys no order."""
 _TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:.*", re.ASCII)
 _NUMBERED = re.compile(r"(?:[A-Za-z][A-Za-z_-]*+\.?)?(\d++(?>[-:/]\d++)*+)", re.ASCII)
 """Matches `v7`, Redis' `1700000000000-3`, Pulsar's `12:5:0`, and MySQL's `mysql-bin.000003/154`."""
@@ -42,9 +66,13 @@ def parse_position(text: str) -> Position | None:
         return None
     if found := _WHOLE_NUMBER.fullmatch(text):
         return (int(found[1]),)
+    if text.startswith("(") and text.endswith(")"):
+        return _parse_compound(re.split(r", (?![^{\[(]*[}\])])", text[1:-1]))  # not at the commas inside a part
+    if text.startswith(("[", "{")):
+        return _parse_compound(_load_json(text))
     if _HEXADECIMAL.fullmatch(text):
         return (int(text, 16),)
-    if found := _POSTGRES_LSN.fullmatch(text):  # two decimal numbers have the same order when read as hexadecimal
+    if found := POSTGRES_LSN.fullmatch(text):  # two decimal numbers have the same order when read as hexadecimal
         return (int(found[1], 16) << 32 | int(found[2], 16),)
     if _SQL_SERVER_LSN.fullmatch(text):
         return tuple(int(part, 16) for part in text.split(":"))
@@ -61,6 +89,49 @@ def parse_position(text: str) -> Position | None:
         return None
     found = _NUMBERED.fullmatch(_NO_PARTITION.sub("", _BINLOG_NAME.sub("", text)))
     return tuple(map(int, re.split("[-:/]", found[1]))) if found else None
+
+
+def _load_json(text: str) -> Any:
+    with suppress(ValueError, RecursionError):
+        return json.loads(text)
+    return None
+
+
+def _parse_compound(value: Any) -> Position | None:
+    """Return the position in a JSON value; None unless all its parts are positions, and their order is known."""
+    if isinstance(value, dict):
+        return _parse_object({name.lower().replace("_", ""): part for name, part in value.items()})
+    if isinstance(value, list):
+        parts = list(map(_parse_compound, value))
+        return tuple(number for part in parts for number in part or ()) if parts and all(parts) else None
+    return parse_position(str(value)) if type(value) in (int, float, str) else None
+
+
+def _parse_object(parts: dict[str, Any]) -> Position | None:
+    if len(parts) == 1 and parts.keys() <= _WRAPPERS:
+        position = _parse_compound(*parts.values())
+        is_packed = position and len(position) == 1 and "$timestamp" in parts  # Node's driver writes one number
+        return divmod(position[0], 2**32) if position and is_packed else position
+    if parts.keys() - {"unsigned"} == {"high", "low"} and type(parts["high"]) is type(parts["low"]) is int:
+        return (parts["high"] << 32 | parts["low"] % 2**32,)  # JavaScript's Long, whose halves have signs
+    for names in _PART_NAMES:
+        if names[0] in parts and parts.keys() <= set(names):
+            return _parse_compound([parts.get(name, 0) for name in names])  # Protocol Buffers leave out a zero
+    return None
+
+
+def explain_unusable(text: str, field: str) -> str:
+    """Say why a value of a field is no position, and what helps. The result continues a sentence about the value."""
+    if found := re.search(r"(?:^|[( ])-?[1-9]\d{0,2}([.,])\d{3}(?:$|[,)])", text):
+        return f"may be a fraction; give --thousands {found[1]} if `{found[1]}` separates thousands"
+    if re.fullmatch(r"\d([.,]\d+)?E\+?\d+", text, re.IGNORECASE):
+        return "has been rounded, as spreadsheets do with long numbers; export the column as text"
+    if text.startswith("(") and "?" in text:
+        return "lacks a part; mend or remove such records"
+    if isinstance(parts := _load_json(text[:MAX_LENGTH]), dict) and any(map(_parse_compound, parts.values())):
+        names = shlex.quote(",".join(shorten(f"{field}.{name}") for name in list(parts)[:3]))
+        return f"has parts of unknown order; name those that count, the most significant first: --sequence {names}"
+    return "is not a whole number, an ISO time, an LSN, or numbers such as 17-3; give another --sequence"
 
 
 def rank_positions(values: pa.ChunkedArray) -> tuple[Array, Array | None]:

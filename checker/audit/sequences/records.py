@@ -23,6 +23,7 @@ from ..readers.detection import SPANS, LogFormat, ReadOptions
 from ..readers.records import join_with_slash
 from ..readers.sequence_fields import is_consumer_group, is_record_timestamp
 from ..tables import BROKEN, DELIVER, OTHER, RECEIVE, SEND, UNUSABLE_BITS
+from .numbering import choose_numbering
 from .rules import RECORDS, SequenceRules
 
 LEFT_OUT = {
@@ -46,11 +47,13 @@ def note_guesses(rules: SequenceRules, forms: Sequence[LogFormat], reading: Read
     """Return the rules with what was only guessed from the names of fields, given the format of each log.
 
     Nothing is guessed for OpenTelemetry's spans and for --parser, which name their fields. Times are watched only if
-    they may be the consumer's: Kafka's own timestamp is the producer's or the broker's.
+    they may be the consumer's: Kafka's own timestamp is the producer's or the broker's. Raises UsageError if gaps
+    cannot be sought.
     """
     times = [(name, form.layout.examples) for form in forms for name in form.layout.sampled_fields("time")]
     has_own_times = any("time" in reading.fields or not is_record_timestamp(name, names) for name, names in times)
     rules = rules._replace(watches_times=has_own_times and not rules.order)
+    rules = rules._replace(numbering=choose_numbering(rules, [form.layout for form in forms]))
     if reading.parser or all(form.format == SPANS for form in forms):
         return rules
     groups = [name for form in forms for name in form.layout.sampled_fields("group")]

@@ -37,6 +37,7 @@ from ..output.report import MAX_SHOWN, AuditResult, format_location, format_logs
 from ..readers.sequence_fields import is_counter, is_log_position
 from ..tables import list_some, shorten
 from .field_summary import FieldSummary
+from .positions import explain_unusable
 from .records import LEFT_OUT
 from .rules import (
     GAP,
@@ -70,7 +71,7 @@ FILTER_HINTS = {
 """The reason for incomplete if records were left out on a guess, by the meaning of the field behind it."""
 LEFT_OUT_HINTS = {
     "broken": "mend or remove them, or give --field",
-    "unusable": "a position is a whole number, an ISO time, an LSN, or numbers such as 17-3; give another --sequence",
+    "unusable": "give another --sequence",
     "no_partition": "mend or remove them, or give --field partition= if the positions do not count within partitions",
     "no_topic": "mend or remove them, or give --field channel= if all records are of one topic",
     "no_group": "mend or remove them, or give --field group= if all records are of one consumer",
@@ -165,6 +166,23 @@ class SequenceOutcome:
         # `other_*` locates the record that a finding repeats. Does a failure line repeat one that is repeated anyway?
         return any((one.other_file, one.other_line) in repeated for one in set(other.examples) - repeats)
 
+    @property
+    def _is_numbering_unclear(self) -> bool:
+        """Whether the positions may count through several ordering groups."""
+        return self.rules.numbering == "unclear" and self.counts.lanes > 1
+
+    def _list_grouping_reasons(self) -> list[str]:
+        """Return the reasons for incomplete if the answer depends on which records share a numbering."""
+        rules, counts = self.rules, self.counts
+        reasons = {cause: UNDECIDED_HINTS[cause] for cause in sorted(counts.undecided_by)}
+        if self._is_numbering_unclear and (rules.gaps or "streams" in reasons or not (counts.pairs or rules.key)):
+            reasons["streams"] = (
+                f"the answer depends on what `{shorten(rules.field)}` counts; give --field channel= if it counts "
+                "through all subjects and keys, as in one stream of NATS, or --field channel=NAME if it counts for "
+                "each value of a field, such as `subject`"
+            )
+        return list(reasons.values())
+
     def _list_identity_reasons(self) -> Iterator[str]:
         """Yield the reasons for incomplete about records with equal positions."""
         counts, other, fields, name = self.counts, self.detailed, self.fields, shorten(self.rules.field)
@@ -254,7 +272,7 @@ class SequenceOutcome:
         violates = {
             REGRESSION: not self._regressions_rest_on_order,
             REPEAT: not (self.rules.allow_repeats or self._repeats_rest_on_details or self._repeats_may_be_retries),
-            GAP: not (self._gaps_rest_on_guess or self._gaps_may_be_filled),
+            GAP: not (self._gaps_rest_on_guess or self._gaps_may_be_filled or self._is_numbering_unclear),
         }
         return [kind for kind in violates if violates[kind] and self.counts.findings[kind]]
 
@@ -274,7 +292,7 @@ class SequenceOutcome:
     def list_incomplete_reasons(self) -> list[str]:
         """Return the reasons why not everything was checked, each with its remedy."""
         counts, left_out = self.counts, self.counts.left_out
-        reasons = [*self.unread_reasons, *(UNDECIDED_HINTS[cause] for cause in sorted(counts.undecided_by))]
+        reasons = [*self.unread_reasons, *self._list_grouping_reasons()]
         reasons += [*self._list_order_reasons(), *self._list_filter_reasons()]
         reasons += [*self._list_failure_reasons(), *self._list_identity_reasons()]
         if counts.has_equal_times:
@@ -283,6 +301,9 @@ class SequenceOutcome:
                 'order; name a finer time with field={"time": NAME}, or sort the DataFrame and give order="lines"'
             )
         for cause, remedy in LEFT_OUT_HINTS.items():
+            if cause == "unusable" and (first := counts.first_unusable):
+                location = format_location({"file": self.files[first.file], "line": first.line})
+                remedy = f"`{shorten(first.value)}` ({location}) {explain_unusable(first.value, self.rules.field)}"
             if left_out[cause]:
                 reasons.append(f"{LEFT_OUT[cause]}: {left_out[cause]:,}; {remedy}")
         if left_out["unnumbered"] + left_out["keyless"] + left_out["failed"] > counts.records:

@@ -24,7 +24,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 import pyarrow as pa
 
@@ -33,6 +33,8 @@ from ..readers.sequence_fields import is_log_position, is_offset
 REGRESSION, REPEAT, GAP, UNDECIDED = KINDS = ("regression", "repeat", "gap", "undecided")
 MAX_EXAMPLES = 100
 MAX_KEYS = 100_000
+Numbering = Literal["usual", "stream", "unclear"]
+"""What positions count: as their field's name suggests; a stream's messages of all subjects and keys; or either."""
 
 RECORDS = pa.schema(
     [
@@ -81,6 +83,7 @@ class SequenceRules(NamedTuple):
     """Whether messages also differ by their *details*: the fields that may be the consumer's own, such as `amount`."""
     has_row_order: bool = True
     """Whether the lines order the records with equal times. The rows of a Spark DataFrame do not."""
+    numbering: Numbering = "usual"
 
     def list_comparisons(
         self, has_files: bool, has_replicas: bool, has_streams: bool, has_consumers: bool
@@ -96,7 +99,8 @@ class SequenceRules(NamedTuple):
             comparisons.insert(0, Comparison(("replica", "stream", "key", "file"), True))
         if has_replicas:  # replicas may all subscribe to the same messages, so a repeat between them is no finding
             comparisons.append(Comparison(("consumer", "stream", "key"), False, files_guess))
-        if has_streams and self.key and not (is_log_position(self.field) or self.names_channel):
+        is_version = self.key and not (is_log_position(self.field) or self.names_channel or self.numbering == "stream")
+        if has_streams and (is_version or self.numbering == "unclear"):
             comparisons.append(Comparison(("consumer", "key"), False, "streams"))  # a version may count across topics
         if has_consumers and self.guesses_consumers:
             comparisons.append(Comparison(("stream", "key"), False, "consumers"))
@@ -125,7 +129,7 @@ class SequenceRules(NamedTuple):
     @property
     def gap_columns(self) -> tuple[str, ...]:
         """The groups in which gaps are sought. Offsets count through all keys, and through records without a key."""
-        return ("consumer", "stream") if is_offset(self.field) else self.group_columns
+        return ("consumer", "stream") if is_offset(self.field) or self.numbering == "stream" else self.group_columns
 
 
 class SequenceFinding(NamedTuple):
@@ -145,6 +149,14 @@ class SequenceFinding(NamedTuple):
     other_value: str
     other_file: int
     other_line: int
+
+
+class UnusableValue(NamedTuple):
+    """A value that is no position, and where it is."""
+
+    value: str
+    file: int
+    line: int
 
 
 @dataclass
@@ -178,6 +190,7 @@ class SequenceCounts:
     has_late_repeats: bool = False
     """Whether a message comes again after a higher position, in a group of some comparison: as in 1, 2, 1, but not in
     1, 1, 2. Only such a repeat is out of order if its first attempt has failed."""
+    first_unusable: UnusableValue | None = None
 
     @property
     def copies(self) -> int:

@@ -1,4 +1,4 @@
-"""Compares an audit on Spark with the same audit in one process."""
+"""Compares an audit on Spark, or with --follow, with the same audit in one process."""
 
 import precede
 
@@ -24,3 +24,10 @@ def assert_same(logs, spark, on_spark=None, **options):
     differences = list(list_differences(distributed, local))
     assert not differences, "\n".join(differences[:12])
     return local
+
+
+def follow(monkeypatch, log, **options):
+    """Follow a file that ends, and return the result."""
+    lines = log.read_bytes().splitlines(keepends=True)
+    monkeypatch.setattr("precede.checker.audit.follow.stream.stream_file", lambda path: iter(lines))
+    return precede.audit(log, follow=True, **options)
