@@ -12,21 +12,27 @@ from precede.checker.runtime.core import PREVIOUS, Core, Output, Statistics
 from precede.checker.runtime.endpoints import TlsContexts, load_tls
 from precede.checker.runtime.errors import (
     AlgorithmError,
+    ChangeConflict,
+    Deadlock,
     FrameError,
     NodeClosed,
     NodeError,
     PeerRefused,
+    Removed,
     SetupError,
     StateLost,
     StorageError,
 )
-from precede.checker.runtime.events import Delivery, Sent, Waiting
+from precede.checker.runtime.events import Delivery, PeerStatus, Sent, Status, Undeliverable, Waiting
 from precede.checker.runtime.node import Node, connect
+from precede.checker.runtime.transactions import Transaction
 
 __all__ = [
     "PREVIOUS",
     "AlgorithmError",
+    "ChangeConflict",
     "Core",
+    "Deadlock",
     "Delivery",
     "FrameError",
     "Node",
@@ -34,12 +40,17 @@ __all__ = [
     "NodeError",
     "Output",
     "PeerRefused",
+    "PeerStatus",
+    "Removed",
     "Sent",
     "SetupError",
     "StateLost",
     "Statistics",
+    "Status",
     "StorageError",
     "TlsContexts",
+    "Transaction",
+    "Undeliverable",
     "Waiting",
     "connect",
     "load_tls",

@@ -23,6 +23,7 @@ from precede.models.validation import find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
 from .errors import SetupError
 from .model_code import ModelCode, describe_plain_value
+from .roster import join_numbers
 
 MAX_REMEMBERED_SETS = 1024
 
@@ -154,14 +155,15 @@ def _list_other_settings(model: Model) -> list[str]:
 class Destinations:
     """The sets of destinations to which process `me` may send: those that the checker and the prover cover."""
 
-    def __init__(self, model: Model, me: int, processes: int, self_addressed: bool) -> None:
+    def __init__(self, model: Model, me: int, members: tuple[int, ...], self_addressed: bool) -> None:
         self._name = type(model).__name__
         if self_addressed and "network" not in model.own_copy_modes:
             raise SetupError(f"self_addressed: {self._name} is not made for messages to their own sender")
-        self._me, self._processes, self._load = me, processes, model.load
-        self.everybody = frozenset(p for p in range(1, processes + 1) if p != me or self_addressed)
+        self._me, self._members, self._load = me, members, model.load
+        self.everybody = frozenset(p for p in members if p != me or self_addressed)
         """The processes that `me` may address at all."""
         groups = getattr(model, "groups", ()) if "groups" in model.parameters() else ()
+        groups = [{p for rank, p in enumerate(members, 1) if rank in group} for group in groups or ()]
         self._groups = [frozenset(group) & self.everybody for group in groups if me in group] if groups else None
         """If the model has fixed groups: the only sets that are allowed. Else None."""
         self._accepted: dict[frozenset[int], frozenset[int]] = {}
@@ -201,4 +203,6 @@ class Destinations:
             return "name at least one destination"
         if dests - self.everybody == {self._me}:
             return f"process {self._me} is the sender; leave it out, or start all nodes with self_addressed=True"
-        return f"the processes are 1 to {self._processes}"
+        if self._members[-1] == len(self._members):
+            return f"the processes are 1 to {len(self._members)}"
+        return f"the processes are {join_numbers(self._members)}"

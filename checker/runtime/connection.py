@@ -13,6 +13,7 @@ from __future__ import annotations
 import asyncio
 import hmac
 import secrets
+from collections.abc import Callable
 from typing import NamedTuple
 
 import msgpack
@@ -25,6 +26,9 @@ MAGIC = b"precede"
 NONCE_BYTES = 16
 MAC_BYTES = 32
 MAX_HELLO_BYTES = 1 << 17
+PIECE_BYTES = 1 << 16
+"""A long record is read in such pieces, so that a slow link does not pass for a silent one."""
+OTHER_SECRET = "it has another secret: give all members the same secret="
 _TLS_STARTS = (b"\x15\x03", b"\x16\x03")
 """An alert and a handshake."""
 _PREAMBLE_BYTES = len(MAGIC) + 2 + NONCE_BYTES
@@ -46,6 +50,8 @@ class Connection:
         self._reader, self.writer = reader, writer
         self._write_key = self._read_key = b""  # the HMAC key of each direction; empty without a secret
         self._written = self._read = 0  # the number of the last signed record in each direction
+        self.on_data: Callable[[], None] = lambda: None
+        """Called when a record, or a piece of a long one, has arrived."""
 
     async def open(self, secret: bytes | None, is_client: bool) -> None:
         """Exchange the preambles. Raises PeerRefused for another version, or if only one side has a secret."""
@@ -61,7 +67,8 @@ class Connection:
             raise PeerRefused(f"it uses version {version} of the wire format, and this node version {WIRE_VERSION}")
         other = MAGIC + bytes([version]) + await self._reader.readexactly(_PREAMBLE_BYTES - len(MAGIC) - 1)
         if bool(other[len(MAGIC) + 1]) != (secret is not None):
-            raise PeerRefused(f"only {'this node' if secret else 'that process'} was given a secret")
+            holder = "this node" if secret else "that process"
+            raise PeerRefused(f"only {holder} was given a secret: give all members the same secret=")
         if secret:
             preambles = own + other if is_client else other + own
             from_client, from_server = (hmac.digest(secret, role + preambles, "sha256") for role in (b"C", b"S"))
@@ -79,13 +86,17 @@ class Connection:
         length = int.from_bytes(await self._reader.readexactly(4))
         if length > max_bytes + MAC_BYTES:
             raise FrameError(f"a record has {length:,} bytes; the limit is {max_bytes:,}")
-        data = await self._reader.readexactly(length)
+        pieces = []
+        for start in range(0, length, PIECE_BYTES):
+            pieces.append(await self._reader.readexactly(min(PIECE_BYTES, length - start)))
+            self.on_data()
+        data = b"".join(pieces)
         if not self._read_key:
             return data
         self._read += 1
         data, signature = data[:-MAC_BYTES], data[-MAC_BYTES:]
         if not hmac.compare_digest(signature, _sign(self._read_key, self._read, data)):
-            raise PeerRefused("it has another secret") if self._read == 1 else FrameError("a record is not authentic")
+            raise PeerRefused(OTHER_SECRET) if self._read == 1 else FrameError("a record is not authentic")
         return data
 
     def write_hello(self, hello: Hello) -> None:

@@ -51,6 +51,14 @@ class ContentTable:
         """Return the content of a message, if it is here."""
         return self._contents.get(message[:2])
 
+    def list_undelivered(self) -> list[Content]:
+        """Return the contents of the `undelivered` messages."""
+        return [self._contents[id] for id in self.undelivered]
+
+    def list_unsent(self) -> list[Content]:
+        """Return the contents of the `unsent` messages, oldest first."""
+        return [self._contents[id] for id in sorted(self.unsent)]
+
     def is_new_to_peers(self, message: Message) -> bool:
         """Return whether the content of a message is here, and no packet of this process has carried it yet."""
         return message[:2] in self._contents and message[:2] not in self._transmitted

@@ -3,49 +3,41 @@
 Payloads, frames and clock ticks go in; frames, deliveries and changes of the stored state come out. Given the same
 inputs and `instance`, a core gives the same outputs, which is what lets `precede check --program` explore it.
 
-The *model* is the ordering algorithm. It exchanges *packets*, and a *frame* carries some of those and the
-acknowledgements between two nodes. A *direct* model sends one packet to each destination and delivers it on receipt;
-any other may buffer and relay messages. The core only connects its parts:
+The *model* is the ordering algorithm, and a *frame* what one node sends to another. The core has these parts:
 
-    Link           a reliable FIFO channel with one peer
-    Backlog        the packets that the model makes wait
-    Process        the model's state
-    Scheduler      chooses the model's steps, and carries them out
-    ContentTable   the payloads that a model which is not direct may still need
-    Inbox          the deliveries that the application has not confirmed
-    Journal        the changes to store, for a restart
+    Epoch        runs the model over reliable links, between two changes of the members
+    Succession   replaces the epoch at such a change
+    Inbox        the deliveries that the application has not confirmed
+    RecordList   the outbox, with accepted messages that the model cannot send yet; and the undeliverable messages
+    Journal      the changes to store, for a restart
 """
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping
+from collections import Counter
+from collections.abc import Collection, Container, Iterable, Mapping
 from enum import Enum
 from typing import Any, NamedTuple
 
-import msgpack
-
-from precede.models import Packet
-from .algorithms import AnyModel, Destinations, describe_algorithm, find_code, load_model
-from .backlog import Backlog
-from .codec import Codec, unpack
-from .contents import ContentTable
-from .errors import AlgorithmError, FrameError, PeerRefused, SetupError, StorageError
-from .events import Delivery, Sent, Waiting
-from .frames import MAX_PAYLOAD_BYTES, decode_frame, encode_frame
+from .algorithms import AnyModel, find_code, load_model
+from .codec import Codec
+from .epoch import Epoch, Setup
+from .errors import AlgorithmError, SetupError, StateLost
+from .events import Delivery, Sent, Undeliverable, Waiting
+from .frames import MAX_PAYLOAD_BYTES
+from .identity import Identity
 from .inbox import Inbox
-from .journal import STORED_VERSION, Changes, Journal, list_records
-from .link import Counters, Link
-from .membership import Membership
-from .packets import PacketCodec
-from .process import Process
-from .scheduler import Scheduler
+from .journal import Changes, Journal
+from .link import Link
+from .node_record import adopt_record, pack_node_record, report_damage, unpack_node_record
+from .record_lists import RecordList
+from .roster import MAX_PROCESSES, Change, Roster, require_epoch, require_members, require_numbers
 from .step_records import StepRecord, describe_start
+from .succession import Succession
 
 DEFAULT_LIMIT = 10_000
-MAX_PROCESSES = 1000
-MAX_UNSENT = 64
-"""The most messages that a model may keep before it transmits them. Such a buffer is part of the model's state, which
-every step copies, so it must stay short."""
+MAX_POSITION = 2**62
+_REFUSED_BY_MODEL = "the algorithm does not let this process send now"
 
 
 class Previous(Enum):
@@ -79,8 +71,20 @@ class Statistics(NamedTuple):
     packet_bytes: int
 
 
+class Outgoing(NamedTuple):
+    """A message for the outbox. `to` is None for all others, and `event` None unless it names what it depends on."""
+
+    payload: bytes
+    to: frozenset[int] | None
+    event: int | None
+
+
 class Core:
-    """Process `me` of the fixed members 1 to `processes`, which all run `model`.
+    """Process `me` of the members 1 to `processes`, which all run `model`.
+
+    `group` names the group. Frames and records with another name are refused, so choose a new one whenever all members
+    start anew. A member that is added later gives the `epoch` that it joins, and the members' numbers as `processes`.
+    `addresses` is any text about the members that the transport wants stored with them.
 
     `limit` bounds the packets on their way to each peer or waiting there, and the unconfirmed deliveries; each counts
     once more for every full 4 KiB. Unacknowledged packets are resent after `resend_after` seconds. Give None for a
@@ -91,9 +95,10 @@ class Core:
     With `confirms`, which is the default for a durable node, a delivery counts against the limit until `confirm`.
     `self_addressed` lets messages go to their own sender. A new node draws a random number, by which its peers notice
     if it loses its state; `instance` fixes that number, for tests that must be repeatable.
+    A new node counts the positions of its deliveries on from `last_position`; a stored one must have reached that.
     With `records_steps`, the core keeps a record of each step of the model until `take_step_records`.
 
-    Raises SetupError, AlgorithmError, or StorageError for records of another node or version.
+    Raises SetupError, AlgorithmError, StateLost, or StorageError for records that are damaged or of another node.
     """
 
     def __init__(
@@ -101,75 +106,159 @@ class Core:
         model: AnyModel,
         *,
         me: int,
-        processes: int,
+        processes: int | Collection[int],
         limit: int = DEFAULT_LIMIT,
         resend_after: float | None = 0.2,
         stored: Mapping[str, bytes] | None = None,
         confirms: bool | None = None,
         self_addressed: bool = False,
         instance: int | None = None,
+        group: str | None = None,
+        epoch: int = 1,
+        addresses: str = "",
+        last_position: int = 0,
         records_steps: bool = False,
     ) -> None:
-        _require_valid_numbers(me, processes, limit, resend_after)
-        self.model = load_model(model)
-        self.me, self.processes, self._limit = me, processes, limit
+        roster = given = _build_roster(me, processes, epoch, is_new=not stored)
+        _require_valid_numbers(limit, resend_after, last_position)
+        self.model, self.me = load_model(model), me
         code = find_code(self.model)
-        own_copies = ", with self-addressed messages" if self_addressed else ""
-        self.description = f"{describe_algorithm(self.model, code)} for {processes} processes{own_copies}"
-        """The algorithm and the number of processes, which must be the same at all nodes."""
+        self._identity = identity = Identity(self.model, code, self_addressed, group)
         self._confirms = stored is not None if confirms is None else confirms
-        self._destinations = Destinations(self.model, me, processes, self_addressed)
-        self._membership = Membership(self.description, me, processes, instance)
         self._journal = journal = None if stored is None else Journal()
-
-        codec = Codec(code)
-        channel, is_direct = self.model.channel, self.model.direct
-        may_overtake = channel != "fifo-delivery" and (channel != "fifo-arrival" or is_direct)
-        self._process = Process(self.model, codec, me, processes)
-        self._packets = PacketCodec(codec, me, processes, is_direct)
-        self._links = {p: Link(p, limit, resend_after, journal) for p in range(1, processes + 1) if p != me}
-        self._backlog = Backlog(processes, may_overtake, journal)
-        self._contents = ContentTable(me, processes, journal)
         self._inbox = Inbox(limit, journal)
-        self._scheduler = Scheduler(
-            me, self._process, self._packets, self._links, self._backlog, self._contents, self._inbox
-        )
+        self._inbox.count = self._first_position = last_position
+        self._outbox = RecordList("outbox", Outgoing, journal)
+        self._undeliverable = RecordList("undeliverable", Undeliverable, journal)
+        self._node_record = b""
+        """The record `node` as it was last stored."""
+
+        record = None
+        if stored and journal:
+            with report_damage():
+                journal.restore(stored)
+                record = unpack_node_record(stored, journal.checksum)
+                roster = adopt_record(record, identity, given, me)
+        setup = Setup(self.model, Codec(code), identity, me, limit, resend_after, self_addressed, self._inbox, journal)
+        self._succession = Succession(setup, roster, addresses, instance)
+        self._epoch = self._succession.epoch
+        if stored and record:
+            with report_damage():
+                self._restore(record, stored, given)
+        if self._inbox.count < last_position:
+            raise StateLost(
+                f"the application has handled delivery {last_position}, but the stored state of the node ends at "
+                f"{self._inbox.count}: it is an older copy, or that of an earlier life of the group"
+            )
         if records_steps:
-            self._scheduler.step_records = [] if stored else [describe_start(me, processes, self.description)]
-        self._stored_steps = -1
-        """The number of steps at which the model's state was last stored."""
-        self._suspect: bytes | None = None
-        """The last packet on which the model has failed."""
-        self._failure: AlgorithmError | None = None
-        if stored:
-            self._restore(stored)
-        self._settle()
+            self._epoch.scheduler.step_records = [] if stored else [self._describe_start()]
+        self._epoch.settle()
+
+    @property
+    def epoch(self) -> int:
+        """1, and 1 more for each change of the members."""
+        return self._epoch.roster.epoch
+
+    @property
+    def members(self) -> tuple[int, ...]:
+        """The numbers of the present members, in rising order."""
+        return self._epoch.roster.members
+
+    @property
+    def processes(self) -> int:
+        """The number of the present members."""
+        return len(self.members)
+
+    @property
+    def everybody(self) -> frozenset[int]:
+        """The members to which a message goes by default."""
+        return self._epoch.destinations.everybody
+
+    @property
+    def addresses(self) -> str:
+        """The transport's text about the present members."""
+        return self._succession.addresses
+
+    @property
+    def description(self) -> str:
+        """The algorithm, the members and the group's name, which must be the same at all nodes."""
+        return self._epoch.membership.description
+
+    def accepts(self, description: str) -> bool:
+        """Return whether the `description` of a peer means the same, although an earlier release may have worded it."""
+        return description == self.description or description in self._identity.list_descriptions(self._epoch.roster)
+
+    @property
+    def _links(self) -> dict[int, Link]:
+        """The program that `precede node runtime` has printed in earlier releases reads this."""
+        return self._epoch.links
 
     def send(
-        self, payload: bytes, to: int | Iterable[int] | None = None, depends_on: Dependency = PREVIOUS
+        self,
+        payload: bytes,
+        to: int | Iterable[int] | None = None,
+        depends_on: Dependency = PREVIOUS,
+        is_reply: bool = False,
     ) -> Sent | None:
         """Send `payload` to one process, several, or by default all others. Return None if that is not possible now:
         `explain_wait` says why, and a later frame, tick or confirmation may change it.
 
         For a semantic model such as gk, `depends_on` is the latest send or delivery of this node on which the message
-        depends, or None; by default it is the previous one. Raises SetupError or AlgorithmError, and sends nothing.
+        depends, or None; by default it is the previous one. `is_reply` says that the application confirms nothing
+        until this is sent; while its inbox is full, such a message may exceed the limit.
+
+        Raises SetupError or AlgorithmError, and sends nothing.
         """
-        if type(payload) is not bytes:
-            payload = _as_bytes(payload)
-        if len(payload) > MAX_PAYLOAD_BYTES:
-            raise SetupError(f"a payload has at most {MAX_PAYLOAD_BYTES:,} bytes, not {len(payload):,}")
-        dests = self._destinations.require(to)
+        if type(payload) is not bytes or len(payload) > MAX_PAYLOAD_BYTES:
+            payload = _require_payload(payload)
+        dests = self._epoch.destinations.require(to)
+        if self._outbox.items:
+            self._drain_outbox()
         event = self._find_event(depends_on) if self.model.semantic or depends_on is not PREVIOUS else None
-        if self._explain_limit(dests):
+        if self._succession.transition.own or self._outbox.items or self._epoch.explain_limit(dests, is_reply):
             return None
-        sent = self._scheduler.send(payload, dests, event)
-        if sent and (self._backlog.size or not self.model.direct):
-            self._settle()
-        return sent
+        return self._epoch.send(payload, dests, event)
+
+    def prepare(
+        self, payload: bytes, to: int | Iterable[int] | None = None, depends_on: Dependency = PREVIOUS
+    ) -> Outgoing:
+        """Check the arguments of a send, and return them for `enqueue`. `to` may name members that have been removed,
+        as in a reply to one of their last messages. Raises SetupError."""
+        dests = None if to is None else frozenset(require_numbers(to, "to"))
+        if not dests or dests.isdisjoint(self._succession.former_members):
+            self.require_destinations(dests)
+        elif present := dests - self._succession.former_members:
+            self.require_destinations(present)
+        return Outgoing(
+            _require_payload(payload), dests, None if depends_on is PREVIOUS else self._find_event(depends_on)
+        )
+
+    def enqueue(self, message: Outgoing) -> None:
+        """Accept a message whatever the limits, so that it is stored with the next output, as a confirmation is.
+
+        It is sent before any later one, to those of its destinations that are members then. If there is none, or if the
+        model fails on it, it becomes `undeliverable`.
+        """
+        self._outbox.append(message)
+        self._drain_outbox()
+
+    def _drain_outbox(self) -> None:
+        while self._outbox.items and not self._succession.transition.own and not self._epoch.has_too_many_unsent:
+            index, (payload, to, event) = next(iter(self._outbox.items.items()))
+            if self.model.semantic and event is None:
+                event = self._find_event(PREVIOUS)
+            try:
+                dests = self.require_destinations(to and (to.intersection(self.members) or to))
+                if not self._epoch.send(payload, dests, event):
+                    return
+            except (SetupError, AlgorithmError) as error:
+                to = to or self.everybody
+                self._undeliverable.append(Undeliverable(self.me, 0, to, payload, self.epoch, f"not sent: {error}"))
+            self._outbox.remove(index)
 
     def require_destinations(self, to: int | Iterable[int] | None) -> frozenset[int]:
         """Return the argument `to` of `send` as a set. Raises SetupError if the model is not made for it."""
-        return self._destinations.require(to)
+        return self._epoch.destinations.require(to)
 
     def receive(self, data: bytes, sender: int | None = None) -> None:
         """Take a frame of a peer, which must be `sender` if that is given. Repeated and overtaken frames are fine.
@@ -177,250 +266,239 @@ class Core:
         Raises FrameError (or its subclass PeerRefused) for one that is refused; the node can go on. After StateLost or
         AlgorithmError it cannot.
         """
-        frame = decode_frame(bytes(data))
-        self._membership.require_member(frame)
-        if sender is not None and frame.sender != sender:
-            raise FrameError(f"process {sender} passes on a frame of process {frame.sender}")
-        link = self._links[frame.sender]
-        try:
-            self._membership.merge(frame)
-        except PeerRefused:
-            link.owes_status |= frame.wants_status or bool(frame.packets)  # the answer tells the peer what it has lost
-            raise
-        link.read_status(frame)
-        try:
-            for packet in link.put_in_order(frame):
-                self._admit(link, packet)
-        finally:
-            self._settle()
-        if self._failure:
-            raise self._failure
+        self._succession.receive(bytes(data), sender)
 
     def tick(self, now: float) -> None:
         """Let time pass; `now` is in seconds, from any clock that never goes back. While `needs_tick`, call this every
         few milliseconds: it resends, and paces the model's internal steps."""
-        for link in self._links.values():
-            link.tick(now)
-        try:
-            self._scheduler.tick()
-        except AlgorithmError as error:
-            self._failure = error
+        self._epoch.tick(now)
+        self._succession.transition.tick(now)
 
     @property
     def needs_tick(self) -> bool:
         """Whether a tick could have an effect, now or later."""
-        return self._scheduler.needs_tick or any(link.awaits_status for link in self._links.values())
+        return self._epoch.needs_tick or bool(self._succession.transition.own or self._outbox.items)
 
     def resend(self, peer: int) -> None:
         """Transmit again all that `peer` has not acknowledged, as is necessary on a new connection."""
-        self._links[peer].resend()
+        self._succession.resend(peer)
 
     def confirm(self, delivery: Delivery) -> None:
         """Say that the application has finished with this delivery and all before it. Raises SetupError."""
         self._inbox.confirm(delivery.position)
 
+    def skip(self, position: int) -> None:
+        """After a restart: do not repeat the deliveries up to `position`, which were handled. Raises SetupError."""
+        self._inbox.skip(position)
+
+    @property
+    def unconfirmed(self) -> range:
+        """The positions of the deliveries that are not confirmed."""
+        return range(self._inbox.confirmed + 1, self._inbox.count + 1)
+
+    def change_members(
+        self, members: Iterable[int], *, epoch: int, replace: int | Iterable[int] = (), addresses: str = ""
+    ) -> None:
+        """Ask to begin the next `epoch` with these members, of which those in `replace` come with a new state.
+
+        Each remaining member must ask for the same. Nothing can be sent until `take_output` has begun that epoch;
+        `explain_change` says what it waits for. The request is stored. Repeating it does nothing, even later.
+
+        Raises SetupError, AlgorithmError if the model cannot start with these members, or ChangeConflict if it is too
+        late for this change; nothing has changed then.
+        """
+        require_epoch(epoch)
+        if not isinstance(addresses, str) or not addresses.isprintable():
+            raise SetupError(f"addresses={addresses!r:.100}: give one line of text")
+        self._succession.request(
+            Change(epoch, require_members(members), require_numbers(replace, "replace"), addresses)
+        )
+
+    @property
+    def requested_change(self) -> Change | None:
+        """The unfinished change for which this node has asked."""
+        own = self._succession.transition.own
+        return own.change if own else None
+
+    @property
+    def last_change(self) -> Change | None:
+        """The change that has led this node into its epoch."""
+        return self._succession.beginning
+
+    def explain_change(self) -> str | None:
+        """Return what a change of the members waits for; None if neither this node nor a peer has asked for one."""
+        return self._succession.transition.explain()
+
+    def explain_conflict(self) -> str | None:
+        """Return which remaining member asks for another change than this node, if any."""
+        return self._succession.transition.explain_conflict()
+
+    @property
+    def undeliverable(self) -> Collection[Undeliverable]:
+        """The messages that will never be delivered, oldest first. They are stored until `dismiss`."""
+        return self._undeliverable.items.values()
+
+    def dismiss(self, messages: Iterable[Undeliverable]) -> None:
+        """Forget these undeliverable messages, since the application has dealt with them."""
+        wanted = Counter(messages)
+        for index, message in list(self._undeliverable.items.items()):
+            if wanted[message]:
+                wanted[message] -= 1
+                self._undeliverable.remove(index)
+
     def take_output(self, reachable: Container[int] | None = None) -> Output:
         """Return what the inputs since the last call have produced. Frames for peers that are not `reachable` are kept
         for a later call. Raises AlgorithmError if the model has failed in a step that no call had asked for."""
-        if self._failure:
-            raise self._failure
+        self._drain_outbox()
+        if self._epoch.failure:
+            raise self._epoch.failure
+        history, self._epoch.scheduler.history = self._epoch.scheduler.history, []
+        # An epoch begins only here, so that no greeting reveals it before it is stored.
+        if ended := self._succession.advance():
+            self._begin_epoch(ended)
         deliveries = self._inbox.take_new()
         if not self._confirms:
             self._inbox.confirm(self._inbox.count)
-        is_busy, may_release = self._is_busy(), not self._inbox.is_full
-        frames = []
-        for peer, link in self._links.items():
-            link.stored_received = link.received
-            if may_release:
-                link.release(self._backlog.queues[peer].weight)
-            if reachable is None or peer in reachable:
-                for frame in link.take_frames(self._membership.build_header(peer), is_busy):
-                    frames.append((peer, encode_frame(frame)))
-        history, self._scheduler.history = self._scheduler.history, []
+        frames = self._succession.take_frames(reachable)
         return Output(self._take_changes(), frames, deliveries, history)
+
+    def _begin_epoch(self, ended: Epoch) -> None:
+        reason = "the algorithm could not deliver it without the members that have left"
+        for content, _ in ended.list_undelivered():
+            fields = ended.roster.translate(content.message, content.payload)
+            self._undeliverable.append(Undeliverable(*fields, ended.roster.epoch, reason))
+        self._epoch = self._succession.epoch
+        before, now = ended.scheduler, self._epoch.scheduler
+        now.transmitted_packets, now.transmitted_bytes = before.transmitted_packets, before.transmitted_bytes
+        if before.step_records is not None:
+            now.step_records = [*before.step_records, self._describe_start()]
+        self._epoch.settle()
+
+    def _describe_start(self) -> StepRecord:
+        return describe_start(self._epoch.roster.ranks[self.me], self.processes, self.description)
 
     def take_step_records(self) -> list[StepRecord]:
         """Return the records of the model's steps since the last call, for `precede audit --model`."""
-        records = self._scheduler.step_records
+        records = self._epoch.scheduler.step_records
         if not records:
             return []
-        self._scheduler.step_records = []
+        self._epoch.scheduler.step_records = []
         return records
 
     @property
     def knows_a_peer(self) -> bool:
         """Whether this node has taken a frame of any peer, before or after a restart."""
-        return self._membership.knows_a_peer
+        return self._epoch.membership.knows_a_peer or self.last_change is not None
 
-    def build_greeting(self, peer: int) -> bytes:
-        """Return a frame without packets. A transport can exchange these first, to refuse a peer before it is used."""
-        link = self._links[peer]
-        return encode_frame(link.build_greeting(self._membership.build_header(peer)))
+    def build_greeting(self, peer: int, wants_answer: bool = False) -> bytes:
+        """Return a frame without packets. A transport can exchange these first, to refuse a peer before it is used.
+        With `wants_answer`, it serves as a heartbeat."""
+        return self._succession.build_greeting(peer, wants_answer)
 
     def waiting(self) -> list[Waiting]:
         """Return the messages that have arrived here and are held back, in the order of their senders and numbers."""
-        found = {id: Waiting(*message, "buffered") for id, message in self._contents.undelivered.items()}
-        for queue in self._backlog.queues.values():
-            for index, arrival in enumerate((*queue.refused, *queue.untried)):
-                where = "refused" if index < len(queue.refused) else "queued"
-                messages = [content.message for content in arrival.contents]
-                if isinstance(arrival.packet, Packet):
-                    messages = [arrival.packet.message]
-                for message in messages:
-                    if self.me in message.dests:
-                        found.setdefault(message[:2], Waiting(*message, where))
-        return [found[id] for id in sorted(found)]
+        translate, undelivered = self._epoch.roster.translate, self._epoch.list_undelivered()
+        return [Waiting(*translate(content.message, content.payload)[:3], where) for content, where in undelivered]
 
     def unacknowledged(self) -> dict[int, int]:
         """Return, for each peer that has not acknowledged everything, the number of such packets."""
-        return {peer: link.unacknowledged for peer, link in self._links.items() if link.unacknowledged}
+        return {link.peer: link.unacknowledged for link in self._links.values() if link.unacknowledged}
 
     @property
     def is_flushed(self) -> bool:
         """Whether the model has transmitted all messages of this node, and the peers have acknowledged every packet."""
-        return not self._contents.unsent and not self.unacknowledged()
+        return not (self._outbox.items or self._epoch.has_unsent or self.unacknowledged())
 
     @property
     def statistics(self) -> Statistics:
         """Counts of this node."""
-        scheduler = self._scheduler
-        return Statistics(
-            scheduler.sends, self._inbox.count, scheduler.transmitted_packets, scheduler.transmitted_bytes
-        )
+        scheduler = self._epoch.scheduler
+        sends = self._epoch.roster.earlier_sends + scheduler.sends + len(self._outbox.items)
+        deliveries = self._inbox.count - self._first_position
+        return Statistics(sends, deliveries, scheduler.transmitted_packets, scheduler.transmitted_bytes)
 
     def explain_wait(self, to: int | Iterable[int] | None = None) -> str:
         """Return why `send` has just returned None for these destinations."""
-        return self._explain_limit(self._destinations.require(to)) or "the algorithm does not let this process send now"
+        return self.explain_limit(self.require_destinations(to)) or _REFUSED_BY_MODEL
 
-    def _explain_limit(self, dests: frozenset[int]) -> str | None:
-        """Return which limit keeps a message to `dests` back, if any.
+    def explain_limit(self, dests: frozenset[int], is_reply: bool = False) -> str | None:
+        """Return what keeps a message to these members from being offered to the model, if anything."""
+        if self.requested_change:
+            return self.explain_change()
+        return self._epoch.explain_limit(dests, is_reply) or (_REFUSED_BY_MODEL if self._outbox.items else None)
 
-        Limits hold back only the application's sends, never the protocol's own packets, which could deadlock it. A
-        model that is not direct may route a message through any process, so the limits of all count.
-        """
-        for peer in dests if self.model.direct else range(1, self.processes + 1):
-            link = self._links.get(peer)
-            if link is None:
-                if self._inbox.is_full and peer in dests:
-                    return f"{self._limit:,} deliveries of this node are not read or not confirmed"
-            elif link.is_full:
-                return f"process {peer} is absent or slow: {self._limit:,} packets are on their way to it or wait there"
-            elif link.is_peer_busy:
-                return f"process {peer} has reached a limit, and asks for no new messages"
-        if self._contents.unsent and len(self._contents.unsent) >= min(self._limit, MAX_UNSENT):
-            return f"the algorithm has not yet transmitted the last {len(self._contents.unsent)} messages"
-        return None
-
-    def _is_busy(self) -> bool:
-        """Return whether the peers must stop sending. With a direct model the window of each link is enough."""
-        if self.model.direct:
-            return False
-        if self._inbox.is_full or len(self._contents.undelivered) >= self._limit:
-            return True
-        return any(link.is_full for link in self._links.values())
+    def list_deadlocked(self, dests: frozenset[int]) -> list[int]:
+        """Return the members that have no room for a reply to `dests`, and that wait for this node to confirm."""
+        return [] if self.requested_change else self._epoch.list_deadlocked(dests)
 
     def _find_event(self, depends_on: Dependency) -> int:
         """Return the number of the send or delivery of this node on which a new message depends; 0 for none."""
         if not self.model.semantic:
             raise SetupError(f"depends_on is for semantic models such as gk; {type(self.model).__name__} orders all")
+        events = self._epoch.roster.earlier_events + self._epoch.scheduler.events
         if depends_on is PREVIOUS:
-            return self._scheduler.events
+            return events
         if depends_on is None:
             return 0
         if isinstance(depends_on, Delivery):
             is_own = self.me in depends_on.to
         else:
             is_own = isinstance(depends_on, Sent) and depends_on.sender == self.me
-        if not is_own or depends_on.event > self._scheduler.events:
+        if not is_own or depends_on.event > events:
             raise SetupError("depends_on must be a delivery of this node, what its `send` has returned, or None")
         return depends_on.event
-
-    def _admit(self, link: Link, packet: bytes) -> None:
-        """Pass the next packet of a link to the model.
-
-        If the model fails on it, either the packet is malformed or the model has a bug. It is rejected, which makes the
-        peer send it again. Only a second failure on the same bytes is blamed on the model.
-        """
-        arrival = self._packets.decode(link.peer, link.received + 1, packet)
-        try:
-            self._scheduler.admit(arrival)
-        except AlgorithmError as error:
-            if packet == self._suspect:
-                self._failure = error
-                raise
-            self._suspect = packet
-            raise FrameError(f"the model fails on a packet of process {link.peer}: {error}") from error
-
-    def _settle(self) -> None:
-        """Take all steps that are possible now. A failure of the model is kept, for `take_output` to raise."""
-        try:
-            self._scheduler.settle()
-        except AlgorithmError as error:
-            self._failure = error
 
     def _take_changes(self) -> Changes:
         if self._journal is None:
             return {}
-        scheduler = self._scheduler
-        if self._stored_steps != scheduler.steps:
-            self._journal.replace("state", self._process.pack_state())
-            self._stored_steps = scheduler.steps
-        record = {
-            "version": STORED_VERSION,
-            "description": self.description,
-            "me": self.me,
-            "instances": self._membership.instances,
-            "counters": (scheduler.sends, scheduler.events, scheduler.clock, scheduler.own_packets, self._inbox.count),
-            "links": [link.read_counters() for link in self._links.values()],
-            "marks": self._contents.read_marks(),
-        }
-        self._journal.replace("node", msgpack.packb(record, buf_size=1024))
-        return self._journal.take()
+        fields = self._epoch.write_records(self._journal) | self._succession.read_record()
+        fields["first_position"] = self._first_position
+        changes = self._journal.take()
+        record = pack_node_record(self._identity, self._epoch.roster, self.me, fields, self._journal.checksum)
+        if record != self._node_record:
+            changes["node"] = self._node_record = record
+        return changes
 
-    def _restore(self, stored: Mapping[str, bytes]) -> None:
-        try:
-            record = unpack(stored["node"])
-            if record["version"] != STORED_VERSION:
-                raise StorageError(
-                    f"the stored state has version {record['version']}, and this precede reads version {STORED_VERSION}"
-                )
-            if (record["description"], record["me"]) != (self.description, self.me):
-                raise StorageError(
-                    f"the stored state is that of process {record['me']} of {record['description']}, but this is "
-                    f"process {self.me} of {self.description}"
-                )
-            self._restore_parts(record, stored)
-        except (FrameError, LookupError, TypeError, ValueError) as error:
-            raise StorageError(f"the stored state is damaged ({type(error).__name__}: {error})") from error
-
-    def _restore_parts(self, record: dict[str, Any], stored: Mapping[str, bytes]) -> None:
-        scheduler = self._scheduler
-        self._membership.instances = record["instances"]
-        scheduler.sends, scheduler.events, scheduler.clock, scheduler.own_packets, deliveries = record["counters"]
-        self._process.restore_state(stored["state"])
-        for link, counters in zip(self._links.values(), record["links"], strict=True):
-            link.restore(Counters(*counters), stored)
-        for (sender, number), packet in list_records(stored, "held"):
-            self._backlog.add(self._packets.decode(sender, number, packet))
-        contents = [self._packets.read_content(unpack(data)) for _, data in list_records(stored, "content")]
-        self._contents.restore(contents, *record["marks"])
-        self._inbox.restore(deliveries, [data for _, data in list_records(stored, "delivery")])
+    def _restore(self, record: dict[str, Any], stored: Mapping[str, bytes], given: Roster) -> None:
         assert self._journal is not None
-        self._journal.take()  # these records are stored already
+        self._epoch.restore(record, stored)
+        self._outbox.restore(stored)
+        self._undeliverable.restore(stored)
+        self._first_position = record.get("first_position", 0)
+        self._journal.forget_changes()
+        if record["version"] == 1:
+            self._epoch.retain_unsent()
+        else:
+            self._succession.restore(record, given.members)
 
 
-def _as_bytes(payload: Any) -> bytes:
+def _require_payload(payload: Any) -> bytes:
     if not isinstance(payload, bytes | bytearray | memoryview):
         raise SetupError(f"a payload is bytes, not {type(payload).__name__}: encode it, as with text.encode()")
-    return bytes(payload)
+    if len(data := bytes(payload)) > MAX_PAYLOAD_BYTES:
+        raise SetupError(f"a payload has at most {MAX_PAYLOAD_BYTES:,} bytes, not {len(data):,}")
+    return data
 
 
-def _require_valid_numbers(me: int, processes: int, limit: int, resend_after: float | None) -> None:
-    if type(processes) is not int or not 2 <= processes <= MAX_PROCESSES:
+def _build_roster(me: int, processes: int | Collection[int], epoch: int, is_new: bool) -> Roster:
+    require_epoch(epoch)
+    if type(processes) is int and 2 <= processes <= MAX_PROCESSES:
+        processes = range(1, processes + 1)
+    if not isinstance(processes, Collection) or isinstance(processes, str | bytes):
         raise SetupError(f"a group has 2 to {MAX_PROCESSES} processes, not {processes!r}")
-    if type(me) is not int or not 1 <= me <= processes:
-        raise SetupError(f"me={me!r}: give one of the processes 1 to {processes}")
+    roster = Roster(epoch, require_members(processes))
+    has_gaps = roster.members[-1] != len(roster.members)
+    if has_gaps and epoch == 1 and is_new:
+        raise SetupError(f"a group begins with the processes 1, 2, ..., not {roster}; a new member needs epoch=")
+    if type(me) is not int or me not in roster.ranks:
+        raise SetupError(f"me={me!r}: give one of the processes {roster if has_gaps else f'1 to {roster.members[-1]}'}")
+    return roster
+
+
+def _require_valid_numbers(limit: int, resend_after: float | None, last_position: int) -> None:
     if type(limit) is not int or limit < 1:
         raise SetupError(f"limit={limit!r}: give a whole number, at least 1")
     if resend_after is not None and not (isinstance(resend_after, int | float) and resend_after > 0):
         raise SetupError(f"resend_after={resend_after!r}: give a positive number of seconds, or None")
+    if type(last_position) is not int or not 0 <= last_position <= MAX_POSITION:
+        raise SetupError(f"last_position={last_position!r}: give the position of a delivery, or 0")

@@ -12,12 +12,16 @@ import os
 import socket
 import ssl
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import cached_property
+from numbers import Integral
 from typing import NamedTuple
 
 from .errors import SetupError
+from .roster import MAX_NUMBER, join_numbers
 
 MIN_SECRET_BYTES = 16
+_NUMBER_THE_PEERS = "peers must map the numbers 1, 2, ... of all processes, this one included, to their addresses"
 
 AnyAddress = str | tuple[str, int]
 """"host:port", "[::1]:port", or (host, port)."""
@@ -79,10 +83,26 @@ class Endpoints:
     me: int
     members: dict[int, Address]
     listen: Address | socket.socket
-    routes: dict[int, Address]
-    """The address to connect to, for each peer."""
+    via: dict[Address, Address]
+    """The addresses to dial in place of those of some members."""
     secret: bytes | None
     tls: TlsContexts | None
+    insecure: bool
+
+    @cached_property
+    def routes(self) -> dict[int, Address]:
+        """The address to connect to, for each peer."""
+        return {peer: self.via.get(address, address) for peer, address in self.members.items() if peer != self.me}
+
+    def with_members(self, peers: Mapping[int, AnyAddress], via: Mapping[int, AnyAddress] | None = None) -> Endpoints:
+        """Return the same settings for other members, and with further entries of `via`."""
+        members = _parse_members(peers)
+        return _require_protection(replace(self, members=members, via=self.via | _parse_via(via, members)))
+
+    def adopt(self, text: str) -> Endpoints:
+        """Return the same settings for the members in a result of `describe_members`."""
+        entries = (entry.partition("=") for entry in text.split(", "))
+        return self.with_members({int(process): address for process, _, address in entries})
 
     def describe_members(self) -> str:
         """Return the list of members as text, which must be the same at all nodes."""
@@ -97,38 +117,53 @@ def build_endpoints(
     secret: bytes | str | None,
     tls: AnyTls | None,
     insecure: bool,
+    is_first_epoch: bool,
 ) -> Endpoints:
     """Validate the arguments of `connect`.
 
     `peers` has the address of every member, `me` included. `listen` replaces the own address, and `via` that of a peer,
-    as behind a proxy. `insecure` allows other machines without a secret or TLS.
+    as behind a proxy. `insecure` allows other machines without a secret or TLS. Only after the first epoch may
+    the numbers of the members have gaps.
     """
-    if not isinstance(peers, Mapping) or set(peers) != set(range(1, len(peers) + 1)) or len(peers) < 2:
-        raise SetupError("peers must map the numbers 1, 2, ... of all processes, this one included, to their addresses")
-    if me not in peers:
-        raise SetupError(f"me={me!r}: give one of the processes 1 to {len(peers)}")
-    if not set(via or ()) <= set(peers):
-        raise SetupError("via names a process that is not one of the peers")
-    members = {process: _parse_address(address) for process, address in peers.items()}
+    members = _parse_members(peers)
+    has_gaps = max(members) > len(members)
+    if has_gaps and is_first_epoch:
+        raise SetupError(f"{_NUMBER_THE_PEERS}; a member that joins later needs epoch=")
+    if me not in members:
+        numbers = join_numbers(sorted(members)) if has_gaps else f"1 to {len(members)}"
+        raise SetupError(f"me={me!r}: give one of the processes {numbers}")
+    own = listen if isinstance(listen, socket.socket) else _parse_address(listen or members[me])
+    protection = _parse_secret(secret), _parse_tls(tls), insecure
+    return _require_protection(Endpoints(me, members, own, _parse_via(via, members), *protection))
+
+
+def _parse_members(peers: Mapping[int, AnyAddress]) -> dict[int, Address]:
+    is_numbered = isinstance(peers, Mapping) and all(isinstance(p, Integral) and 0 < p <= MAX_NUMBER for p in peers)
+    if not is_numbered or len(peers) < 2:
+        raise SetupError(f"{_NUMBER_THE_PEERS}; a group has at least two")
+    members = {int(process): _parse_address(address) for process, address in peers.items()}
     if len(set(members.values())) < len(members):
         raise SetupError("two of the peers have the same address")
-    routes = {p: _parse_address((via or {}).get(p, address)) for p, address in members.items() if p != me}
-    own = listen if isinstance(listen, socket.socket) else _parse_address(listen or members[me])
-    endpoints = Endpoints(me, members, own, routes, _parse_secret(secret), _parse_tls(tls))
-    if not (insecure or endpoints.secret):
-        _require_protection(endpoints)
-    return endpoints
+    return members
 
 
-def _require_protection(endpoints: Endpoints) -> None:
-    """Refuse endpoints without a secret through which a stranger on another machine could pass for a member."""
+def _parse_via(via: Mapping[int, AnyAddress] | None, members: dict[int, Address]) -> dict[Address, Address]:
+    if not set(via or ()) <= set(members):
+        raise SetupError("via names a process that is not one of the peers")
+    return {members[process]: _parse_address(address) for process, address in (via or {}).items()}
+
+
+def _require_protection(endpoints: Endpoints) -> Endpoints:
+    """Return the endpoints, unless a stranger on another machine could pass for a member through them."""
+    if endpoints.insecure or endpoints.secret:
+        return endpoints
     if endpoints.tls:
         if any(context.verify_mode != ssl.CERT_REQUIRED for context in endpoints.tls):
             raise SetupError(
                 "ssl: both sides must require a certificate (verify_mode = CERT_REQUIRED), or anybody could connect; "
                 "use load_tls, or add secret="
             )
-        return
+        return endpoints
     own = endpoints.listen
     own = Address(*own.getsockname()[:2]) if isinstance(own, socket.socket) else own
     for address in (own, *endpoints.routes.values()):
@@ -137,6 +172,7 @@ def _require_protection(endpoints: Endpoints) -> None:
                 f"{address} is not on loopback, so strangers could send and read messages: give secret= or ssl=, or "
                 "insecure=True on a network that you trust"
             )
+    return endpoints
 
 
 def _parse_address(address: AnyAddress) -> Address:
@@ -147,7 +183,7 @@ def _parse_address(address: AnyAddress) -> Address:
         host, port = str(address[0]), str(address[1])
     host = host.removeprefix("[").removesuffix("]").lower()
     is_port = port.isascii() and port.isdigit() and len(port) <= 5 and 0 < int(port) < 65536
-    if not host or "/" in host or not is_port:
+    if not host or "/" in host or " " in host or not is_port:
         raise SetupError(f'{address!r} is not an address: write "host:port", such as "127.0.0.1:7001"')
     return Address(host, int(port))
 

@@ -28,11 +28,23 @@ class FrameError(NodeError):
 
 
 class PeerRefused(FrameError):
-    """A peer has another algorithm, version, list of members or secret, or has come back without its state."""
+    """A peer has another algorithm, group, version, list of members or secret, is removed, or has lost its state."""
 
 
 class StateLost(NodeError):
     """The peers remember more of this node than it does itself, so it must not go on."""
+
+
+class Removed(StateLost):
+    """The other members have removed or replaced this node, so it must not go on."""
+
+
+class ChangeConflict(NodeError):
+    """The members ask for different changes, or another change has been made. The node can go on."""
+
+
+class Deadlock(NodeError):
+    """A reply waits for a member that in turn waits for this node to read. Nothing has been sent."""
 
 
 class StorageError(NodeError):

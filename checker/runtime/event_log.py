@@ -52,19 +52,21 @@ class EventLog:
                 self.close()
                 raise
 
-    def write(self, history: list[Sent | Delivery], steps: list[StepRecord]) -> dict[str, bytes]:
+    def write(self, history: list[Sent | Delivery], steps: list[StepRecord], epoch: int = 1) -> dict[str, bytes]:
         """Add a line for each event and each step, and return the records to commit, by key."""
         now = round(time.time(), 6)
-        lines = {RECORD_KEY: [self._describe(event, now) for event in history], STEPS_KEY: steps}
+        lines = {RECORD_KEY: [self._describe(event, now, epoch) for event in history], STEPS_KEY: steps}
         return {key: file.append(lines[key]) for key, file in self._files.items()}
 
-    def _describe(self, event: Sent | Delivery, now: float) -> dict[str, Any]:
+    def _describe(self, event: Sent | Delivery, now: float, epoch: int) -> dict[str, Any]:
         line: dict[str, Any] = {
             "process": str(self._me),
             "kind": "send" if isinstance(event, Sent) else "deliver",
             "message": f"{event.sender}.{event.number}",
             "time": now,
         }
+        if epoch > 1:  # no message waits for one of an earlier epoch, so each is audited by itself
+            line["execution"] = f"epoch {epoch}"
         if isinstance(event, Sent):
             line["destinations"] = [str(process) for process in sorted(event.to)]
         if self._fields:

@@ -49,3 +49,49 @@ class Waiting(NamedTuple):
     number: int
     to: frozenset[int]
     where: str
+
+
+class Undeliverable(NamedTuple):
+    """A message of `epoch` that will never be delivered, with the `reason`. The first four fields are as in `Sent`.
+
+    Either it is to this node, and was still held back when the members changed. Or it is from a transaction of this
+    node, and could not be sent; then its `number` is 0.
+    """
+
+    sender: int
+    number: int
+    to: frozenset[int]
+    payload: bytes
+    epoch: int
+    reason: str
+
+
+class PeerStatus(NamedTuple):
+    """What a node knows of one peer.
+
+    `state` is "connected", "connecting", "unreachable" (for half the node's `timeout`) or "refused". `backlog` is the
+    number of packets that the peer has not acknowledged. `last_contact` is when it was last heard, as by `time.time()`,
+    or None if it has not been since the node started. `problem` says why there is no connection.
+    """
+
+    state: str
+    backlog: int
+    last_contact: float | None
+    problem: str | None
+
+
+class Status(NamedTuple):
+    """What to watch of a node: its `epoch`, its `peers` by number, and how many messages wait in each place.
+
+    `held_back` have arrived and wait for others, `unconfirmed` are delivered and wait for the application, and
+    `undeliverable` wait for `dismiss`. `change` says what a change of the members waits for, and `failure` why the node
+    has stopped; each is None otherwise.
+    """
+
+    epoch: int
+    peers: dict[int, PeerStatus]
+    held_back: int
+    unconfirmed: int
+    undeliverable: int
+    change: str | None
+    failure: str | None

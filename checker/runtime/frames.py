@@ -6,7 +6,7 @@ of `Frame`. Every frame stands alone, so a transport may lose, repeat and reorde
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from zlib import crc32
 
 import msgpack
@@ -32,7 +32,7 @@ class Frame(NamedTuple):
     """
 
     configuration: int
-    """A hash of the algorithm and the number of processes."""
+    """A hash of the algorithm, the group's name and its members."""
     sender: int
     to: int
     instances: bytes
@@ -47,7 +47,8 @@ class Frame(NamedTuple):
     acknowledged: int
     """The largest `received` that the sender has seen from `to`."""
     first: int
-    """The number of the first of `packets`."""
+    """The number of the first of `packets`. Without packets: 1 more than the number of the last message of `to` that
+    the sender has delivered, if the model is not direct, or else 1."""
     packets: tuple[bytes, ...]
 
 
@@ -56,21 +57,31 @@ _FIELD_TYPES = (int, int, int, bytes, int, int, bool, bool, int, int, tuple)
 
 def encode_frame(frame: Frame) -> bytes:
     """Return the bytes of a frame."""
-    body: bytes = msgpack.packb(frame, buf_size=4096)
-    return bytes([WIRE_VERSION]) + crc32(body).to_bytes(4) + body
+    return pack_checked(WIRE_VERSION, frame)
 
 
-def decode_frame(data: bytes) -> Frame:
-    """Return the frame in `data`; its packets stay encoded. Raises FrameError."""
+def pack_checked(version: int, fields: tuple[Any, ...]) -> bytes:
+    """Return an array with its version and checksum before it."""
+    body: bytes = msgpack.packb(fields, buf_size=4096)
+    return bytes([version]) + crc32(body).to_bytes(4) + body
+
+
+def unpack_checked(version: int, data: bytes) -> Any:
+    """Undo `pack_checked`. Raises FrameError."""
     if not _HEADER_BYTES < len(data) <= MAX_FRAME_BYTES:
         raise FrameError(f"a frame has {_HEADER_BYTES + 1} to {MAX_FRAME_BYTES:,} bytes, not {len(data):,}")
     body = data[_HEADER_BYTES:]
     if crc32(body).to_bytes(4) != data[1:_HEADER_BYTES]:
         raise FrameError("a frame has a wrong checksum")
-    if data[0] != WIRE_VERSION:
-        raise PeerRefused(f"a peer uses version {data[0]} of the wire format, and this node version {WIRE_VERSION}")
+    if data[0] != version:
+        raise PeerRefused(f"a peer uses version {data[0]} of the wire format, which this node does not know")
     require_shallow(body)
-    fields = unpack(body)
+    return unpack(body)
+
+
+def decode_frame(data: bytes) -> Frame:
+    """Return the frame in `data`; its packets stay encoded. Raises FrameError."""
+    fields = unpack_checked(WIRE_VERSION, data)
     if type(fields) is not tuple or tuple(map(type, fields)) != _FIELD_TYPES:
         raise FrameError("a frame has the wrong fields")
     frame = Frame(*fields)

@@ -19,28 +19,33 @@ from .link import weigh
 
 
 class Inbox:
-    """Unconfirmed deliveries, oldest first. `count` is the number of deliveries so far, confirmed or not."""
+    """Unconfirmed deliveries, oldest first. `count` is the position of the last delivery, confirmed or not."""
 
     def __init__(self, limit: int, journal: Journal | None) -> None:
         self._limit, self._journal = limit, journal
         self.count = 0
         self._weights: deque[int] = deque()
-        """The weight of each unconfirmed delivery. `_weight` is their sum."""
-        self._weight = 0
+        """The weight of each unconfirmed delivery. `weight` is their sum."""
+        self.weight = 0
         self._new: list[Delivery] = []
         """The deliveries that `take_new` has not returned yet."""
 
     @property
     def is_full(self) -> bool:
         """Whether the unconfirmed deliveries have reached the limit."""
-        return self._weight >= self._limit
+        return self.weight >= self._limit
+
+    @property
+    def confirmed(self) -> int:
+        """The position of the last confirmed delivery."""
+        return self.count - len(self._weights)
 
     def add(self, delivery: Delivery) -> None:
         """Add the delivery at position `count + 1`."""
         self.count += 1
         weight = weigh(delivery.payload)
         self._weights.append(weight)
-        self._weight += weight
+        self.weight += weight
         self._new.append(delivery)
         if self._journal:
             record = delivery._replace(to=sorted(delivery.to))  # type: ignore[arg-type]
@@ -55,17 +60,22 @@ class Inbox:
         """Forget the deliveries up to `position`. Raises SetupError if that one has not been returned."""
         if position > self.count - len(self._new):
             raise SetupError(f"delivery {position} cannot be confirmed: the application has not got it yet")
-        confirmed = self.count - len(self._weights)
+        confirmed = self.confirmed
         while confirmed < position:
             confirmed += 1
-            self._weight -= self._weights.popleft()
+            self.weight -= self._weights.popleft()
             if self._journal:
                 self._journal.remove(f"delivery:{confirmed}")
+
+    def skip(self, position: int) -> None:
+        """Confirm the deliveries up to `position`, even those that have not been returned."""
+        self._new = [delivery for delivery in self._new if delivery.position > position]
+        self.confirm(position)
 
     def restore(self, count: int, records: list[bytes]) -> None:
         """Go on after `count` deliveries, of which the stored ones are repeated."""
         deliveries = (Delivery(*unpack(record)) for record in records)
         self._new = [delivery._replace(to=frozenset(delivery.to)) for delivery in deliveries]
         self._weights = deque(weigh(delivery.payload) for delivery in self._new)
-        self._weight = sum(self._weights)
+        self.weight = sum(self._weights)
         self.count = count

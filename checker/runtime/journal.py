@@ -2,19 +2,28 @@
 
 | key | record |
 |---|---|
-| `node` | the format's version, the algorithm, and all counters |
+| `node` | the format's version, the group and its members, all counters, and the checksum of all records |
 | `state` | the state of the model |
 | `out:P:N` | packet N to process P, until P acknowledges it |
 | `held:P:N` | packet N from process P, until the model takes it |
 | `content:S:N` | message N of process S, while a model with buffers or relays may still deliver or transmit it |
 | `delivery:N` | delivery N, until the application confirms it |
+| `copy:P:N` | this node's message N, which such a model has not transmitted straight to P, until P has delivered it |
+| `outbox:N` | a message that the node has accepted, until the model can send it |
+| `undeliverable:N` | a message that will never be delivered, until the application dismisses it |
+
+In `held`, `content` and `copy`, processes and messages have the model's numbers.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from zlib import crc32
 
-STORED_VERSION = 1
+STORED_VERSION = 2
+EPOCH_KINDS = ("out:", "held:", "content:", "copy:")
+"""The records that end with their epoch."""
+_NUMBERED_KINDS = (*EPOCH_KINDS, "delivery:", "outbox:", "undeliverable:")
 
 Changes = dict[str, bytes | None]
 """New records by key; None deletes one."""
@@ -29,6 +38,19 @@ class Journal:
         """The last value of each key that `replace` has set."""
         self._deleted: set[str] = set()
         """The keys of the stored records that have been removed, even if they were added again."""
+        self._checksums: dict[str, int] = {}
+        """The CRC-32 of each stored record with its key."""
+        self.checksum = 0
+        """The sum of these, modulo 2 ** 32. It follows the changes at each `take`, without reading all records."""
+
+    def restore(self, stored: Mapping[str, bytes]) -> None:
+        """Begin with these records. Keys that are not the core's do not count."""
+        self._changes = {key: stored[key] for key in stored if key == "state" or str(key).startswith(_NUMBERED_KINDS)}
+        self.take()
+
+    def forget_changes(self) -> None:
+        """Drop the changes since the last `take`, since their records are stored already."""
+        self._changes = {}
 
     def add(self, key: str, record: bytes) -> None:
         """Add a record under a key that is not in use."""
@@ -40,6 +62,11 @@ class Journal:
             self._changes[key] = None
             self._deleted.add(key)
 
+    def remove_kinds(self, kinds: tuple[str, ...]) -> None:
+        """Delete all records whose keys start with one of these strings."""
+        for key in [key for key in self._checksums | self._changes if key.startswith(kinds)]:
+            self.remove(key)
+
     def replace(self, key: str, record: bytes) -> None:
         """Set a record that is never deleted, unless it has this value already."""
         if self._written.get(key) != record:
@@ -49,6 +76,13 @@ class Journal:
         """Return the changes, and forget them."""
         changes, self._changes = self._changes, {}
         self._deleted.clear()
+        checksums, total = self._checksums, self.checksum
+        for key, record in changes.items():
+            total -= checksums.pop(key, 0)
+            if record is not None:
+                checksums[key] = checksum = crc32(record, crc32(key.encode()))
+                total += checksum
+        self.checksum = total % 2**32
         return changes
 
 

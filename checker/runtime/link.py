@@ -29,6 +29,8 @@ PROBE_SECONDS = 0.5
 """The time after which a busy peer is first asked for its status, if there is no `resend_after`."""
 MAX_BACKOFF = 16
 """The time between resends doubles up to this multiple while a peer stays silent."""
+DELIVERIES_PER_REPORT = 64
+"""`last_delivered` needs a frame without packets. Beside frames with packets, it gets one after so many messages."""
 
 
 def weigh(data: bytes) -> int:
@@ -69,8 +71,10 @@ class Link:
         """The weight of all packets ever enqueued. The peer has released `_peer_released` of it."""
         self._peer_released = 0
         self.is_peer_busy = False
+        self.awaits_delivery = False
+        """Whether the owner waits for the peer's `last_delivered`."""
         self._is_verified = True
-        """False from a restart until the peer has shown that it knows no packet that the stored state lacks."""
+        """False after `hold_until_heard`, until a frame of the peer has come."""
 
         self.received = 0
         """The number of the last packet that has arrived in sequence."""
@@ -83,6 +87,8 @@ class Link:
         """Packets that have overtaken others, by number. They are not acknowledged, so they need not be stored."""
         self._early_weight = 0
 
+        self.last_delivered = self._reported_delivered = 0
+        """The number of the peer's last message that is delivered here; the owner keeps it up to date, if at all."""
         self._reported = (0, 0, False)
         """The status that the peer was last told: (received, released, is busy)."""
         self.owes_status = False
@@ -92,6 +98,23 @@ class Link:
         self._deadline: float | None = None
         """When to ask or resend if the peer stays silent. `_backoff` multiplies the interval until then."""
         self._backoff = 1
+        self._is_silent = False
+        """Whether no frame has come since a large backlog was resent."""
+
+    @property
+    def enqueued(self) -> int:
+        """The number of the last packet for the peer."""
+        return self._acknowledged + self.unacknowledged
+
+    @property
+    def outgoing_weight(self) -> int:
+        """The weight of the packets that are on their way to the peer, or wait there."""
+        return self._sent_weight - self._peer_released
+
+    @property
+    def incoming_weight(self) -> int:
+        """The weight of the peer's packets that are not released."""
+        return self._received_weight - self._released
 
     @property
     def unacknowledged(self) -> int:
@@ -101,7 +124,7 @@ class Link:
     @property
     def is_full(self) -> bool:
         """Whether the packets that are on their way to the peer, or wait there, have reached the limit."""
-        return self._sent_weight - self._peer_released >= self._limit
+        return self.outgoing_weight >= self._limit
 
     @property
     def is_congested(self) -> bool:
@@ -113,23 +136,24 @@ class Link:
         """Whether a frame of the peer is needed to go on, so that its loss must be repaired."""
         if self.is_peer_busy:  # even without losses: the frame that said so may have been overtaken
             return True
-        return self._resend_after is not None and (bool(self.unacknowledged) or self.is_full)
+        return self._resend_after is not None and (bool(self.unacknowledged) or self.is_full or self.awaits_delivery)
 
     def enqueue(self, packet: bytes) -> None:
         """Add a packet for the peer."""
         self._queued.append(packet)
         self._sent_weight += weigh(packet)
         if self._journal:
-            self._journal.add(f"out:{self.peer}:{self._acknowledged + self.unacknowledged}", packet)
+            self._journal.add(f"out:{self.peer}:{self.enqueued}", packet)
 
     def read_status(self, frame: Frame) -> None:
         """Take the acknowledgement and the window of a frame. Raises StateLost."""
         if frame.received > self._transmitted or frame.acknowledged > self.received:
             raise StateLost(
                 f"process {self.peer} remembers packets that the stored state of this node does not have: that state "
-                "is an older copy. Start the node with its latest state, or start all members anew"
+                "is an older copy. Start the node with its latest state, or let the others replace it with "
+                "change_members"
             )
-        self._is_verified = True
+        self._is_verified, self._is_silent = True, False
         self.is_peer_busy = frame.is_busy
         self._peer_released = max(self._peer_released, min(frame.released, self._sent_weight))
         self.owes_status |= frame.wants_status or bool(frame.packets)
@@ -173,8 +197,15 @@ class Link:
         self._queued, self._in_flight = self._in_flight, deque()
         self._wants_status = True
 
+    def hold_until_heard(self) -> None:
+        """Ask for the peer's status, and transmit no packet until it has answered."""
+        self._is_verified, self._wants_status = False, True
+
     def tick(self, now: float) -> None:
-        """Resend if the peer has not answered in time. The time counts from the first tick that finds it waiting."""
+        """Resend if the peer has not answered in time. The time counts from the first tick that finds it waiting.
+
+        A peer that has not even answered the last attempt gets its packets again only if they fit into a small frame.
+        """
         interval = self._resend_after or PROBE_SECONDS
         if not self.awaits_status:
             self._deadline, self._backoff = None, 1
@@ -184,8 +215,15 @@ class Link:
             self._wants_status = True
             if self._resend_after is not None:
                 self.resend()
+                if not self._is_backlog_small():
+                    if self._is_silent:
+                        self.hold_until_heard()
+                    self._is_silent = True
             self._backoff = min(2 * self._backoff, MAX_BACKOFF)
             self._deadline = now + interval * self._backoff
+
+    def _is_backlog_small(self) -> bool:
+        return len(self._queued) <= CONGESTED_PACKETS and sum(map(len, self._queued)) < UNIT_BYTES
 
     def take_frames(self, header: tuple[int, int, int, bytes], is_busy: bool) -> list[Frame]:
         """Return the frames that are due. `header` has their first four fields, which identify group and members."""
@@ -195,8 +233,11 @@ class Link:
             frames.append(self._build_frame(header, is_busy, first, self._take_batch()))
             self._transmitted = max(self._transmitted, self._acknowledged + len(self._in_flight))
         status = (self.received, self._released, is_busy)
-        if not frames and (self.owes_status or self._wants_status or status != self._reported):
-            frames.append(self._build_frame(header, is_busy))
+        is_status_due = not frames and (self.owes_status or self._wants_status or status != self._reported)
+        unreported = self.last_delivered - self._reported_delivered
+        if is_status_due or unreported >= (DELIVERIES_PER_REPORT if frames else 1):
+            frames.append(self._build_frame(header, is_busy, self.last_delivered + 1))
+            self._reported_delivered = self.last_delivered
         self._reported, self.owes_status, self._wants_status = status, False, False
         return frames
 
@@ -206,7 +247,7 @@ class Link:
         return Frame(*header, self.stored_received, released, is_busy, False, self._acknowledged, 1, ())
 
     def _build_frame(
-        self, header: tuple[int, int, int, bytes], is_busy: bool, first: int = 1, packets: tuple[bytes, ...] = ()
+        self, header: tuple[int, int, int, bytes], is_busy: bool, first: int, packets: tuple[bytes, ...] = ()
     ) -> Frame:
         wants_status = self._wants_status and not packets  # packets are acknowledged anyway
         return Frame(*header, self.received, self._released, is_busy, wants_status, self._acknowledged, first, packets)
@@ -237,5 +278,4 @@ class Link:
         self.stored_received = self.received
         self._reported = (self.received, self._released, False)
         self._transmitted = counters.transmitted
-        self._is_verified = False
-        self._wants_status = True
+        self.hold_until_heard()  # its counters show whether the stored state is an old copy

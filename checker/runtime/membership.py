@@ -10,62 +10,94 @@ sender knows, of all members. So a node with a new number is refused even by a p
 from __future__ import annotations
 
 import secrets
+from collections.abc import Iterable
+from functools import cached_property
 from zlib import crc32
 
 from .errors import FrameError, PeerRefused, StateLost
 from .frames import INSTANCE_BYTES, Frame
+from .identity import Identity
+from .roster import Roster
 
 _UNKNOWN = bytes(INSTANCE_BYTES)
 
 
 class Membership:
-    """What process `me` knows of the members. `instance` is its own number; None draws a new one.
+    """What member `me` knows of the members in `roster`. `instance` is its own number; None draws a new one.
 
-    `description` names the algorithm and the number of processes. Frames carry its checksum as their `configuration`.
+    Frames name the members by their ranks, and carry the checksum of `description` as their `configuration`.
     """
 
-    def __init__(self, description: str, me: int, processes: int, instance: int | None) -> None:
-        self._description, self._me, self._processes = description, me, processes
-        self._configuration = crc32(description.encode())
+    def __init__(self, identity: Identity, roster: Roster, me: int, instance: int | None) -> None:
+        self._identity, self._roster, self._me = identity, roster, me
+        self._rank, self._processes = roster.ranks[me], len(roster.members)
+        self.description = identity.describe(roster)
+        self._configuration = crc32(self.description.encode())
         own = (instance or 1 + secrets.randbelow(256**INSTANCE_BYTES - 1)).to_bytes(INSTANCE_BYTES)
-        self.instances = _UNKNOWN * (me - 1) + own + _UNKNOWN * (processes - me)
-        """The instance numbers of all members in a row, process 1 first; zeros for one that is not known yet."""
+        self.instances = _UNKNOWN * (self._rank - 1) + own + _UNKNOWN * (self._processes - self._rank)
+        """The instance numbers of all members in a row, by rank; zeros for one that is not known yet."""
 
     @property
     def knows_a_peer(self) -> bool:
         """Whether the instance of any other process is known."""
         return _split(self.instances).count(_UNKNOWN) < self._processes - 1
 
-    def build_header(self, to: int) -> tuple[int, int, int, bytes]:
-        """Return the first four fields of a frame to a peer."""
-        return self._configuration, self._me, to, self.instances
+    def find_instance(self, member: int) -> bytes:
+        """Return the instance of a member; zeros if it is not known."""
+        end = self._roster.ranks[member] * INSTANCE_BYTES
+        return self.instances[end - INSTANCE_BYTES : end]
 
-    def require_member(self, frame: Frame) -> None:
-        """Raise FrameError unless a frame is from another process with the same configuration, to this one."""
-        if frame.configuration != self._configuration:
-            raise PeerRefused(f"process {frame.sender} does not run {self._description}, as this node does")
-        is_from_peer = 1 <= frame.sender <= self._processes and frame.sender != self._me
-        if not is_from_peer or frame.to != self._me:
+    def may_be(self, member: int, instance: bytes) -> bool:
+        """Return whether this is a member, and no other instance of it is known."""
+        return member in self._roster.ranks and self.find_instance(member) in (instance, _UNKNOWN)
+
+    def inherit(self, earlier: Membership, survivors: Iterable[int]) -> None:
+        """Take over the instances of the members that come from the epoch before."""
+        known = {member: earlier.find_instance(member) for member in survivors}
+        self.instances = b"".join(known.get(member, _UNKNOWN) for member in self._roster.members)
+
+    def build_header(self, rank: int) -> tuple[int, int, int, bytes]:
+        """Return the first four fields of a frame to the peer of this rank."""
+        return self._configuration, self._rank, rank, self.instances
+
+    @cached_property
+    def _equal_configurations(self) -> set[int]:
+        return {crc32(text.encode()) for text in self._identity.list_descriptions(self._roster)}
+
+    def refuse_stranger(self, sender: int) -> PeerRefused:
+        """Return the error for a frame of another group."""
+        return PeerRefused(f"process {sender} does not run {self.description}, as this node does")
+
+    def require_member(self, frame: Frame) -> int:
+        """Return the member that has sent a frame. Raises FrameError unless it is from a peer, to this node."""
+        if frame.configuration != self._configuration and frame.configuration not in self._equal_configurations:
+            raise self.refuse_stranger(frame.sender)
+        is_from_peer = 1 <= frame.sender <= self._processes and frame.sender != self._rank
+        if not is_from_peer or frame.to != self._rank:
             raise FrameError(f"process {self._me} has got a frame from {frame.sender} to {frame.to}")
         if len(frame.instances) != len(self.instances) or _split(frame.instances)[frame.sender - 1] == _UNKNOWN:
             raise FrameError("a frame has the wrong fields")
+        return self._roster.find_member(frame.sender)
 
     def merge(self, frame: Frame) -> None:
         """Learn the instances in a member's frame. Raises StateLost or PeerRefused if they contradict those known."""
         if frame.instances == self.instances:
             return
         pairs = list(zip(_split(self.instances), _split(frame.instances), strict=True))
-        changed = [p for p, (ours, theirs) in enumerate(pairs, 1) if ours != theirs and _UNKNOWN not in (ours, theirs)]
-        if frame.sender in changed:
-            raise PeerRefused(f"process {frame.sender} has come back without its state, and is refused")
+        members, sender = self._roster.members, self._roster.find_member(frame.sender)
+        changed = [p for p, pair in zip(members, pairs, strict=True) if pair[0] != pair[1] and _UNKNOWN not in pair]
+        if sender in changed:
+            raise PeerRefused(
+                f"process {sender} has come back without its state, and is refused: replace it with change_members"
+            )
         if self._me in changed:
             raise StateLost(
-                f"process {frame.sender} knew an earlier process {self._me}, whose state this node does not have. "
-                "Start it with that state (path=), or start all members anew"
+                f"process {sender} knew an earlier process {self._me}, whose state this node does not have. Start it "
+                "with that state (path=), or let the others replace it with change_members"
             )
         if changed:
             raise PeerRefused(
-                f"process {changed[0]} has come back without its state, and process {frame.sender} knows another life "
+                f"process {changed[0]} has come back without its state, and process {sender} knows another life "
                 "of it than this node does: start all members anew"
             )
         # No known numbers differ, so the larger of a pair is the known one.

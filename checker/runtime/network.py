@@ -5,26 +5,27 @@ exchanges with the cores of its peers.
 
 A node listens, and dials every peer with which it has no connection, so members may start in any order and it is
 enough if one of two can reach the other. If both dial at once, they keep both connections, and each writes to its
-newer one.
+newer one. Heartbeats keep a healthy connection from being silent.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+import os
 import random
 import socket
 import ssl
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Container, Coroutine
 from contextlib import suppress
 from typing import Any
 
 from .connection import Connection, Hello
 from .core import Core
 from .endpoints import Endpoints
+from .envelopes import decode_envelope
 from .errors import FrameError, PeerRefused, SetupError
-
-log = logging.getLogger("precede.runtime")
+from .peers import Peer, log
 
 HANDSHAKE_SECONDS = 10.0
 MIN_REDIAL_SECONDS, MAX_REDIAL_SECONDS = 0.02, 1.0
@@ -36,22 +37,27 @@ CLOSING_SECONDS = 1.0
 MAX_REPORTED = 100
 _WITHOUT_TLS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")
 """What OpenSSL says when the other side answers in plain text."""
-_KEEPALIVE_OPTIONS = {"TCP_KEEPIDLE": 10, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 4, "TCP_USER_TIMEOUT": 30_000}
-"""A peer whose machine has vanished is dialled again after half a minute."""
+
+
+class _OtherEpoch(ConnectionError):
+    """A peer has not made a change of the members that this node has, or the reverse. That usually passes."""
 
 
 class Network:
     """The connections of one node. It calls `on_change` when the core has had an input or a connection has changed, and
-    `on_failure` with an error after which the node cannot go on."""
+    `on_failure` with an error after which the node cannot go on. A peer may be silent for `timeout` seconds."""
 
     def __init__(
-        self, core: Core, endpoints: Endpoints, on_change: Callable[[], None], on_failure: Callable[[Exception], None]
+        self,
+        core: Core,
+        endpoints: Endpoints,
+        timeout: float,
+        on_change: Callable[[], None],
+        on_failure: Callable[[Exception], None],
     ) -> None:
         self._core, self._endpoints, self._on_change, self._on_failure = core, endpoints, on_change, on_failure
-        self._connections: dict[int, list[Connection]] = {peer: [] for peer in endpoints.routes}
-        """The established connections with each peer, the newest last."""
-        self._lost = {peer: asyncio.Event() for peer in endpoints.routes}
-        """For each peer, an event that is set when its last connection ends."""
+        self._timeout = timeout
+        self.peers: dict[int, Peer] = {}
         self._handshakes: dict[Connection, None] = {}
         """The accepted connections that are not established yet, as an ordered set."""
         self._draining: set[Connection] = set()
@@ -60,19 +66,17 @@ class Network:
         self._server: asyncio.Server | None = None
         self._is_closed = False
         self._reported: set[str] = set()
-        self.refused: dict[int, PeerRefused] = {}
-        """Why the last attempt to connect with a peer was refused, until one succeeds."""
         self.written_bytes = 0
 
     @property
     def connected(self) -> set[int]:
         """The peers with which there is a connection."""
-        return {peer for peer, connections in self._connections.items() if connections}
+        return {number for number, peer in self.peers.items() if peer.connections}
 
     @property
     def writable(self) -> set[int]:
         """The connected peers that keep up with reading."""
-        current = {peer: connections[-1] for peer, connections in self._connections.items() if connections}
+        current = {number: peer.connections[-1] for number, peer in self.peers.items() if peer.connections}
         return {peer for peer, c in current.items() if c not in self._draining and not c.writer.is_closing()}
 
     async def start(self) -> None:
@@ -86,12 +90,32 @@ class Network:
             await self._server.start_serving()  # if this is cancelled, `close` knows the server
         except (OSError, UnicodeError) as error:
             raise SetupError(f"process {self._endpoints.me} cannot listen on {listen}: {error}") from error
-        for peer in self._connections:
-            self._spawn(self._keep_connected(peer))
+        self.change_peers(self._endpoints, ())
+
+    def change_peers(self, endpoints: Endpoints, replaced: Container[int]) -> None:
+        """Drop the peers that have left or are `replaced`, and dial the new ones."""
+        self._endpoints = endpoints
+        for number in [number for number in self.peers if number in replaced or number not in endpoints.routes]:
+            for connection in self.peers.pop(number).connections:
+                connection.writer.close()  # the last frame tells it that it is removed
+                asyncio.get_running_loop().call_later(CLOSING_SECONDS, connection.writer.transport.abort)
+        for number, address in endpoints.routes.items():
+            if number not in self.peers:
+                self.peers[number] = Peer(number, address)
+                self._spawn(self._keep_connected(self.peers[number]))
+            self.peers[number].address = address
+
+    def check_peers(self) -> None:
+        """Send heartbeats, close silent connections, and report absent peers. Call this at regular times."""
+        for peer in self.peers.values():
+            if warning := peer.check(self._timeout):
+                log.warning("process %d: %s", self._endpoints.me, warning)
+        for number in self.writable:
+            self.write(number, self._core.build_greeting(number, wants_answer=True))
 
     def write(self, peer: int, frame: bytes) -> None:
         """Write a frame to a peer that was `writable` when the frame was taken."""
-        connection = self._connections[peer][-1]
+        connection = self.peers[peer].connections[-1]
         if connection.writer.is_closing():  # the next connection resends
             return
         connection.write(frame)
@@ -110,7 +134,7 @@ class Network:
     async def close(self) -> None:
         """Close all connections, after a moment in which the peers can read what was written."""
         self.stop_reading()
-        connections = [connection for listed in self._connections.values() for connection in listed]
+        connections = [connection for peer in self.peers.values() for connection in peer.connections]
         try:
             # Closing a socket with unread input resets it, and the peer may lose our last acknowledgement. So say that
             # nothing more will come, and wait for the peer to close.
@@ -169,77 +193,88 @@ class Network:
             connection.write_hello(self._build_hello(hello.process))
             self._check_hello(hello, hello.process)
             self._handshakes.pop(connection, None)
-            await self._serve(hello.process, connection)
+            await self._serve(self.peers[hello.process], connection)
         except FrameError as error:
-            self._report(f"a connection from {(connection.writer.get_extra_info('peername') or '?')[0]}: {error}")
+            self._report(f"a connection from {(connection.writer.get_extra_info('peername') or '?')[0]}", error)
         except (OSError, EOFError) as error:
             log.debug("a connection broke during its handshake: %r", error)
         finally:
             self._handshakes.pop(connection, None)
             connection.writer.close()
 
-    async def _keep_connected(self, peer: int) -> None:
+    def _is_wanted(self, peer: Peer) -> bool:
+        return not self._is_closed and self.peers.get(peer.number) is peer
+
+    async def _keep_connected(self, peer: Peer) -> None:
         pause = MIN_REDIAL_SECONDS
-        while not self._is_closed:
-            if self._connections[peer]:
-                await self._lost[peer].wait()
+        while self._is_wanted(peer):
+            if peer.connections:
+                await peer.lost.wait()
                 pause = MIN_REDIAL_SECONDS
             else:
                 await self._dial(peer)
                 pause = min(2 * pause, MAX_REDIAL_SECONDS)
             await asyncio.sleep(pause * random.uniform(0.5, 1))  # the jitter keeps two peers from dialling in step
 
-    async def _dial(self, peer: int) -> None:
-        address, tls = self._endpoints.routes[peer], self._endpoints.tls
+    async def _dial(self, peer: Peer) -> None:
+        address, tls = peer.address, self._endpoints.tls
         connection = None
         try:
-            async with asyncio.timeout(HANDSHAKE_SECONDS):
+            async with asyncio.timeout(self._timeout):
                 connection = Connection(*await asyncio.open_connection(*address, ssl=tls.client if tls else None))
                 if connection.writer.get_extra_info("sockname") == connection.writer.get_extra_info("peername"):
                     return  # while nobody listens on a port of this machine, TCP may connect that port with itself
                 await connection.open(self._endpoints.secret, is_client=True)
-                connection.write_hello(self._build_hello(peer))
+                connection.write_hello(self._build_hello(peer.number))
                 hello = await connection.read_hello()
-            self._check_hello(hello, peer)
+            if not self._is_wanted(peer):
+                return
+            self._check_hello(hello, peer.number)
             self._spawn(self._serve(peer, connection))
             connection = None
             await asyncio.sleep(0)  # `_serve` registers the connection
         except (PeerRefused, ssl.SSLCertVerificationError) as error:
-            self._refuse(peer, PeerRefused(f"process {peer} at {address}: {error}"))
+            self._refuse(peer, str(error))
         except (FrameError, ssl.SSLError, socket.gaierror, UnicodeError) as error:
             if getattr(error, "reason", None) in _WITHOUT_TLS:
-                self._refuse(peer, PeerRefused(f"process {peer} at {address}: only this node was given ssl"))
+                self._refuse(peer, "only this node was given ssl")
             else:
-                self._report(f"process {peer} at {address}: {error}")
+                peer.problem = str(error)
         except (OSError, EOFError) as error:
-            log.debug("no connection with process %d at %s: %r", peer, address, error)
+            peer.problem = _describe_failure(error)
         finally:
             if connection:
                 connection.writer.close()
 
-    def _refuse(self, peer: int, error: PeerRefused) -> None:
+    def _refuse(self, peer: Peer, cause: str) -> None:
         """A node that has met no peer yet is probably the one with the mistake, and stops. Any other goes on, so that
         one wrongly started member cannot stop the group."""
-        self.refused[peer] = error
+        source = f"process {peer.number} at {peer.address}"
+        peer.refusal, peer.problem, peer.is_reported = PeerRefused(f"{source}: {cause}"), cause, True
         if not self._core.knows_a_peer:
-            raise error
-        self._report(str(error))
+            raise peer.refusal
+        self._report(source, cause)
         self._on_change()
 
     def _build_hello(self, peer: int) -> Hello:
         if self._is_closed:  # after a failed commit, the greeting would acknowledge packets that are not stored
             raise ConnectionAbortedError("the node has stopped")
-        greeting = self._core.build_greeting(peer) if peer in self._connections else b""
+        greeting = self._core.build_greeting(peer)
         return Hello(self._endpoints.me, self._core.description, self._endpoints.describe_members(), greeting)
 
     def _check_hello(self, hello: Hello, peer: int) -> None:
         """Raise FrameError unless `hello` is that of `peer`, in this group; StateLost if it knows us better."""
+        envelope = decode_envelope(hello.greeting)
+        if (epoch := envelope.epoch if envelope else 1) != self._core.epoch:
+            if hello.greeting:  # it may lead this node into the next epoch, or show that one of the two is removed
+                self._receive(peer, hello.greeting)
+            raise _OtherEpoch(f"it is in epoch {epoch}, and this node in epoch {self._core.epoch}")
         members = self._endpoints.describe_members()
         if hello.members != members:
             raise PeerRefused(f"its list of peers is {hello.members!r:.500}, and that of this node {members!r}")
-        if hello.description != self._core.description:
+        if not self._core.accepts(hello.description):
             raise PeerRefused(f"it runs {hello.description!r:.500}, and this node {self._core.description!r}")
-        if hello.process != peer or peer not in self._connections:
+        if hello.process != peer or peer not in self.peers:
             raise PeerRefused(f"it says that it is process {hello.process}")
         self._receive(peer, hello.greeting)
 
@@ -251,45 +286,38 @@ class Network:
         finally:
             self._on_change()
 
-    async def _serve(self, peer: int, connection: Connection) -> None:
+    async def _serve(self, peer: Peer, connection: Connection) -> None:
         """Read the frames of an established connection until it breaks."""
-        connections = self._connections[peer]
-        if len(connections) >= MAX_CONNECTIONS_PER_PEER:
-            connections.pop(0).writer.transport.abort()
-        connections.append(connection)
-        self.refused.pop(peer, None)
-        self._lost[peer].clear()
-        _detect_dead_peer(connection)
-        self._core.resend(peer)
+        if len(peer.connections) >= MAX_CONNECTIONS_PER_PEER:
+            peer.remove(peer.connections[0])
+        if peer.is_reported:
+            log.info("process %d: process %d is connected", self._endpoints.me, peer.number)
+        self._reported.discard(peer.problem)
+        peer.add(connection)
+        connection.on_data = peer.note_contact
+        self._core.resend(peer.number)
         self._on_change()
         try:
-            while True:
-                self._receive(peer, await connection.read())
+            while self.peers.get(peer.number) is peer:
+                self._receive(peer.number, await connection.read())
         except FrameError as error:
-            self._report(f"the connection with process {peer} is closed: {error}")
+            self._report(f"the connection with process {peer.number} is closed", error)
         except (OSError, EOFError) as error:
-            log.debug("the connection with process %d broke: %r", peer, error)
+            log.debug("the connection with process %d broke: %r", peer.number, error)
         finally:
-            connection.writer.transport.abort()
-            if connection in connections:
-                connections.remove(connection)
-            if not connections:
-                self._lost[peer].set()
-            self._core.resend(peer)
+            peer.remove(connection)
+            self._core.resend(peer.number)
             self._on_change()
 
-    def _report(self, problem: str) -> None:
-        """Warn once of each problem, since a peer tries again every second."""
-        level = logging.DEBUG if problem in self._reported or len(self._reported) >= MAX_REPORTED else logging.WARNING
-        if level == logging.WARNING:
-            self._reported.add(problem)
-        log.log(level, "process %d: %s", self._endpoints.me, problem)
+    def _report(self, source: str, problem: Exception | str) -> None:
+        """Warn once of each problem, since a peer tries again every second, and this node dials it as well."""
+        is_new = str(problem) not in self._reported and len(self._reported) < MAX_REPORTED
+        if is_new:
+            self._reported.add(str(problem))
+        log.log(logging.WARNING if is_new else logging.DEBUG, "process %d: %s: %s", self._endpoints.me, source, problem)
 
 
-def _detect_dead_peer(connection: Connection) -> None:
-    sock = connection.writer.get_extra_info("socket")
-    with suppress(OSError, AttributeError):  # the connection may be gone already
-        sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        for name, value in _KEEPALIVE_OPTIONS.items():
-            if hasattr(socket, name):
-                sock.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+def _describe_failure(error: OSError | EOFError) -> str:
+    if isinstance(error, EOFError):
+        return "it closes the connection during the handshake"
+    return os.strerror(error.errno).lower() if error.errno else str(error) or "it does not answer"

@@ -1,9 +1,7 @@
 """A node for asyncio: a `Core` with TCP connections, and optionally with an SQLite file and a log.
 
 This is what an application uses to exchange messages in causal order: `connect`, and then `send` and `receive`. The
-core runs the algorithm, and does no input or output. After each of its inputs, the node *flushes* it (`_flush`): it
-stores what has changed, and only then writes the *frames* (the bytes for its peers) and hands out the deliveries. While
-the core has work that depends on time, such as internal steps of the algorithm, the node *ticks* it with a timer.
+core runs the algorithm, and the `Driver` does its input and output.
 """
 
 from __future__ import annotations
@@ -11,28 +9,30 @@ from __future__ import annotations
 import asyncio
 import os
 import socket
-from collections import deque
-from collections.abc import AsyncIterator, Callable, Generator, Iterable, Mapping
-from contextlib import ExitStack, closing, suppress
-from typing import Any, NamedTuple, Self
+from collections.abc import AsyncIterator, Generator, Iterable, Mapping
+from contextlib import AbstractAsyncContextManager, suppress
+from contextvars import ContextVar
+from typing import Any, Self
 
 from .algorithms import AnyModel, load_model
+from .blocked_sends import Route
 from .core import DEFAULT_LIMIT, PREVIOUS, Core, Dependency, Statistics
+from .driver import BACKUP_KEY, AnyPath, Driver, Settings
 from .endpoints import AnyAddress, AnyTls, Endpoints, build_endpoints
-from .errors import NodeClosed, NodeError, PeerRefused, SetupError
-from .event_log import EventLog, LogFields
-from .events import Delivery, Sent, Waiting
-from .network import Network, log
-from .storage import Storage
+from .errors import ChangeConflict, NodeClosed, PeerRefused, SetupError
+from .event_log import LogFields
+from .events import Delivery, Sent, Status, Undeliverable, Waiting
+from .peers import CHECKS_PER_TIMEOUT, log
+from .roster import join_numbers, require_numbers
+from .transactions import Transaction, Transactions
 
-TICK_SECONDS = 0.005
 CALLS_BETWEEN_PAUSES = 256
 """A loop of sends or receipts that never has to wait still lets other tasks run, after so many calls."""
-WARNING_SECONDS = 10.0
 _REUSABLE_DESTINATIONS = (frozenset, set, int)
 """Unlike an iterator, these can be read a second time if a send has to wait."""
 
-AnyPath = str | os.PathLike[str]
+_read_node: ContextVar[Node | None] = ContextVar("read_node", default=None)
+"""The node whose deliveries the current task reads. Its sends there, and those of its subtasks, count as replies."""
 
 
 def connect(
@@ -52,6 +52,10 @@ def connect(
     limit: int = DEFAULT_LIMIT,
     linger: float = 5.0,
     self_addressed: bool = False,
+    group: str | None = None,
+    epoch: int = 1,
+    last_position: int = 0,
+    timeout: float = 10.0,
 ) -> Node:
     """Return process `me` of a group that delivers messages in the order of `model`. Start it with `async with`.
 
@@ -59,7 +63,7 @@ def connect(
         model: A built-in name such as "ks", a subclass of Model, an instance of one, or "file.py:Class".
         me: The number of this process.
         peers: The address "host:port" of every process 1, 2, ..., this one included. It must be the same at all
-            nodes, and members cannot be added or removed later. They may start in any order.
+            nodes, which may start in any order. After `change_members`, the members in the node's file replace it.
         path: An SQLite file for the state, from which the node goes on after a crash.
         fsync: Wait for the disk at each commit, so that the state also survives a power failure.
         secret: At least 16 bytes that all members share. They authenticate every frame, but do not encrypt it.
@@ -73,36 +77,27 @@ def connect(
             unconfirmed, before `send` waits. Each counts once more for every full 4 KiB.
         linger: For how many seconds closing waits until the peers have acknowledged all that was sent.
         self_addressed: Let messages go to their own sender, through the algorithm.
+        group: A name for this life of the group. Peers and files with another name, or with none, are refused.
+        epoch: For a member that joins or replaces another: the epoch that `change_members` begins with it.
+        last_position: The highest position of a delivery that the application has stored. A new node counts on from
+            there, and one whose file ends before it is refused.
+        timeout: After how many seconds of silence a connection is opened anew, and a waiting send is reported.
 
     Raises:
         SetupError: An argument is wrong, or the model cannot run over a network.
     """
-    endpoints = build_endpoints(me, peers, listen, via, secret, ssl, insecure)
+    is_first_epoch = epoch == 1 and (path is None or not os.path.exists(path))
+    endpoints = build_endpoints(me, peers, listen, via, secret, ssl, insecure, is_first_epoch)
     if path is not None and log is not None and os.path.abspath(path) == os.path.abspath(log):
         raise SetupError("path and log must be different files")
     if not isinstance(linger, int | float) or not linger >= 0:
         raise SetupError(f"linger={linger!r}: give a number of seconds")
-    return Node(load_model(model), endpoints, _Settings(path, fsync, log, log_fields, limit, linger, self_addressed))
-
-
-class _Settings(NamedTuple):
-    """The arguments of `connect` that have these names."""
-
-    path: AnyPath | None
-    fsync: bool
-    log: AnyPath | None
-    log_fields: LogFields | None
-    limit: int
-    linger: float
-    self_addressed: bool
-
-
-class _BlockedSend(NamedTuple):
-    """A send that has to wait. `accepted` gets its result."""
-
-    payload: bytes
-    depends_on: Dependency
-    accepted: asyncio.Future[Sent]
+    if not isinstance(timeout, int | float) or not timeout > 0:
+        raise SetupError(f"timeout={timeout!r}: give a positive number of seconds")
+    settings = Settings(
+        path, fsync, log, log_fields, limit, linger, self_addressed, group, epoch, last_position, timeout
+    )
+    return Node(load_model(model), endpoints, settings)
 
 
 class Node:
@@ -112,91 +107,51 @@ class Node:
     StorageError. Before its start and after its end they raise NodeClosed.
     """
 
-    _core: Core
-    _network: Network
-
-    def __init__(self, model: AnyModel, endpoints: Endpoints, settings: _Settings) -> None:
-        self.me = endpoints.me
-        self._model, self._endpoints, self._settings = model, endpoints, settings
-        self._files = ExitStack()
-        self._storage: Storage | None = None
-        self._log: EventLog | None = None
-        self._deliveries: deque[Delivery] = deque()
-        """The deliveries that the application has not read yet."""
-        self._blocked: dict[frozenset[int], deque[_BlockedSend]] = {}
-        """The sends that must wait, by their destinations."""
-        self._waiters: list[asyncio.Future[None]] = []
-        """Tasks that wait for the next call of `_flush`."""
-        self._is_flush_due = False
-        self._timer: asyncio.TimerHandle | None = None
-        """The next tick of the core, if one is scheduled."""
+    def __init__(self, model: AnyModel, endpoints: Endpoints, settings: Settings) -> None:
+        self.me, self._settings = endpoints.me, settings
+        self._driver = Driver(model, endpoints, settings)
+        self._transactions = Transactions(self._driver)
         self._calls = 0  # of `send` and `receive`, for `CALLS_BETWEEN_PAUSES`
-        self._last_read: Delivery | None = None
-        """Without storage: the last delivery that was read and is not yet confirmed to the core."""
-        self._has_started = self._is_running = False
-        self._failure: Exception | None = None
+        self._has_started = False
+
+    @property
+    def _core(self) -> Core:
+        if not hasattr(self._driver, "network"):
+            self._driver.require_running()
+        return self._driver.core
+
+    def _require_usable(self) -> None:
+        self._driver.require_running()
+        if self._transactions.current:
+            self._transactions.require_outside()
 
     async def start(self) -> Self:
         """Open the files and the port, without waiting for any peer. Raises SetupError or StorageError."""
         if self._has_started:
-            if self._is_running:
+            if self._driver.is_running:
                 return self
             raise NodeClosed("a node cannot be started again: call connect for a new one")
         self._has_started = True
         try:
-            await self._open()
+            await self._driver.start()
         except BaseException:
-            await self._stop()
+            await self._driver.stop()
             raise
         return self
 
-    async def _open(self) -> None:
-        settings, stored = self._settings, None
-        if settings.path is not None:
-            self._storage = self._files.enter_context(closing(Storage(settings.path, settings.fsync)))
-            stored = self._storage.read()
-        self._core = Core(
-            self._model,
-            me=self.me,
-            processes=len(self._endpoints.members),
-            limit=settings.limit,
-            resend_after=None,
-            stored=stored,
-            confirms=True,
-            self_addressed=settings.self_addressed,
-            records_steps=settings.log is not None,
-        )
-        self._loop = asyncio.get_running_loop()
-        self._network = Network(self._core, self._endpoints, self._schedule_flush, self._fail)
-        await self._network.start()  # first, so that a node that is started twice leaves the other's log alone
-        if settings.log is not None:
-            self._log = self._files.enter_context(closing(EventLog(settings.log, self.me, settings.log_fields, stored)))
-        self._is_running = True
-        self._flush()
-        self._require_running()
-
     async def close(self) -> None:
         """Stop the node, after waiting up to `linger` seconds for the peers to acknowledge all that it has sent."""
+        driver = self._driver
         try:
-            if self._is_running and not self._failure:
+            if driver.is_running and not driver.failure:
                 with suppress(TimeoutError):
                     async with asyncio.timeout(self._settings.linger):
-                        await self._wait_until(lambda: self._core.is_flushed)
-                if not self._core.is_flushed and not self._storage:
-                    peers = ", ".join(map(str, self._core.unacknowledged())) or "its peers"
+                        await driver.wait_until(lambda: driver.core.is_flushed)
+                if not driver.core.is_flushed and not driver.storage:
+                    peers = join_numbers(driver.core.unacknowledged()) or "its peers"
                     log.warning("process %d stops with packets that %s may never get", self.me, peers)
         finally:
-            await self._stop()
-
-    async def _stop(self) -> None:
-        self._flush()
-        self._is_running = False
-        self._wake_all()
-        try:
-            if hasattr(self, "_network"):
-                await self._network.close()
-        finally:
-            self._files.close()
+            await driver.stop()
 
     def __await__(self) -> Generator[Any, None, Self]:
         return self.start().__await__()
@@ -206,10 +161,10 @@ class Node:
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
         if kind is not None:
-            return await self._stop()
+            return await self._driver.stop()
         await self.close()
-        if self._failure:
-            raise self._failure
+        if self._driver.failure:
+            raise self._driver.failure
 
     async def send(
         self, payload: bytes, to: int | Iterable[int] | None = None, *, depends_on: Dependency = PREVIOUS
@@ -219,71 +174,63 @@ class Node:
         It returns when the node has accepted the message and, with `path`, stored it. It waits while a limit is reached
         or the algorithm does not let this process send. If it is cancelled, the message may or may not be sent.
 
-        Raises SetupError for a wrong argument, or AlgorithmError if the model fails; nothing is sent then.
+        Raises SetupError for a wrong argument, AlgorithmError if the model fails, or Deadlock for a reply that can
+        never be sent; nothing is sent then.
         """
-        self._require_running()
+        self._require_usable()
+        driver, is_reply = self._driver, _read_node.get() is self
+        if to is not None and type(to) not in _REUSABLE_DESTINATIONS:
+            to = driver.core.require_destinations(to)
         # A send queues up behind the waiting ones to the same destinations. Otherwise the core takes it, or gives None.
-        if self._blocked or type(to) not in _REUSABLE_DESTINATIONS:
-            to = self._core.require_destinations(to)
-        sent = None if self._blocked and to in self._blocked else self._core.send(payload, to, depends_on)
-        self._schedule_flush()
+        is_behind = driver.blocked.queues and self._find_route(to, is_reply) in driver.blocked.queues
+        sent = None if is_behind else driver.core.send(payload, to, depends_on, is_reply)
+        driver.schedule_flush()
         if sent is None:
-            return await self._send_later(payload, self._core.require_destinations(to), depends_on)
-        if self._storage:
-            await self._wait_for_flush()
-            if self._failure:
-                raise self._failure
+            return await self._send_later(self._find_route(to, is_reply), payload, depends_on)
+        if driver.storage and not driver.store_send(sent, depends_on):
+            await driver.commit()
         self._calls += 1
         if self._calls % CALLS_BETWEEN_PAUSES == 0:
             await asyncio.sleep(0)
         return sent
 
-    async def _send_later(self, payload: bytes, dests: frozenset[int], depends_on: Dependency) -> Sent:
-        if isinstance(payload, bytearray | memoryview):
-            payload = bytes(payload)
-        blocked = _BlockedSend(payload, depends_on, self._loop.create_future())
-        queue = self._blocked.setdefault(dests, deque())
-        queue.append(blocked)
-        warning = self._loop.call_later(WARNING_SECONDS, self._warn_of_wait, queue, blocked, dests)
-        try:
-            sent = await blocked.accepted
-        except asyncio.CancelledError:
-            with suppress(ValueError):  # else its payload would stay until the limit is lifted
-                queue.remove(blocked)
-            raise
-        finally:
-            warning.cancel()
-        if self._failure:  # the send was accepted, but could not be stored
-            raise self._failure
-        return sent
+    def _find_route(self, to: int | Iterable[int] | None, is_reply: bool) -> Route:
+        return Route(None if to is None else self._core.require_destinations(to), is_reply)
 
-    def _warn_of_wait(self, queue: deque[_BlockedSend], blocked: _BlockedSend, dests: frozenset[int]) -> None:
-        if queue and queue[0] is blocked:
-            log.warning("process %d: a send is waiting: %s", self.me, self._core.explain_wait(dests))
+    async def _send_later(self, route: Route, payload: bytes, depends_on: Dependency) -> Sent:
+        payload = self._core.prepare(payload, route.to, depends_on).payload
+        sent = await self._driver.blocked.wait(route, payload, depends_on)
+        if self._driver.failure:  # the send was accepted, but could not be stored
+            raise self._driver.failure
+        assert sent is not None
+        return sent
 
     async def receive(self) -> Delivery:
         """Return the next delivery. With `path`, it is repeated after a restart until you `confirm` it."""
+        driver = self._driver
         self._calls += 1
         if self._calls % CALLS_BETWEEN_PAUSES == 0:
             await asyncio.sleep(0)
-        self._require_running()
-        while not self._deliveries:
-            await self._wait_for_flush()
-            self._require_running()
-        delivery = self._deliveries.popleft()
-        if not self._storage:
-            if self._last_read is None:
-                self._schedule_flush()
-            self._last_read = delivery  # `_flush` confirms it
+        self._require_usable()
+        if not driver.deliveries:
+            await driver.wait_until(lambda: driver.deliveries)
+        if _read_node.get() is not self:
+            _read_node.set(self)
+        delivery = driver.deliveries.popleft()
+        if not driver.storage:
+            if driver.last_read is None:
+                driver.schedule_flush()
+            driver.last_read = delivery  # the flush confirms it
         return delivery
 
     async def confirm(self, delivery: Delivery) -> None:
         """Say that this delivery and all before it must not be repeated. Without `path` there is no need to."""
-        self._require_running()
-        if self._storage:
-            self._core.confirm(delivery)
-            self._flush()
-            self._require_running()
+        self._require_usable()
+        driver = self._driver
+        if driver.storage and delivery.position > driver.confirmed:
+            driver.core.confirm(delivery)
+            if not driver.store_confirmation(delivery.position):
+                await driver.commit()
 
     async def __aiter__(self) -> AsyncIterator[Delivery]:
         """Yield deliveries until the node is closed. Asking for the next one confirms the last."""
@@ -293,133 +240,137 @@ class Node:
             while True:
                 delivery = await self.receive()
                 yield delivery
-                if self._storage and not delivery.has_more:
+                if self._driver.storage and not delivery.has_more:
                     await self.confirm(delivery)
+
+    def transaction(self, delivery: Delivery | None = None) -> AbstractAsyncContextManager[Transaction]:
+        """Return a transaction for `async with`. Its SQL, its sends and the confirmation of `delivery` are stored in
+        one commit when the block ends; none of them if it raises, or if the process is killed.
+
+        Entering waits while the messages of an earlier transaction are beyond a limit. Raises SetupError or Deadlock.
+        """
+        return self._transactions.open(delivery)
+
+    async def change_members(
+        self,
+        peers: Mapping[int, AnyAddress],
+        *,
+        epoch: int,
+        replace: int | Iterable[int] = (),
+        via: Mapping[int, AnyAddress] | None = None,
+    ) -> list[Undeliverable]:
+        """Remove, add or replace members, and return `undeliverable()` once the change is made.
+
+        Call it with the same arguments at every member that remains; sends wait meanwhile. The request stands even if
+        the call is cancelled or the process killed. It may be repeated, before and after the change.
+
+        Args:
+            peers: The addresses of all members after the change.
+            epoch: The number of the epoch that the change begins: one more than `node.epoch`.
+            replace: The members that keep their number, but come with a new state.
+            via: As in `connect`, for new members.
+
+        Raises:
+            SetupError: An argument is wrong; nothing has changed.
+            ChangeConflict: Another member asks for another change, or one has been made.
+        """
+        self._require_usable()
+        driver, core, replaced = self._driver, self._core, require_numbers(replace, "replace")
+        wanted = driver.endpoints.with_members(peers, via)
+        for member, address in driver.endpoints.members.items():
+            if epoch == core.epoch + 1 and member not in replaced and wanted.members.get(member, address) != address:
+                raise SetupError(
+                    f"process {member} is at {address}: keep that, or give replace={member} for a new node"
+                )
+
+        def request() -> None:
+            core.change_members(wanted.members, epoch=epoch, replace=replaced, addresses=wanted.describe_members())
+
+        request()
+        driver.endpoints.via.update(wanted.via)
+        await driver.commit()
+        await self._wait_for_epoch(epoch)
+        request()  # this raises if the epoch has begun with another change
+        return self.undeliverable()
+
+    async def _wait_for_epoch(self, epoch: int) -> None:
+        core = self._core
+        while core.epoch < epoch:
+            await self._driver.wait_until(lambda: core.epoch >= epoch or core.explain_conflict())
+            try:  # members that revise their requests do not do so at the same instant
+                async with asyncio.timeout(self._settings.timeout / CHECKS_PER_TIMEOUT):
+                    await self._driver.wait_until(lambda: not core.explain_conflict())
+            except TimeoutError:
+                if conflict := core.explain_conflict():
+                    raise ChangeConflict(conflict) from None
+
+    def undeliverable(self) -> list[Undeliverable]:
+        """Return the messages that will never be delivered, with their payloads. They are stored until `dismiss`."""
+        return list(self._core.undeliverable)
+
+    async def dismiss(self, messages: Iterable[Undeliverable]) -> None:
+        """Forget these undeliverable messages, since the application has dealt with them."""
+        self._require_usable()
+        self._core.dismiss([messages] if isinstance(messages, Undeliverable) else messages)
+        await self._driver.commit()
+
+    async def backup(self, target: AnyPath) -> None:
+        """Copy the node's state, with the application's tables, to the one file `target`. The node pauses meanwhile.
+
+        Raises SetupError without `path`, or StorageError; the node goes on, and an older `target` is kept.
+        """
+        self._require_usable()
+        storage = self._driver.require_storage("backup")
+        await self._driver.wait_until(lambda: not storage.in_transaction)
+        self._driver.flush()
+        self._driver.require_running()
+        storage.backup(target, {BACKUP_KEY: b"1"})
 
     async def wait_connected(self) -> None:
         """Wait until there is a connection with every peer. Raises PeerRefused if one is refused."""
-        await self._wait_until(lambda: bool(self.refused) or len(self.connected) == len(self._endpoints.routes))
+        self._require_usable()
+        await self._driver.wait_until(lambda: self.refused or len(self.connected) == len(self._driver.network.peers))
         for error in self.refused.values():
             raise error
 
     async def flush(self) -> None:
         """Wait until the peers have acknowledged all that this node has sent."""
-        await self._wait_until(lambda: self._core.is_flushed)
+        self._require_usable()
+        await self._driver.wait_until(lambda: self._core.is_flushed)
 
     def waiting(self) -> list[Waiting]:
         """Return the messages that have arrived here and are held back."""
         return self._core.waiting()
 
+    def status(self) -> Status:
+        """Return the state, backlog and last contact of each peer, and what waits at this node."""
+        core, failure = self._core, self._driver.failure
+        backlogs = core.unacknowledged()
+        peers = {p: peer.read_status(backlogs.get(p, 0)) for p, peer in sorted(self._driver.network.peers.items())}
+        counts = len(core.waiting()), len(core.unconfirmed), len(core.undeliverable)
+        return Status(core.epoch, peers, *counts, core.explain_change(), str(failure) if failure else None)
+
+    @property
+    def epoch(self) -> int:
+        """1, and 1 more for each change of the members."""
+        return self._core.epoch
+
+    @property
+    def members(self) -> dict[int, str]:
+        """The address of each present member, this one included."""
+        return {member: str(address) for member, address in sorted(self._driver.endpoints.members.items())}
+
     @property
     def connected(self) -> set[int]:
         """The peers with which there is a connection now."""
-        return self._network.connected
+        return self._driver.network.connected
 
     @property
     def refused(self) -> dict[int, PeerRefused]:
         """The peers whose handshake was refused, each with the reason."""
-        return dict(self._network.refused)
+        return {number: peer.refusal for number, peer in self._driver.network.peers.items() if peer.refusal}
 
     @property
     def statistics(self) -> Statistics:
         """Counts of this node. After a restart, `sends` says how many messages had been accepted."""
         return self._core.statistics
-
-    def _require_running(self) -> None:
-        if self._failure:
-            raise self._failure
-        if not self._is_running:
-            raise NodeClosed("the node is not running: use it inside `async with connect(...) as node`")
-
-    async def _wait_until(self, condition: Callable[[], bool]) -> None:
-        self._require_running()
-        while not condition():
-            await self._wait_for_flush()
-            self._require_running()
-
-    async def _wait_for_flush(self) -> None:
-        waiter = self._loop.create_future()
-        self._waiters.append(waiter)
-        try:
-            await waiter
-        except asyncio.CancelledError:
-            with suppress(ValueError):
-                self._waiters.remove(waiter)
-            raise
-
-    def _schedule_flush(self) -> None:
-        """Flush once all tasks that are ready have run, so that their work shares one commit and one frame."""
-        if not self._is_flush_due:
-            self._is_flush_due = True
-            self._loop.call_soon(self._flush)
-
-    def _flush(self) -> None:
-        """Store what the core has done, and only then let peers and the application see it."""
-        self._is_flush_due = False
-        if not self._is_running or self._failure:
-            return
-        try:
-            if self._last_read:
-                self._core.confirm(self._last_read)
-                self._last_read = None
-            self._retry_blocked_sends()
-            changes, frames, deliveries, history = self._core.take_output(self._network.writable)
-            if self._log and ((steps := self._core.take_step_records()) or changes):
-                changes.update(self._log.write(history, steps))
-            if self._storage and changes:
-                self._storage.commit(changes)
-        except Exception as error:  # the user's `log_fields` may raise anything
-            return self._fail(error)
-        for peer, frame in frames:
-            self._network.write(peer, frame)
-        self._deliveries.extend(deliveries)
-        self._wake_waiters()
-        if self._timer is None and self._core.needs_tick:
-            self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
-
-    def _retry_blocked_sends(self) -> None:
-        for dests, queue in list(self._blocked.items()):
-            while queue and self._retry(queue[0], dests):
-                queue.popleft()
-            if not queue:
-                del self._blocked[dests]
-
-    def _retry(self, blocked: _BlockedSend, dests: frozenset[int]) -> bool:
-        """Try a send again, and return whether it is finished."""
-        if not blocked.accepted.cancelled():
-            try:
-                if sent := self._core.send(blocked.payload, dests, blocked.depends_on):
-                    blocked.accepted.set_result(sent)
-            except NodeError as error:
-                blocked.accepted.set_exception(error)
-        return blocked.accepted.done()
-
-    def _tick(self) -> None:
-        self._timer = None
-        self._flush()  # retry blocked sends first: the tick may pass on a token for which they have waited
-        if self._is_running and not self._failure:
-            self._core.tick(self._loop.time())
-            self._flush()
-
-    def _fail(self, error: Exception) -> None:
-        if self._failure is None:
-            self._failure = error
-            self._network.stop_reading()
-            self._wake_all()
-
-    def _wake_waiters(self) -> None:
-        waiters, self._waiters = self._waiters, []
-        for waiter in waiters:
-            if not waiter.done():
-                waiter.set_result(None)
-
-    def _wake_all(self) -> None:
-        """End all waiting, since the node has stopped or failed."""
-        if self._timer:
-            self._timer.cancel()
-        self._wake_waiters()
-        for queue in self._blocked.values():
-            for blocked in queue:
-                if not blocked.accepted.done():
-                    blocked.accepted.set_exception(self._failure or NodeClosed("the node was closed before the send"))
-        self._blocked.clear()

@@ -16,11 +16,15 @@ from functools import lru_cache
 from typing import Any
 
 from precede.models import Message, Packet, Signal
-from .codec import Codec, require_shallow
+from .codec import Codec, require_shallow, unpack
 from .errors import AlgorithmError, FrameError
 from .events import make_tuple
 from .frames import MAX_PACKET_BYTES
 from .process import Transmission
+
+HANDOVER = b"\xc1"
+"""MessagePack never uses this byte. Here it starts a packet that is not for the model: the `[message, clock, payload]`
+of a message that may not have reached its destination when an epoch ends."""
 
 Addressed = tuple[int, bytes]
 """An encoded packet with the process that it goes to."""
@@ -92,6 +96,14 @@ class PacketCodec:
             )
         except (TypeError, ValueError) as error:
             raise FrameError(f"a packet of process {sender} has the wrong fields") from error
+
+    def decode_handover(self, data: bytes) -> Content:
+        """Return the content of a packet that starts with `HANDOVER`. Raises FrameError."""
+        require_shallow(data[1:])
+        try:
+            return self.read_content(unpack(data[1:]))
+        except (TypeError, ValueError) as error:
+            raise FrameError("a packet has the wrong fields") from error
 
     def read_content(self, fields: Any) -> Content:
         """Undo `flatten_content`. Raises TypeError or ValueError."""

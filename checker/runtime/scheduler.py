@@ -22,6 +22,8 @@ from .inbox import Inbox
 from .link import Link
 from .packets import Addressed, Arrival, Content, PacketCodec
 from .process import Outcome, Process
+from .retention import RetainedCopies
+from .roster import Roster
 from .step_records import Cause, StepRecord, describe_step
 
 MAX_STEPS_AT_ONCE = 10_000
@@ -33,16 +35,19 @@ MAX_RESTLESS_STEPS = 4
 class Scheduler:
     """Runs the model of process `me`. Its methods raise AlgorithmError if the model fails, and that step has no effect.
 
-    `history` collects the sends and deliveries in their order.
+    `history` collects the sends and deliveries in their order, with the numbers that `roster` gives the application.
     """
 
     def __init__(
-        self, me: int, process: Process, packets: PacketCodec, links: dict[int, Link], backlog: Backlog,
-        contents: ContentTable, inbox: Inbox,
+        self, me: int, roster: Roster, process: Process, packets: PacketCodec, links: dict[int, Link], backlog: Backlog,
+        contents: ContentTable, copies: RetainedCopies, inbox: Inbox,
     ) -> None:  # fmt: skip
         self._me, self._process, self._packets, self._links = me, process, packets, links
         self._backlog, self._contents, self._inbox = backlog, contents, inbox
+        self._roster, self._copies = roster, copies
         self._is_direct = process.model.direct
+        self.is_frozen = False
+        """Whether the model takes no more steps, since its epoch ends. Packets then stay in the backlog."""
         self.history: list[Sent | Delivery] = []
         self.step_records: list[StepRecord] | None = None
         """If this is a list, it collects a record of each step."""
@@ -73,8 +78,12 @@ class Scheduler:
     @property
     def needs_tick(self) -> bool:
         """Whether a step may be possible that waits for a tick, or payloads may be freed."""
-        may_step = self._has_paced_step or self._is_interrupted or self._backlog.has_untried
-        return may_step or self._contents.may_hold_garbage
+        return self.may_step or self._contents.may_hold_garbage
+
+    @property
+    def may_step(self) -> bool:
+        """Whether a step may be possible that waits for a tick."""
+        return self._has_paced_step or self._is_interrupted or self._backlog.has_untried
 
     def send(self, payload: bytes, dests: frozenset[int], depends_on: int | None) -> Sent | None:
         """Take a step that sends the next message; None if the model has none now."""
@@ -90,9 +99,12 @@ class Scheduler:
         else:
             encoded = self._encode_buffered(outcome, (content,))
             self._contents.add(content, is_send=True)
+            reached = {each.to for each in outcome.transmissions if message == each.message}
+            for to in sorted(dests - reached - {self._me}):
+                self._copies.add(to, content)
         self.sends += 1
         self.events += 1
-        sent = make_tuple(Sent, (*message, payload, self.events))
+        sent = make_tuple(Sent, (*self._roster.translate(message, payload), self._roster.earlier_events + self.events))
         self.history.append(sent)
         self._take((message, depends_on), outcome, encoded, (content,))
         return sent
@@ -101,13 +113,15 @@ class Scheduler:
         """Take a packet that is next on its link, or add it to the backlog."""
         queue = self._backlog.queues[arrival.packet.sender]
         # Older packets of the same sender are waiting, so this one goes behind them.
-        if queue.weight:
+        if queue.weight or self.is_frozen:
             self._backlog.add(arrival)
         elif not self._offer(arrival):
             self._backlog.add(arrival, is_refused=True)
 
     def settle(self) -> None:
         """Take all steps that need not wait for a tick."""
+        if self.is_frozen:
+            return
         backlog = self._backlog
         self._is_interrupted = False
         last_step = self.steps + MAX_STEPS_AT_ONCE
@@ -121,6 +135,8 @@ class Scheduler:
 
     def tick(self) -> None:
         """Take the steps that were waiting for a tick."""
+        if self.is_frozen:
+            return
         if self._contents.may_hold_garbage and self.steps == self._steps_at_tick:
             self._contents.sweep(self._process.list_kept_messages, is_idle=True)
         self._backlog.earn(OFFERS_PER_TICK)
@@ -238,6 +254,9 @@ class Scheduler:
             self._contents.add(content)
             self.clock = max(self.clock, content.clock)
         self._contents.mark_transmitted(_list_carried(outcome))
+        for sent in outcome.transmissions:
+            if sent.message and sent.message.sender == self._me:
+                self._copies.discard(sent.to, sent.message.number)
         delivered = list(filter(None, map(self._contents.find, outcome.delivered)))
         if outcome.is_atomic:
             delivered.sort(key=lambda content: (content.clock, content.message.sender))
@@ -258,7 +277,8 @@ class Scheduler:
 
     def _deliver(self, content: Content, has_more: bool) -> None:
         self.events += 1
-        fields = *content.message, content.payload, self.events, self._inbox.count + 1, has_more
+        event = self._roster.earlier_events + self.events
+        fields = *self._roster.translate(content.message, content.payload), event, self._inbox.count + 1, has_more
         delivery = make_tuple(Delivery, fields)
         self._inbox.add(delivery)
         self.history.append(delivery)

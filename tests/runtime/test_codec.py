@@ -211,8 +211,8 @@ def test_headers_that_promise_much_allocate_nothing():
 
 def test_a_frame_of_another_version_is_refused():
     frame = Core("ks", me=2, processes=2).build_greeting(1)
-    with pytest.raises(PeerRefused, match="version 2 of the wire format"):
-        Core("ks", me=1, processes=2).receive(b"\x02" + frame[1:])
+    with pytest.raises(PeerRefused, match="version 3 of the wire format"):
+        Core("ks", me=1, processes=2).receive(b"\x03" + frame[1:])
 
 
 def mutate(data, draw):

@@ -125,7 +125,7 @@ def test_a_ready_packet_behind_a_long_backlog_is_found_by_ticks():
     for _ in range(600):
         group.send(1, 3)
     group.pass_frames(1, 3)
-    group.cores[3]._backlog._budget = 0
+    group.cores[3]._epoch._backlog._budget = 0
     group.send(2, 3)
     group.pass_frames(2, 3)
     assert len(delivered(group, 3)) == 1 and group.cores[3].needs_tick
@@ -321,7 +321,7 @@ class TestRestarts:
         for _ in range(3):
             group.send(1)
         del group.disks[1][f"out:2:{number}"]
-        with pytest.raises(StorageError, match=f"damaged .*out:2:{number}"):
+        with pytest.raises(StorageError, match="a record is changed, missing or added"):
             group.start(1)
 
     @pytest.mark.parametrize("model", ["ks", "jang", "gk", "sa", "rst"])

@@ -394,16 +394,18 @@ class TestStoredState:
     @pytest.mark.parametrize(
         ("fields", "text"),
         [
-            ({"version": 0}, "has version 0, and this precede reads version 1"),
-            ({"version": 2}, "has version 2, and this precede reads version 1"),
+            ({"version": 0}, "has version 0, and this precede reads the versions up to 2"),
+            ({"version": 3}, "has version 3, and this precede reads the versions up to 2"),
             ({"me": 1}, r"is that of process 1 of Null\(\) for 3 processes, but this is process 2 of Null"),
             ({"me": 3}, "is that of process 3 of"),
             ({"counters": 5}, r"is damaged \(TypeError"),
             ({"links": [[0] * 7]}, r"is damaged \(ValueError"),
         ],
     )
-    def test_a_record_that_does_not_fit_is_refused(self, fields, text):
+    def test_a_record_without_a_checksum_that_does_not_fit_is_refused(self, fields, text):
         stored = start(me=2, stored={}).take_output().changes
-        stored["node"] = msgpack.packb(msgpack.unpackb(stored["node"]) | fields)
+        record = msgpack.unpackb(stored["node"])
+        released = {name: record[name] for name in ("description", "me", "instances", "counters", "links", "marks")}
+        stored["node"] = msgpack.packb(released | {"version": 1} | fields)
         with pytest.raises(StorageError, match=f"^the stored state {text}"):
             start(me=2, stored=stored)

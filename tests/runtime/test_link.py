@@ -35,6 +35,7 @@ class PlainLink:
         self.told = (base, 2 * base, False)
         self.is_peer_busy = self.owes = self.asks = False
         self.is_verified, self.since, self.timeouts = True, None, 0
+        self.large_resends = 0
 
     last = property(lambda self: self.base + len(self.sent))
     received = property(lambda self: self.base + len(self.taken))
@@ -55,7 +56,7 @@ class PlainLink:
         return {f"out:2:{n}": make_packet(n) for n in range(self.acknowledged + 1, self.last + 1)}
 
     def receive(self, frame):
-        self.is_verified, self.is_peer_busy = True, frame.is_busy
+        self.is_verified, self.is_peer_busy, self.large_resends = True, frame.is_busy, 0
         self.peer_released = sorted([self.peer_released, frame.released, self.sent_weight])[1]
         self.owes = bool(self.owes or frame.wants_status or frame.packets)
         if frame.received > self.acknowledged:
@@ -84,6 +85,9 @@ class PlainLink:
             self.since, self.timeouts, self.asks = now, self.timeouts + 1, True
             if self.resend_after:
                 self.resend()
+                backlog = self.list_records().values()
+                self.large_resends += len(backlog) > 16 or len(b"".join(backlog)) >= 4096
+                self.is_verified &= self.large_resends < 2
 
     def take_frames(self, is_busy):
         """Return the numbers of the packets to transmit, and the frame to transmit if there are none."""
@@ -100,7 +104,7 @@ class PlainLink:
         self.resend()
         self.early, self.told = {}, (self.received, self.released, False)
         self.is_verified = self.is_peer_busy = self.owes = False
-        self.since, self.timeouts = None, 0
+        self.since, self.timeouts, self.large_resends = None, 0, 0
 
 
 def draw_frame(draw, plain):

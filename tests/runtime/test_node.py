@@ -9,56 +9,15 @@ import sqlite3
 import ssl
 import subprocess
 from contextlib import closing
-from functools import wraps
 
 import pytest
 
 from precede import audit
 from precede.checker.runtime import connection, network
 from precede.runtime import NodeClosed, PeerRefused, SetupError, StateLost, StorageError, connect, load_tls
+from tests.common.support.nodes import in_event_loop, is_waiting, read
 
 SECRET = "sixteen bytes or more"
-
-
-def in_event_loop(test):
-    @wraps(test)
-    def run(*arguments, **options):
-        asyncio.run(asyncio.wait_for(test(*arguments, **options), 60))
-
-    return run
-
-
-class Ports:
-    """Ports that stay reserved while their nodes come and go."""
-
-    def __init__(self):
-        self.sockets = {process: socket.create_server(("127.0.0.1", 0)) for process in (1, 2, 3)}
-
-    def peers(self, processes):
-        return {process: self.sockets[process].getsockname() for process in range(1, processes + 1)}
-
-    def node(self, me, model="ks", processes=2, **options):
-        options = {"peers": self.peers(processes), "linger": 0} | options
-        return connect(model, me=me, listen=self.sockets[me].dup(), **options)
-
-
-@pytest.fixture
-def ports():
-    reserved = Ports()
-    yield reserved
-    for each in reserved.sockets.values():
-        each.close()
-
-
-async def read(node, count):
-    return [(await node.receive()).payload for _ in range(count)]
-
-
-async def is_waiting(awaitable):
-    task = asyncio.ensure_future(awaitable)
-    _, pending = await asyncio.wait([task], timeout=0.05)
-    task.cancel()
-    return bool(pending)
 
 
 @in_event_loop
@@ -192,7 +151,7 @@ async def test_a_node_that_has_failed_does_not_finish_a_handshake(ports, tmp_pat
     async with ports.node(1, path=tmp_path / "1.db") as one:
         peer = connection.Connection(*await asyncio.open_connection(*ports.peers(2)[1]))
         await peer.open(None, is_client=True)
-        one._network.stop_reading()  # as after a failed commit, when its greeting would acknowledge too much
+        one._driver.network.stop_reading()  # as after a failed commit, when its greeting would acknowledge too much
         peer.write_hello(connection.Hello(2, "", "", b""))
         with pytest.raises(EOFError):
             await peer.read_hello()

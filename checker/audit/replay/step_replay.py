@@ -127,7 +127,8 @@ class _StepReplay:
 
     def add_node(self, file: StepFile, events: list[int]) -> None:
         """Start the model of a process. `events` are the sends and deliveries in its log."""
-        destinations = Destinations(self.model, file.process, file.processes, "self-addressed" in file.algorithm)
+        members = tuple(range(1, file.processes + 1))
+        destinations = Destinations(self.model, file.process, members, "self-addressed" in file.algorithm)
         process = Process(self.model, self.codec, file.process, file.processes)
         self.nodes[file.process] = _Node(file, events, process, destinations)
 

@@ -1,0 +1,125 @@
+"""The sends of a node that have to wait: for a limit, for the algorithm, or for a change of the members."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from contextlib import suppress
+from typing import NamedTuple
+
+from .core import PREVIOUS, Core, Dependency
+from .errors import Deadlock, NodeError
+from .events import Sent
+from .peers import log
+
+
+class Route(NamedTuple):
+    """The sends that wait in one queue. `to` is None for all others, whoever those are when the message is sent.
+
+    Replies have queues of their own, since they may pass a limit that holds back other messages.
+    """
+
+    to: frozenset[int] | None
+    is_reply: bool
+
+
+class _Request(NamedTuple):
+    payload: bytes | None
+    depends_on: Dependency
+    accepted: asyncio.Future[Sent | None]
+
+
+class BlockedSends:
+    """Queues of sends for `core`. One that has not moved for `patience` seconds is reported."""
+
+    def __init__(self, core: Core, patience: float) -> None:
+        self._core, self._patience = core, patience
+        self.queues: dict[Route, deque[_Request]] = {}
+
+    async def wait(self, route: Route, payload: bytes | None, depends_on: Dependency = PREVIOUS) -> Sent | None:
+        """Wait until `retry` has sent the payload; without one, until no limit holds the route back.
+
+        Raises what `Core.send` does, or Deadlock.
+        """
+        loop = asyncio.get_running_loop()
+        request = _Request(payload, depends_on, loop.create_future())
+        queue = self.queues.setdefault(route, deque())
+        queue.append(request)
+        timer: asyncio.TimerHandle
+
+        def examine(confirmed: int, is_reported: bool) -> None:
+            nonlocal timer
+            if queue and queue[0] is request:
+                is_stuck = confirmed == self._core.unconfirmed.start
+                if not (is_stuck and self._break_deadlock(route)) and not is_reported:
+                    self._warn(route)
+                    is_reported = True
+            timer = loop.call_later(self._patience, examine, self._core.unconfirmed.start, is_reported)
+
+        timer = loop.call_later(self._patience, examine, self._core.unconfirmed.start, False)
+        try:
+            return await request.accepted
+        except asyncio.CancelledError:
+            with suppress(ValueError):  # else its payload would stay until the limit is lifted
+                queue.remove(request)
+            raise
+        finally:
+            timer.cancel()
+
+    def explain_limit(self, route: Route) -> str | None:
+        """Return which limit holds a route back, if any."""
+        return self._core.explain_limit(self._list_members(route), route.is_reply)
+
+    def _list_members(self, route: Route) -> frozenset[int]:
+        members = frozenset(self._core.members)
+        return members & route.to if route.to else self._core.everybody
+
+    def _break_deadlock(self, route: Route) -> bool:
+        members = self._core.list_deadlocked(self._list_members(route)) if route.is_reply else []
+        if members:
+            error = Deadlock(
+                f"process {self._core.me} reads nothing while it waits to send a reply, and process {members[0]} has "
+                "no room for that reply until this node reads: the replies are many times more or larger than the "
+                "requests. Send fewer requests at a time, or send the replies from a task that does not read"
+            )
+            self._reject(self.queues.pop(route), error)
+        return bool(members)
+
+    def _warn(self, route: Route) -> None:
+        reason = self.explain_limit(route) or "the algorithm does not let this process send now"
+        if route.is_reply:
+            reason += "; the task that sends also reads the deliveries, so this node holds back its peers in turn"
+        log.warning("process %d: a send is waiting: %s", self._core.me, reason)
+
+    def retry(self) -> None:
+        """Send what can be sent now, in the order of each queue."""
+        for route, queue in list(self.queues.items()):
+            while queue and self._retry(queue[0], route):
+                queue.popleft()
+            if not queue:
+                del self.queues[route]
+
+    def _retry(self, request: _Request, route: Route) -> bool:
+        """Try a send again, and return whether it is finished."""
+        if request.accepted.done():
+            return True
+        try:
+            if request.payload is None:
+                if not self.explain_limit(route):
+                    request.accepted.set_result(None)
+            elif sent := self._core.send(request.payload, route.to, request.depends_on, route.is_reply):
+                request.accepted.set_result(sent)
+        except NodeError as error:
+            request.accepted.set_exception(error)
+        return request.accepted.done()
+
+    def reject_all(self, error: Exception) -> None:
+        """Let every waiting send raise `error`."""
+        while self.queues:
+            self._reject(self.queues.popitem()[1], error)
+
+    @staticmethod
+    def _reject(queue: deque[_Request], error: Exception) -> None:
+        while queue:
+            if not (accepted := queue.popleft().accepted).done():
+                accepted.set_exception(error)

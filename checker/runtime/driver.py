@@ -1,0 +1,342 @@
+"""Does the input and output of a node's `Core`: its TCP connections, its SQLite file, its log and its timer.
+
+After the core's inputs, the driver *flushes* it: it stores what has changed, and only then writes the *frames* (the
+bytes for the peers) and hands out the deliveries. All inputs of one turn of the event loop share that commit. While the
+core has work that depends on time, such as internal steps of the algorithm, the driver *ticks* it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections import deque
+from collections.abc import Callable
+from contextlib import ExitStack, closing, suppress
+from typing import NamedTuple
+
+from .algorithms import AnyModel
+from .blocked_sends import BlockedSends
+from .core import Core, Dependency
+from .endpoints import Endpoints
+from .errors import NodeClosed, SetupError, StorageError
+from .event_log import EventLog, LogFields
+from .events import Delivery, Sent
+from .journal import Changes
+from .network import Network
+from .peers import CHECKS_PER_TIMEOUT, log
+from .redo_log import RedoEncoder, redo
+from .roster import join_numbers
+from .storage import Storage
+
+TICK_SECONDS = 0.005
+MAX_REDO_BYTES = 4096
+"""A larger payload is committed at once: writing it twice would cost more than the commit."""
+BACKUP_KEY = "backup"
+"""A record that marks a backup, until every peer has shown that it is not too old."""
+
+AnyPath = str | os.PathLike[str]
+
+
+class Settings(NamedTuple):
+    """The arguments of `connect` that have these names."""
+
+    path: AnyPath | None
+    fsync: bool
+    log: AnyPath | None
+    log_fields: LogFields | None
+    limit: int
+    linger: float
+    self_addressed: bool
+    group: str | None
+    epoch: int
+    last_position: int
+    timeout: float
+
+
+class Driver:
+    """Runs a core from `start` to `stop`. After a `failure` it stores, transmits and delivers nothing more."""
+
+    core: Core
+    network: Network
+    blocked: BlockedSends
+
+    def __init__(self, model: AnyModel, endpoints: Endpoints, settings: Settings) -> None:
+        self._model, self.endpoints, self._settings = model, endpoints, settings
+        self._files = ExitStack()
+        self.storage: Storage | None = None
+        self._log: EventLog | None = None
+        self._redo = RedoEncoder()
+        self.deliveries: deque[Delivery] = deque()
+        """The deliveries that the application has not read yet."""
+        self.last_read: Delivery | None = None
+        """Without storage: the last delivery that was read and is not yet confirmed to the core."""
+        self.confirmed = 0
+        """The last position whose confirmation is committed."""
+        self._waiters: list[asyncio.Future[None]] = []
+        """Tasks that wait for the next flush."""
+        self._is_flush_due = False
+        self._has_unstored_input = False
+        """Whether the core has had an input that is neither committed nor in the redo log."""
+        self._is_backup = False
+        self._ticker: asyncio.TimerHandle | None = None
+        self._watcher: asyncio.TimerHandle | None = None
+        self._change_reports: deque[str | None] = deque([None, None], maxlen=2)
+        """What a change of the members was waiting for at the last two checks."""
+        self._undeliverable = 0
+        """The number of undeliverable messages at the last flush."""
+        self.is_running = False
+        self.failure: Exception | None = None
+
+    async def start(self) -> None:
+        """Open the files and the port. Raises SetupError, StateLost or StorageError; call `stop` even then."""
+        settings, stored = self._settings, None
+        if settings.path is not None:
+            self.storage = self._files.enter_context(closing(Storage(settings.path, settings.fsync)))
+            stored = self.storage.read()
+            self._is_backup = BACKUP_KEY in stored
+        self.core = self._build_core(stored)
+        if self.storage:
+            redo(self.core, self.storage.read_appended())
+        self.endpoints = self.endpoints.adopt(self.core.addresses)
+        self._loop = asyncio.get_running_loop()
+        self.blocked = BlockedSends(self.core, settings.timeout)
+        self.network = Network(self.core, self.endpoints, settings.timeout, self.note_input, self._fail)
+        await self.network.start()  # first, so that a node that is started twice leaves the other's log alone
+        if settings.log is not None:
+            event_log = EventLog(settings.log, self.core.me, settings.log_fields, stored)
+            self._log = self._files.enter_context(closing(event_log))
+        if self._is_backup:
+            self._warn(
+                "its state is a backup, and what it did after that is lost. It transmits nothing until all peers have "
+                "confirmed that they know no later state"
+            )
+        self.is_running = True
+        self._schedule_watch()
+        self.flush()
+        self.require_running()
+
+    def _build_core(self, stored: dict[str, bytes] | None) -> Core:
+        settings = self._settings
+        return Core(
+            self._model,
+            me=self.endpoints.me,
+            processes=self.endpoints.members.keys(),
+            limit=settings.limit,
+            resend_after=None,
+            stored=stored,
+            confirms=True,
+            self_addressed=settings.self_addressed,
+            group=settings.group,
+            epoch=settings.epoch,
+            addresses=self.endpoints.describe_members(),
+            last_position=settings.last_position,
+            records_steps=settings.log is not None,
+        )
+
+    async def stop(self) -> None:
+        """Store what is left, undo an open transaction, and close the connections and the files."""
+        self.roll_back()
+        self.flush()
+        self.is_running = False
+        self._wake_all()
+        try:
+            if hasattr(self, "network"):
+                await self.network.close()
+        finally:
+            self._files.close()
+
+    def require_running(self) -> None:
+        """Raise the failure, or NodeClosed."""
+        if self.failure:
+            raise self.failure
+        if not self.is_running:
+            raise NodeClosed("the node is not running: use it inside `async with connect(...) as node`")
+
+    def require_storage(self, purpose: str) -> Storage:
+        """Return the storage. Raises SetupError if the node has none."""
+        if self.storage is None:
+            raise SetupError(f"{purpose} needs a node with a file: give path= to connect")
+        return self.storage
+
+    def roll_back(self) -> None:
+        """Undo the application's SQL since the last commit, and make up for the flushes that it has put off."""
+        if self.storage and self.storage.in_transaction:
+            try:
+                self.storage.rollback()
+            except StorageError as error:
+                self._fail(error)
+            self.schedule_flush()
+
+    async def wait_until(self, condition: Callable[[], object]) -> None:
+        """Wait until `condition` is true, now or after a flush. Raises as `require_running`."""
+        self.require_running()
+        while not condition():
+            await self.wait_for_flush()
+            self.require_running()
+
+    async def wait_for_flush(self) -> None:
+        """Wait for the next flush, or for the end of the node."""
+        waiter = self._loop.create_future()
+        self._waiters.append(waiter)
+        try:
+            await waiter
+        except asyncio.CancelledError:
+            with suppress(ValueError):
+                self._waiters.remove(waiter)
+            raise
+
+    async def commit(self) -> None:
+        """Wait until the core's inputs so far are stored. Raises the failure."""
+        self.note_input()
+        await self.wait_for_flush()
+        if self.failure:
+            raise self.failure
+
+    def store_send(self, sent: Sent, depends_on: Dependency) -> bool:
+        """Make a send durable, or return False if that needs `commit`. Raises the failure."""
+        assert self.storage is not None
+        # Concurrent sends should share the wait for the disk.
+        if self._settings.fsync or self.storage.in_transaction or len(sent.payload) > MAX_REDO_BYTES:
+            return False
+        if self._has_unstored_input:
+            self.flush()
+            self.require_running()
+        else:
+            self._append(self.storage, self._redo.encode_send(sent, depends_on))
+        return True
+
+    def store_confirmation(self, position: int) -> bool:
+        """Make a confirmation durable, or return False if that needs `commit`. Raises the failure."""
+        assert self.storage is not None
+        if self.storage.in_transaction:
+            return False
+        self._append(self.storage, self._redo.encode_confirmation(position))
+        return True
+
+    def _append(self, storage: Storage, entry: bytes) -> None:
+        try:
+            storage.append(entry)
+        except StorageError as error:
+            self._fail(error)
+            raise
+        self.schedule_flush()
+
+    def note_input(self) -> None:
+        """Schedule a flush after an input of the core that the redo log does not have."""
+        self._has_unstored_input = True
+        self.schedule_flush()
+
+    def schedule_flush(self) -> None:
+        """Flush once all tasks that are ready have run, so that their work shares one commit and one frame."""
+        if not self._is_flush_due:
+            self._is_flush_due = True
+            self._loop.call_soon(self._flush_if_due)
+
+    def _flush_if_due(self) -> None:
+        if self._is_flush_due:
+            self.flush()
+
+    def flush(self, ends_transaction: bool = False) -> None:
+        """Store what the core has done, and only then let peers and the application see it.
+
+        While the application's SQL is open, this is put off until the call that `ends_transaction`.
+        """
+        self._is_flush_due = False
+        if (
+            not self.is_running
+            or self.failure
+            or (self.storage and self.storage.in_transaction and not ends_transaction)
+        ):
+            return
+        epoch = self.core.epoch
+        try:
+            if self.last_read:
+                self.core.confirm(self.last_read)
+                self.last_read = None
+            self.blocked.retry()
+            changes, frames, deliveries, history = self.core.take_output(
+                () if self._is_backup else self.network.writable
+            )
+            self._store(changes, history, epoch)
+            for peer, frame in frames:
+                self.network.write(peer, frame)
+            if self.core.epoch != epoch:
+                self._enter_epoch()
+        except Exception as error:  # the user's `log_fields` may raise anything
+            return self._fail(error)
+        self.deliveries.extend(deliveries)
+        self._report_undeliverable()
+        self._wake_waiters()
+        if self._ticker is None and self.core.needs_tick:
+            self._ticker = self._loop.call_later(TICK_SECONDS, self._tick)
+
+    def _store(self, changes: Changes, history: list[Sent | Delivery], epoch: int) -> None:
+        if self._is_backup and self._has_met_all_peers():
+            changes[BACKUP_KEY], self._is_backup = None, False
+            self.schedule_flush()
+        if self._log and ((steps := self.core.take_step_records()) or changes):
+            changes.update(self._log.write(history, steps, epoch))
+        if self.storage and (changes or self.storage.in_transaction):
+            self.storage.commit(changes)
+        self._has_unstored_input, self.confirmed = False, self.core.unconfirmed.start - 1
+
+    def _has_met_all_peers(self) -> bool:
+        change = self.core.requested_change
+        return self.network.connected >= {peer for peer in self.endpoints.routes if not change or change.keeps(peer)}
+
+    def _enter_epoch(self) -> None:
+        assert self.core.last_change is not None
+        self.endpoints = self.endpoints.adopt(self.core.addresses)
+        self.network.change_peers(self.endpoints, self.core.last_change.replaced)
+        log.info("process %d: epoch %d begins with %s", self.core.me, self.core.epoch, join_numbers(self.core.members))
+        self.note_input()
+
+    def _report_undeliverable(self) -> None:
+        count = len(self.core.undeliverable)
+        if count > self._undeliverable:
+            self._warn(f"undeliverable messages: {count:,}. Read them with node.undeliverable(), and then dismiss them")
+        self._undeliverable = count
+
+    def _tick(self) -> None:
+        self._ticker = None
+        self.flush()  # retry blocked sends first: the tick may pass on a token for which they have waited
+        if self.is_running and not self.failure:
+            self.core.tick(self._loop.time())
+            self._has_unstored_input = True
+            self.flush()
+
+    def _schedule_watch(self) -> None:
+        self._watcher = self._loop.call_later(self._settings.timeout / CHECKS_PER_TIMEOUT, self._watch)
+
+    def _watch(self) -> None:
+        """Check the connections, and warn once of a change of the members that has not moved between two checks."""
+        self.network.check_peers()
+        report = self.core.explain_change()
+        if report and self._change_reports[0] != self._change_reports[1] == report:
+            self._warn(report)
+        self._change_reports.append(report)
+        self._schedule_watch()
+
+    def _warn(self, text: str) -> None:
+        log.warning("process %d: %s", self.core.me, text)
+
+    def _fail(self, error: Exception) -> None:
+        if self.failure is None:
+            self.failure = error
+            log.error("process %d has stopped: %s", self.core.me, error)
+            self.network.stop_reading()
+            self._wake_all()
+
+    def _wake_waiters(self) -> None:
+        waiters, self._waiters = self._waiters, []
+        for waiter in waiters:
+            if not waiter.done():
+                waiter.set_result(None)
+
+    def _wake_all(self) -> None:
+        """End all waiting, since the node has stopped or failed."""
+        for timer in filter(None, (self._ticker, self._watcher)):
+            timer.cancel()
+        self._wake_waiters()
+        if hasattr(self, "blocked"):
+            self.blocked.reject_all(self.failure or NodeClosed("the node was closed before the send"))

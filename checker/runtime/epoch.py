@@ -1,0 +1,311 @@
+"""One node's run of the model among fixed members. A `Core` begins a new one at each change of the members.
+
+The *model* is the ordering algorithm. It exchanges *packets*, and a *frame* carries some of those and the
+acknowledgements between two nodes. A *direct* model sends one packet to each destination and delivers it on receipt;
+any other may buffer and relay messages. An epoch connects these parts, which know the members by their ranks:
+
+    Link             a reliable FIFO channel with one peer
+    Backlog          the packets that the model makes wait
+    Process          the model's state
+    Scheduler        chooses the model's steps, and carries them out
+    ContentTable     the payloads that a model which is not direct may still need
+    RetainedCopies   this node's messages that such a model has not transmitted straight to their destinations
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Mapping
+from typing import Any, NamedTuple
+
+from precede.models import Model
+from .algorithms import Destinations
+from .backlog import Backlog
+from .codec import Codec, unpack
+from .contents import ContentTable
+from .errors import AlgorithmError, FrameError, PeerRefused
+from .events import Sent
+from .frames import Frame, encode_frame
+from .identity import Identity
+from .inbox import Inbox
+from .journal import Journal, list_records
+from .link import Counters, Link
+from .membership import Membership
+from .packets import HANDOVER, Content, PacketCodec
+from .process import Process
+from .retention import RetainedCopies
+from .roster import Roster
+from .scheduler import Scheduler
+
+MAX_UNSENT = 64
+"""The most messages that a model may keep before it transmits them. Such a buffer is part of the model's state, which
+every step copies, so it must stay short."""
+REPLY_WINDOWS = 8
+"""While a node's inbox is full, its replies may fill a link to so many times the limit. Two nodes that answer each
+other would otherwise each wait for the other to read. Each has at most two windows of requests to answer."""
+
+
+class Setup(NamedTuple):
+    """What the epochs of a core share. `Core` explains the settings."""
+
+    model: Model
+    codec: Codec
+    identity: Identity
+    me: int
+    limit: int
+    resend_after: float | None
+    self_addressed: bool
+    inbox: Inbox
+    journal: Journal | None
+
+
+class Activity(NamedTuple):
+    """The numbers of a model's transmitted packets, of its sends and deliveries, and of the messages that it holds."""
+
+    packets: int
+    events: int
+    unsent: int
+
+
+class Epoch:
+    """The model at one member of `roster`. Methods take and return the members' numbers, not their ranks.
+
+    Raises SetupError or AlgorithmError if the model cannot run with these members.
+    """
+
+    def __init__(self, setup: Setup, roster: Roster, instance: int | None = None) -> None:
+        model, codec, identity, me, limit, resend_after, self_addressed, inbox, journal = setup
+        self.roster, self.peers = roster, [member for member in roster.members if member != me]
+        self._is_direct, self._limit, self._inbox = model.direct, limit, inbox
+        self._rank, processes = roster.ranks[me], len(roster.members)
+        self.destinations = Destinations(model, me, roster.members, self_addressed)
+        self.membership = Membership(identity, roster, me, instance)
+
+        may_overtake = model.channel != "fifo-delivery" and (model.channel != "fifo-arrival" or model.direct)
+        self._process = Process(model, codec, self._rank, processes)
+        self._packets = PacketCodec(codec, self._rank, processes, model.direct)
+        self.links = {roster.ranks[peer]: Link(peer, limit, resend_after, journal) for peer in self.peers}
+        self._backlog = Backlog(processes, may_overtake, journal)
+        self._contents = ContentTable(self._rank, processes, journal)
+        self._copies = RetainedCopies(limit, journal)
+        parts = self._process, self._packets, self.links, self._backlog, self._contents, self._copies, inbox
+        self.scheduler = Scheduler(self._rank, roster, *parts)
+        if roster.epoch > 1:  # a peer that is still in the epoch before would drop the packets
+            for link in self.links.values():
+                link.hold_until_heard()
+        self._stored_steps = -1
+        """The number of steps at which the model's state was last stored."""
+        self._suspect: bytes | None = None
+        """The last packet on which the model has failed."""
+        self.failure: AlgorithmError | None = None
+        """The failure of the model in a step that no call had asked for."""
+
+    def find_link(self, peer: int) -> Link:
+        """Return the link with a peer."""
+        return self.links[self.roster.ranks[peer]]
+
+    def send(self, payload: bytes, dests: frozenset[int], event: int | None) -> Sent | None:
+        """Let the model send, whatever the limits; None if it has no such step now. Raises AlgorithmError.
+
+        `event` is the node's event on which the message of a semantic model depends.
+        """
+        roster = self.roster
+        if roster.epoch > 1:
+            payload = roster.wrap_payload(payload, self.scheduler.sends + 1)
+            dests = frozenset(sorted(roster.ranks[member] for member in dests))
+            event = event and max(0, event - roster.earlier_events)  # all of an earlier epoch comes first anyway
+        sent = self.scheduler.send(payload, dests, event)
+        if sent and (self._backlog.size or not self._is_direct):
+            self.settle()
+        return sent
+
+    def receive(self, frame: Frame, takes_packets: bool) -> None:
+        """Take a frame that `membership.require_member` has accepted. Raises what `Core.receive` does."""
+        link = self.links[frame.sender]
+        try:
+            self.membership.merge(frame)
+        except PeerRefused:
+            link.owes_status |= frame.wants_status or bool(frame.packets)  # the answer tells the peer what it has lost
+            raise
+        link.read_status(frame)
+        if not frame.packets:
+            self._copies.discard_up_to(frame.sender, frame.first - 1)
+        try:
+            for packet in link.put_in_order(frame) if takes_packets else ():
+                self._admit(frame.sender, link, packet)
+        finally:
+            self.settle()
+        if self.failure:
+            raise self.failure
+
+    def _admit(self, rank: int, link: Link, packet: bytes) -> None:
+        """Pass the next packet of a link to the model.
+
+        If the model fails on it, either the packet is malformed or the model has a bug. It is rejected, which makes the
+        peer send it again. Only a second failure on the same bytes is blamed on the model.
+        """
+        if not self._is_direct and packet.startswith(HANDOVER):
+            self._contents.add(self._packets.decode_handover(packet))
+            return
+        arrival = self._packets.decode(rank, link.received + 1, packet)
+        try:
+            self.scheduler.admit(arrival)
+        except AlgorithmError as error:
+            if packet == self._suspect:
+                self.failure = error
+                raise
+            self._suspect = packet
+            raise FrameError(f"the model fails on a packet of process {link.peer}: {error}") from error
+
+    def settle(self) -> None:
+        """Take all steps that are possible now."""
+        try:
+            self.scheduler.settle()
+        except AlgorithmError as error:
+            self.failure = error
+
+    def tick(self, now: float) -> None:
+        """Resend, and take the steps of the model that wait for a tick."""
+        for link in self.links.values():
+            link.tick(now)
+        try:
+            self.scheduler.tick()
+        except AlgorithmError as error:
+            self.failure = error
+
+    @property
+    def needs_tick(self) -> bool:
+        """Whether a tick could have an effect, now or later."""
+        return self.scheduler.needs_tick or any(link.awaits_status for link in self.links.values())
+
+    @property
+    def has_steps_left(self) -> bool:
+        """Whether the model may take a step without a further packet."""
+        return self.scheduler.may_step
+
+    def read_activity(self) -> Activity:
+        """Return counts that show whether the model has done anything."""
+        return Activity(self.scheduler.transmitted_packets, self.scheduler.events, len(self._contents.unsent))
+
+    def freeze(self) -> None:
+        """Stop the model for good, and hand each peer the messages for it that it may not have."""
+        self.scheduler.is_frozen = True
+        for rank, link in self.links.items():
+            for data in self._copies.take(rank):
+                link.enqueue(HANDOVER + data)
+
+    def take_frames(self, reachable: Container[int] | None) -> list[tuple[int, bytes]]:
+        """Return the frames that are due, each with its peer. The state must be stored before they leave."""
+        is_busy, may_release = self._is_busy(), not self._inbox.is_full
+        frames = []
+        for rank, link in self.links.items():
+            link.stored_received, link.last_delivered = link.received, self._contents.last_delivered[rank]
+            link.awaits_delivery = self._copies.has_any(rank)
+            if may_release:
+                link.release(self._backlog.queues[rank].weight)
+            if reachable is None or link.peer in reachable:
+                for frame in link.take_frames(self.membership.build_header(rank), is_busy):
+                    frames.append((link.peer, encode_frame(frame)))
+        return frames
+
+    def build_greeting(self, peer: int, wants_answer: bool = False) -> bytes:
+        """Return a frame without packets, which reports only what is stored."""
+        frame = self.find_link(peer).build_greeting(self.membership.build_header(self.roster.ranks[peer]))
+        return encode_frame(frame._replace(wants_status=wants_answer))
+
+    def list_undelivered(self) -> list[tuple[Content, str]]:
+        """Return the messages to this node that are here and not delivered, each with the `where` of `Waiting`."""
+        contents = self._contents
+        found = {content.message[:2]: (content, "buffered") for content in contents.list_undelivered()}
+        for queue in self._backlog.queues.values():
+            for index, arrival in enumerate((*queue.refused, *queue.untried)):
+                for content in arrival.contents:
+                    sender, number, dests = content.message
+                    if self._rank in dests and number > contents.last_delivered[sender]:
+                        where = "refused" if index < len(queue.refused) else "queued"
+                        found.setdefault((sender, number), (content, where))
+        return [found[id] for id in sorted(found)]
+
+    @property
+    def has_unsent(self) -> bool:
+        """Whether the model holds messages of this node that it has not transmitted."""
+        return bool(self._contents.unsent)
+
+    @property
+    def has_too_many_unsent(self) -> bool:
+        """Whether those have reached their limit."""
+        return len(self._contents.unsent) >= min(self._limit, MAX_UNSENT)
+
+    def explain_limit(self, dests: frozenset[int], is_reply: bool) -> str | None:
+        """Return which limit keeps a message to `dests` back, if any.
+
+        Limits hold back only the application's sends, never the protocol's own packets, which could deadlock it. A
+        model that is not direct may route a message through any process, so the limits of all count.
+        """
+        is_urgent = is_reply and self._inbox.is_full
+        window, ranks = self._limit * (REPLY_WINDOWS if is_urgent else 1), self.roster.ranks
+        for peer in dests if self._is_direct else self.roster.members:
+            link = self.links.get(ranks[peer])
+            if link is None:
+                if self._inbox.weight >= window and peer in dests:
+                    return f"{window:,} deliveries of this node are not read or not confirmed"
+            elif link.outgoing_weight >= window:
+                return f"process {peer} is absent or slow: {window:,} packets are on their way to it or wait there"
+            elif link.is_peer_busy and not is_urgent:
+                return f"process {peer} has reached a limit, and asks for no new messages"
+        if self._contents.unsent and self.has_too_many_unsent:
+            return f"the algorithm has not yet transmitted the last {len(self._contents.unsent)} messages"
+        return None
+
+    def list_deadlocked(self, dests: frozenset[int]) -> list[int]:
+        """Return the members that have no room for a reply to `dests`, and that wait for this node to read."""
+        if not self._inbox.is_full:
+            return []
+        window, me = self._limit * REPLY_WINDOWS, self.roster.find_member(self._rank)
+        links = [link for link in self.links.values() if link.peer in dests or not self._is_direct]
+        # Only a peer that replies with a full inbox of its own goes so far beyond its window.
+        found = [
+            link.peer for link in links if link.outgoing_weight >= window and link.incoming_weight > 2 * self._limit
+        ]
+        return [me, *found] if me in dests and self._inbox.weight >= window else found
+
+    def _is_busy(self) -> bool:
+        """Return whether the peers must stop sending. With a direct model the window of each link is enough."""
+        if self._is_direct:
+            return False
+        if self._inbox.is_full or len(self._contents.undelivered) >= self._limit:
+            return True
+        return any(link.is_full for link in self.links.values())
+
+    def write_records(self, journal: Journal) -> dict[str, Any]:
+        """Record the model's state, and return the epoch's fields of the record `node`."""
+        scheduler = self.scheduler
+        if self._stored_steps != scheduler.steps:
+            journal.replace("state", self._process.pack_state())
+            self._stored_steps = scheduler.steps
+        return {
+            "instances": self.membership.instances,
+            "counters": (scheduler.sends, scheduler.events, scheduler.clock, scheduler.own_packets, self._inbox.count),
+            "links": [link.read_counters() for link in self.links.values()],
+            "marks": self._contents.read_marks(),
+        }
+
+    def restore(self, record: dict[str, Any], stored: Mapping[str, bytes]) -> None:
+        """Go on from the decoded record `node`, and the other records."""
+        scheduler = self.scheduler
+        self.membership.instances = record["instances"]
+        scheduler.sends, scheduler.events, scheduler.clock, scheduler.own_packets, deliveries = record["counters"]
+        self._process.restore_state(stored["state"])
+        for link, counters in zip(self.links.values(), record["links"], strict=True):
+            link.restore(Counters(*counters), stored)
+        for (sender, number), packet in list_records(stored, "held"):
+            self._backlog.add(self._packets.decode(sender, number, packet))
+        contents = [self._packets.read_content(unpack(data)) for _, data in list_records(stored, "content")]
+        self._contents.restore(contents, *record["marks"])
+        self._copies.restore(stored)
+        self._inbox.restore(deliveries, [data for _, data in list_records(stored, "delivery")])
+
+    def retain_unsent(self) -> None:
+        """Make the copies that a store of version 1 lacks, as far as their messages are still here."""
+        for content in self._contents.list_unsent():
+            for rank in content.message.dests - {self._rank}:
+                self._copies.add(rank, content)

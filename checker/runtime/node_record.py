@@ -1,0 +1,81 @@
+"""Writes and verifies the stored record `node`, which says whose the records are, and has the checksum of them all."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any
+from zlib import crc32
+
+import msgpack
+
+from .codec import unpack
+from .errors import FrameError, StorageError
+from .identity import Identity
+from .journal import STORED_VERSION
+from .roster import Roster
+
+_FIELDS_OF_VERSION_1 = {"version", "description", "me", "instances", "counters", "links", "marks"}
+_REMEDY = "restore a backup, or let the other members replace this one with change_members"
+
+
+def pack_node_record(identity: Identity, roster: Roster, me: int, fields: dict[str, Any], others: int) -> bytes:
+    """Return the record with these further fields. `others` is the checksum of all other records."""
+    description = identity.describe(roster, identity.algorithm)
+    record = {"version": STORED_VERSION, "description": description, "announced": identity.announced, "me": me} | fields
+    return _pack(record | {"checksum": crc32(_pack(record), others)})
+
+
+def unpack_node_record(stored: Mapping[str, bytes], others: int) -> dict[str, Any]:
+    """Return the fields of the record. Raises StorageError for an unknown version or a wrong checksum."""
+    record = dict(unpack(stored["node"]))
+    if record["version"] not in (1, STORED_VERSION):
+        raise StorageError(
+            f"the stored state has version {record['version']!r:.20}, and this precede reads the versions up to "
+            f"{STORED_VERSION}"
+        )
+    has_no_checksum = record["version"] == 1 and record.keys() == _FIELDS_OF_VERSION_1
+    if not has_no_checksum and record.pop("checksum") != crc32(_pack(record), others):
+        raise StorageError(f"the stored state is damaged (a record is changed, missing or added): {_REMEDY}")
+    return record
+
+
+def adopt_record(record: Mapping[str, Any], identity: Identity, given: Roster, me: int) -> Roster:
+    """Return the roster with which the node goes on, and let `identity` name the algorithm as it has done so far.
+
+    The stored members replace the `given` ones if this node has ever asked to change them. Raises StorageError if the
+    record is that of another node, group or epoch.
+    """
+    stored = Roster(*record["roster"]) if record["version"] > 1 else Roster(1, given.members)
+    is_changing = bool(record.get("transition"))
+    has_changed = is_changing or bool(record.get("beginning"))
+    if given.epoch > stored.epoch + is_changing or (1 < given.epoch < stored.epoch and not has_changed):
+        raise StorageError(
+            f"the stored state is of epoch {stored.epoch}, not {given.epoch}: a new member needs a new state, and one "
+            "that remains is started as before, and calls change_members"
+        )
+    roster = stored if has_changed else Roster(stored.epoch, given.members)
+    description = identity.describe(roster)
+    is_same = record["description"] == description
+    algorithm = identity.algorithm if is_same else identity.list_descriptions(roster).get(record["description"])
+    if algorithm is None or record["me"] != me:
+        raise StorageError(
+            f"the stored state is that of process {record['me']} of {record['description']}, but this is process {me} "
+            f"of {description}"
+        )
+    identity.announced = record.get("announced", algorithm)
+    return roster
+
+
+@contextmanager
+def report_damage() -> Iterator[None]:
+    """Turn the errors that malformed records cause into StorageError."""
+    try:
+        yield
+    except (FrameError, LookupError, TypeError, ValueError) as error:
+        raise StorageError(f"the stored state is damaged ({type(error).__name__}: {error}): {_REMEDY}") from error
+
+
+def _pack(record: dict[str, Any]) -> bytes:
+    data: bytes = msgpack.packb(record, buf_size=1024)
+    return data

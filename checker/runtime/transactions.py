@@ -1,0 +1,110 @@
+"""Lets an application handle a delivery, reply and confirm in one commit of its node's file."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Iterable
+from contextlib import asynccontextmanager
+from contextvars import ContextVar
+from typing import Any
+
+from .application_sql import Parameters
+from .blocked_sends import Route
+from .core import PREVIOUS, Dependency, Outgoing
+from .driver import Driver
+from .errors import SetupError
+from .events import Delivery
+
+
+class Transaction:
+    """What `async with node.transaction(delivery)` gives. Its effects happen together when the block ends."""
+
+    def __init__(self, driver: Driver) -> None:
+        self._driver = driver
+        self._messages: list[Outgoing] = []
+        self._is_open = True
+
+    def send(self, payload: bytes, to: int | Iterable[int] | None = None, *, depends_on: Dependency = PREVIOUS) -> None:
+        """Send a message when the transaction commits. The arguments are those of `Node.send`. Raises SetupError."""
+        self._require_open()
+        self._messages.append(self._driver.core.prepare(payload, to, depends_on))
+
+    def execute(self, sql: str, parameters: Parameters = ()) -> list[tuple[Any, ...]]:
+        """Run one SQL statement on the application's own tables in the node's file, and return its rows.
+
+        Raises sqlite3.Error, or SetupError if the node has no `path`.
+        """
+        self._require_open()
+        return self._driver.require_storage("execute").execute(sql, parameters)
+
+    def _require_open(self) -> None:
+        self._driver.require_running()
+        if not self._is_open:
+            raise SetupError("this transaction has ended: use it only inside its `async with`")
+
+
+_enclosing: ContextVar[tuple[Transaction, ...]] = ContextVar("enclosing", default=())
+"""The transactions inside whose blocks the current task runs, or has been created."""
+
+
+class Transactions:
+    """Runs the transactions of one node, one at a time. `current` is the open one."""
+
+    def __init__(self, driver: Driver) -> None:
+        self._driver, self._lock = driver, asyncio.Lock()
+        self.current: Transaction | None = None
+        self._routes: set[Route] = set()
+        """The routes of committed messages that may be beyond their limit."""
+
+    def require_outside(self) -> None:
+        """Raise SetupError if the caller is inside the open transaction, and so would wait for itself."""
+        if self.current in _enclosing.get():
+            raise SetupError(
+                "inside a transaction, use its own send and execute: the node's methods would wait for it to end"
+            )
+
+    @asynccontextmanager
+    async def open(self, delivery: Delivery | None) -> AsyncIterator[Transaction]:
+        """Yield a transaction, and commit it unless the block raises."""
+        self._driver.require_running()
+        self.require_outside()
+        await self._wait_for_room(is_reply=delivery is not None)
+        async with self._lock:
+            self._require_unconfirmed(delivery)
+            self.current = transaction = Transaction(self._driver)
+            token = _enclosing.set((*_enclosing.get(), transaction))
+            try:
+                yield transaction
+                self._commit(transaction, delivery)
+            finally:
+                self.current, transaction._is_open = None, False
+                self._driver.roll_back()
+                _enclosing.reset(token)
+
+    async def _wait_for_room(self, is_reply: bool) -> None:
+        """Apply back-pressure before a transaction, for the messages of earlier ones: a commit itself must not wait."""
+        for route in [route for route in self._routes if route.is_reply == is_reply]:
+            if self._driver.blocked.explain_limit(route):
+                await self._driver.blocked.wait(route, None)
+            self._routes.discard(route)
+        await asyncio.sleep(0)  # a loop of transactions must let the connections be read
+
+    def _require_unconfirmed(self, delivery: Delivery | None) -> None:
+        self._driver.require_running()
+        if delivery is not None and not isinstance(delivery, Delivery):
+            raise SetupError(f"a transaction takes a delivery or nothing, not {type(delivery).__name__}")
+        if delivery and self._driver.storage and delivery.position not in self._driver.core.unconfirmed:
+            raise SetupError(f"delivery {delivery.position} is confirmed already, so it would be handled twice")
+
+    def _commit(self, transaction: Transaction, delivery: Delivery | None) -> None:
+        driver = self._driver
+        self._require_unconfirmed(delivery)
+        if driver.storage:
+            driver.storage.require_intact()
+            if delivery:
+                driver.core.confirm(delivery)
+        for message in transaction._messages:
+            driver.core.enqueue(message)
+            self._routes.add(Route(message.to, delivery is not None))
+        driver.flush(ends_transaction=True)
+        driver.require_running()
