@@ -71,8 +71,18 @@ class Storage:
             )
         if application_id not in (APPLICATION_ID, LEGACY_APPLICATION_ID):
             raise StorageError(f"{self._name} is a database of another program")
-        _check_structure(self._database)
+        self._check_structure()
         self.read_appended()
+
+    def _check_structure(self) -> None:
+        (page_size,) = self._database.execute("PRAGMA page_size").fetchone()
+        wal = locate_wal(self._path)
+        # A checkpoint on a full disk may end within a page too, but then the WAL has that page.
+        if self._path.stat().st_size % page_size and not (wal.exists() and wal.stat().st_size):
+            raise DamagedTables("it ends within a page")
+        (finding,) = self._database.execute("PRAGMA quick_check(1)").fetchone()
+        if finding != "ok":
+            raise DamagedTables(finding.splitlines()[-1])
 
     def _read_application_id(self) -> int:
         return int(self._database.execute("PRAGMA application_id").fetchone()[0])
@@ -197,12 +207,6 @@ def _connect(path: Path) -> sqlite3.Connection:
     database = sqlite3.connect(path, timeout=0, isolation_level=None)
     database.execute("PRAGMA locking_mode = EXCLUSIVE")
     return database
-
-
-def _check_structure(database: sqlite3.Connection) -> None:
-    (finding,) = database.execute("PRAGMA quick_check(1)").fetchone()
-    if finding != "ok":
-        raise DamagedTables(finding.splitlines()[-1])
 
 
 def _create_store(path: Path) -> None:

@@ -18,7 +18,7 @@ from zlib import crc32
 
 from .journal import Changes
 
-PAGE_BYTES = 2048
+PAGE_BYTES = 4096
 TAIL_BYTES = 960
 """The tail fits into one page."""
 _LOG_KEY = "log"
