@@ -33,6 +33,8 @@ ALIAS, CONSTANT, LARGE_INTEGER, ARRAY, FROZENSET = range(-4, 1)
 ARRAY is one of NumPy. The tags of `STANDARD_SHAPES` count from FROZENSET, and those of the model's classes are hashes
 of their names."""
 FIRST_OWN_TAG, OWN_TAGS = 256, 65_000
+FIRST_PORTABLE_TAG = 1 << 17
+"""Inner functions have a second tag from here on, which does not depend on the version of Python."""
 
 _SCALAR_TYPES = frozenset({int, str, bytes, bool, float, NoneType})
 _all_scalars = _SCALAR_TYPES.issuperset
@@ -79,7 +81,12 @@ class Codec:
                 self._register(cls, self._choose_tag(name), shape)
         for name, (inner_code, globals) in sorted(code.inner_functions.items()):
             self._register(inner_code, self._choose_tag(name), shape_of_inner_function(inner_code, globals))
-        self._constants = {f"<{cls.__name__}>": cls for cls in _FACTORIES} | code.classes | code.constants
+        # All tags and names of a function are read, and the last one is written.
+        for name, (inner_code, globals) in sorted(code.portable_inner_functions.items()):
+            tag = self._choose_tag(name, FIRST_PORTABLE_TAG)
+            self._register(inner_code, tag, shape_of_inner_function(inner_code, globals))
+        factories = {f"<{cls.__name__}>": cls for cls in _FACTORIES}
+        self._constants = factories | code.classes | code.constants | code.portable_lambdas
         self._constant_names = {id(value): name for name, value in self._constants.items()}
         self.pack: Callable[[Any], bytes] = msgpack.Packer(
             default=_flatten_late, unicode_errors="surrogatepass", buf_size=4096
@@ -90,9 +97,9 @@ class Codec:
         self._shapes[kind] = tag, shape
         self._shapes_by_tag[tag] = shape
 
-    def _choose_tag(self, name: str) -> int:
+    def _choose_tag(self, name: str, first: int = FIRST_OWN_TAG) -> int:
         """Return a tag that depends on the name alone where possible, so that adding a class changes no other tag."""
-        tag = FIRST_OWN_TAG + crc32(name.encode()) % OWN_TAGS
+        tag = first + crc32(name.encode()) % OWN_TAGS
         while tag in self._shapes_by_tag:
             tag += 1
         return tag

@@ -1,0 +1,181 @@
+"""Finds the source of classes and functions, and describes it regardless of its layout and the version of Python.
+
+The standard library does neither: `inspect.getsource` returns all that shares a line with a lambda, and the texts of
+`ast.dump` and `ast.unparse` change between versions.
+"""
+
+from __future__ import annotations
+
+import ast
+import linecache
+import re
+import sys
+from collections.abc import Iterator
+from functools import lru_cache
+from types import CodeType, FunctionType, ModuleType
+from typing import Any, NamedTuple
+
+_COMPREHENSIONS = {
+    ast.ListComp: "<listcomp>",
+    ast.SetComp: "<setcomp>",
+    ast.DictComp: "<dictcomp>",
+    ast.GeneratorExp: "<genexpr>",
+}
+_IGNORED_FIELDS = ("ctx", "kind", "simple", "type_comment")
+_INTERACTIVE_FILES = ("<string>", "<stdin", "<python-input")
+"""Only some versions of Python keep their text."""
+
+
+class Definition(NamedTuple):
+    """A class, function or lambda in a file. `qualname` is as in Python 3.11, which names comprehensions too."""
+
+    qualname: str
+    node: ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
+
+    def has_line(self, line: int) -> bool:
+        """Return whether a line belongs to the definition or its decorators."""
+        first: int = min(part.lineno for part in (self.node, *getattr(self.node, "decorator_list", ())))
+        return first <= line <= (self.node.end_lineno or 0)
+
+
+class _File(NamedTuple):
+    statements: list[ast.stmt]
+    definitions: list[Definition]
+
+
+@lru_cache(maxsize=16)
+def _parse_text(text: str) -> _File:
+    try:
+        tree = ast.parse(text)
+    except (SyntaxError, ValueError):
+        return _File([], [])
+    return _File(tree.body, list(_list_definitions(tree, "")))
+
+
+class Sources:
+    """Source files, each read once. One that cannot be read counts as empty."""
+
+    def __init__(self) -> None:
+        self._files: dict[str, _File] = {}
+
+    def _parse(self, name: str, module_globals: dict[str, Any]) -> _File:
+        if name not in self._files:
+            linecache.checkcache(name)
+            lines = [] if name.startswith(_INTERACTIVE_FILES) else linecache.getlines(name, module_globals)
+            self._files[name] = _parse_text("".join(lines))
+        return self._files[name]
+
+    def _parse_module(self, module: ModuleType | None) -> _File:
+        name = getattr(module, "__file__", None)
+        return self._parse(name, vars(module)) if name else _File([], [])
+
+    def describe(self, value: type | FunctionType) -> str:
+        """Return a text for the source of a class or function; only its name if there is no source."""
+        if isinstance(value, type):
+            found, name = self._find_class(value), value.__qualname__
+        else:
+            found, name = self.find_function(value.__code__, value.__globals__), value.__name__
+        return describe_syntax(found[0].node) if found else name
+
+    def _find_class(self, cls: type) -> list[Definition]:
+        """Return the definitions with the name of a class: first that with its methods, or else the last one."""
+        codes = [member.__code__ for member in vars(cls).values() if isinstance(member, FunctionType)]
+        lines = [code.co_firstlineno for code in codes if code.co_qualname.startswith(f"{cls.__qualname__}.")]
+        definitions = self._parse_module(sys.modules.get(cls.__module__)).definitions
+        candidates = [each for each in reversed(definitions) if each.qualname == cls.__qualname__]
+        return sorted(candidates, key=lambda each: -sum(map(each.has_line, lines)))
+
+    def find_function(self, code: CodeType, module_globals: dict[str, Any]) -> list[Definition]:
+        """Return the definition from which a function was compiled: none without source, and several if equal lambdas
+        on one line share their code."""
+        definitions = self._parse(code.co_filename, module_globals).definitions
+        qualname = remove_comprehensions(code.co_qualname)
+        named = [each for each in definitions if remove_comprehensions(each.qualname) == qualname]
+        on_line = [each for each in named if each.has_line(code.co_firstlineno)]
+        if len(on_line) > 1:
+            return [each for each in on_line if _is_compiled_from(code, each.node)]
+        return named if len(named) == 1 else on_line
+
+    def list_assignments(self, module: ModuleType, names: set[str]) -> Iterator[ast.stmt]:
+        """Yield the statements at the top of a module that assign to one of `names`."""
+        for statement in self._parse_module(module).statements:
+            if isinstance(statement, ast.Assign | ast.AnnAssign):
+                targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
+                if any(isinstance(target, ast.Name) and target.id in names for target in targets):
+                    yield statement
+
+
+def remove_comprehensions(qualname: str) -> str:
+    """Return a qualified name as it is since Python 3.12, where a comprehension is no function."""
+    return re.sub(r"<(list|set|dict)comp>\.", "", qualname) if "comp>" in qualname else qualname
+
+
+def _is_compiled_from(code: CodeType, node: ast.AST) -> bool:
+    """Tell the lambdas on one line apart."""
+    if not isinstance(node, ast.Lambda) or node.lineno != code.co_firstlineno:
+        return False
+    if ends := [(line, column) for _, line, _, column in code.co_positions() if line and column]:
+        body = node.body
+        return (body.lineno, body.col_offset) < max(ends) <= (node.end_lineno or 0, node.end_col_offset or 0)
+    # Python 3.12 has no columns for a lambda that returns a constant.
+    constants = compile(ast.Expression(node), "", "eval").co_consts
+    compiled = [each for each in constants if isinstance(each, CodeType)][-1]
+    return _describe_code(compiled) == _describe_code(code)
+
+
+def _describe_code(code: CodeType) -> str:
+    return repr((code.co_code, code.co_consts, code.co_names, code.co_varnames))
+
+
+def _list_definitions(node: ast.AST, prefix: str) -> Iterator[Definition]:
+    """Yield the definitions in a tree, each before those inside it."""
+    if isinstance(node, ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
+        qualname = prefix + getattr(node, "name", "<lambda>")
+        yield Definition(qualname, node)
+        inner_prefix = f"{qualname}." if isinstance(node, ast.ClassDef) else f"{qualname}.<locals>."
+        body = node.body if isinstance(node.body, list) else [node.body]
+        for child in ast.iter_child_nodes(node):
+            yield from _list_definitions(child, inner_prefix if child in body else prefix)
+    elif isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
+        first = node.generators[0]
+        yield from _list_definitions(first.iter, prefix)  # only this is evaluated outside
+        for child in (*first.ifs, *ast.iter_child_nodes(node)):
+            if child is not first:
+                yield from _list_definitions(child, f"{prefix}{_COMPREHENSIONS[type(node)]}.")
+    else:
+        for child in ast.iter_child_nodes(node):
+            yield from _list_definitions(child, prefix)
+
+
+def describe_syntax(node: Any) -> str:
+    """Return a text for a syntax tree, without docstrings and all else that a formatter may change."""
+    match node:
+        case list():
+            return f"[{','.join(describe_syntax(item) for item in node if not _does_nothing(item))}]"
+        case ast.Constant():
+            return ascii(node.value)
+        case ast.JoinedStr():
+            return _describe_f_string(node)
+        case ast.Delete(targets=[ast.Tuple(elts=targets)]):
+            return describe_syntax(ast.Delete(targets))
+        case ast.AST():
+            # New versions of Python add fields, which are empty in code that older ones accept.
+            fields = sorted(item for item in ast.iter_fields(node) if item[1] and item[0] not in _IGNORED_FIELDS)
+            return f"{type(node).__name__}({','.join(f'{name}={describe_syntax(value)}' for name, value in fields)})"
+    return ascii(node)
+
+
+def _does_nothing(node: Any) -> bool:
+    return isinstance(node, ast.Pass) or (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant))
+
+
+def _describe_f_string(node: ast.JoinedStr) -> str:
+    """Describe texts and fields in turn. Versions of Python differ in how they split the texts."""
+    parts, text = [], ""
+    for value in node.values:
+        if isinstance(value, ast.Constant):
+            text += str(value.value)
+        else:
+            parts += [ascii(text), describe_syntax(value)]
+            text = ""
+    return "+".join([*parts, ascii(text)])
