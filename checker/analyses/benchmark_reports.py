@@ -7,7 +7,7 @@ a failure the object still has what was measured until then, and the command pri
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
@@ -20,6 +20,7 @@ from precede.checker.support.progress import ProgressLine, counted, text_callbac
 from precede.checker.support.verdicts import Verdict
 from . import benchmark, benchmark_suite, growth, spin
 from .live import benchmark as runtime_benchmark
+from .live import durability, redis_streams
 
 if TYPE_CHECKING:
     from .audit_benchmark import AuditTiming
@@ -188,9 +189,12 @@ class RuntimeBenchmark(BenchReport):
     rows: list[runtime_benchmark.Throughput] = field(default_factory=list)
     drains: list[runtime_benchmark.Drain] = field(default_factory=list)
     """The times for a short and for a long backlog of waiting messages."""
+    costs: dict[str, durability.DurabilityCost] = field(default_factory=dict)
+    """What durability costs, by the name of the setup; measured if ks is among the models."""
+    skipped: list[str] = field(default_factory=list)
 
     def measure(self, progress: ProgressLine | None = None) -> None:
-        """Measure each model with each number of processes, and then the backlogs."""
+        """Measure each model with each number of processes, then the backlogs, and then durability."""
         show = text_callback(progress)
         for processes in runtime_benchmark.PROCESSES:
             for name in self.models:
@@ -198,6 +202,20 @@ class RuntimeBenchmark(BenchReport):
                 self.rows.append(runtime_benchmark.measure_throughput(name, processes, self.rounds))
         show("backlogs")
         self.drains = runtime_benchmark.measure_drains("ks", self.rounds)
+        if durability.MODEL in self.models:
+            self._measure_durability(show)
+
+    def _measure_durability(self, show: Callable[[str], object]) -> None:
+        """Keep the fastest round of each setup. They take turns, because a machine's speed drifts."""
+        setups = list(durability.NODE_SETUPS)
+        if missing := redis_streams.find_missing():
+            self.skipped.append(f"Redis Streams was skipped: it needs {missing}")
+        else:
+            setups.append(durability.REDIS_SETUP)
+        for setup in setups * self.rounds:
+            show(f"durability: {setup.name}")
+            cost = durability.measure_cost(setup)
+            self.costs[setup.name] = min(cost, self.costs.get(setup.name, cost), key=lambda each: each.cpu_seconds)
 
     @property
     def has_rows(self) -> bool:
@@ -205,7 +223,7 @@ class RuntimeBenchmark(BenchReport):
         return bool(self.rows)
 
     def lines(self) -> Iterator[object]:
-        """Yield the table, and the times of the backlogs."""
+        """Yield the table, the times of the backlogs, and the costs of durability."""
         table = [["model", "processes", "deliveries per CPU second", "runtime's share", "bytes per packet"]]
         for row in self.rows:
             figures = f"{row.deliveries / row.cpu_seconds:,.0f}", f"{row.runtime_share:.0%}", f"{row.packet_bytes:.1f}"
@@ -218,12 +236,28 @@ class RuntimeBenchmark(BenchReport):
                 f"  ks drains a backlog of {short.messages:,} messages in {short.cpu_seconds:.2f} CPU s, and of "
                 f"{long.messages:,} in {long.cpu_seconds / short.cpu_seconds:.1f} times that"
             )
+        if self.costs:
+            yield ""
+            yield from self._describe_durability()
+
+    def _describe_durability(self) -> Iterator[object]:
+        costs = list(self.costs.values())
+        table = [[f"{durability.PROCESSES} processes", "CPU microseconds per delivery", "ratio", "server's share"]]
+        for cost in costs:
+            ratio = cost.microseconds / costs[0].microseconds
+            share = f"{cost.server_cpu_seconds / cost.cpu_seconds:.0%}" if cost.server_cpu_seconds else ""
+            table.append([cost.setup, f"{cost.microseconds:,.0f}", f"{ratio:.2f}", share])
+        yield from format_table(table, right=range(1, 4))
+        yield ""
+        yield from (f"  {cost.setup}: {cost.guarantee}" for cost in costs)
+        yield from (f"  {note}" for note in self.skipped)
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede bench --runtime`."""
         measured = {"throughput": list(map(asdict, self.rows)), "backlogs": list(map(asdict, self.drains))}
+        measured["durability"] = list(map(asdict, self.costs.values()))
         machine = {key: str(value) for key, value in benchmark.describe_machine().items()}
-        return RUNTIME_BENCH.document(machine=machine, rounds=self.rounds, **measured)
+        return RUNTIME_BENCH.document(machine=machine, rounds=self.rounds, **measured, skipped=self.skipped)
 
 
 @dataclass(repr=False)

@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain
 from statistics import median
-from typing import Any
+from typing import Any, NamedTuple
 
 from precede.checker.runtime.algorithms import load_model
 from precede.checker.runtime.core import Core, Statistics
@@ -32,6 +32,17 @@ DELIVERIES = {3: 45_000, 8: 8_000}
 """About so many deliveries are measured, by the number of processes."""
 BACKLOGS = (10_000, 100_000)
 _MODEL_METHODS = ("send", "receive", "signal")
+
+Plan = dict[int, list[frozenset[int]]]
+"""For each sender, the destinations of its messages in order."""
+
+
+class Times(NamedTuple):
+    """The wall-clock time of a run, the CPU time of all its processes, and a server's part of that."""
+
+    seconds: float
+    cpu_seconds: float
+    server_cpu_seconds: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -64,7 +75,7 @@ def measure_throughput(name: str, processes: int, rounds: int) -> Throughput:
 
     The model's share is timed in runs of their own, so that the stopwatch does not slow down the measured ones.
     """
-    plan = _plan_multicasts(load_model(name), processes)
+    plan = plan_multicasts(load_model(name), processes)
     totals, shares = [], []
     for _ in range(rounds):
         started = time.process_time()
@@ -78,7 +89,7 @@ def measure_throughput(name: str, processes: int, rounds: int) -> Throughput:
     return Throughput(name, processes, deliveries, min(totals), min(totals) * median(shares), packet_bytes)
 
 
-def _plan_multicasts(model: Model, processes: int) -> dict[int, list[frozenset[int]]]:
+def plan_multicasts(model: Model, processes: int) -> Plan:
     """Return for each sender the destinations of its messages, in order. A message has about processes / 2 of them."""
     draw, members = random.Random(1), range(1, processes + 1)
     # The sends of one process. A model's `load` may restrict it to unicasts or to broadcasts.
@@ -90,6 +101,11 @@ def _plan_multicasts(model: Model, processes: int) -> dict[int, list[frozenset[i
         return frozenset(draw.sample([p for p in members if p != sender], size))
 
     return {sender: [choose(sender) for _ in range(sends)] for sender in members}
+
+
+def count_deliveries(plan: Plan) -> Counter[int]:
+    """Return how many messages each process gets."""
+    return Counter(chain.from_iterable(chain.from_iterable(plan.values())))
 
 
 class _Stopwatch:
@@ -114,11 +130,11 @@ class _Stopwatch:
         return call
 
 
-async def _exchange(model: Model, plan: dict[int, list[frozenset[int]]]) -> list[Statistics]:
+async def _exchange(model: Model, plan: Plan) -> list[Statistics]:
     """Start a node for each process, carry out the plan, and return the statistics of each node."""
     listeners = {process: socket.create_server(("127.0.0.1", 0)) for process in plan}
     peers = {process: listener.getsockname() for process, listener in listeners.items()}
-    expected = Counter(chain.from_iterable(chain.from_iterable(plan.values())))
+    expected = count_deliveries(plan)
     all_done = asyncio.Barrier(len(plan))
 
     async def run_node(me: int) -> Statistics:

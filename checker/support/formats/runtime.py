@@ -13,6 +13,7 @@ from __future__ import annotations
 from typing import Literal
 
 from .common import Format
+from .json_schema import Added
 
 LIVE_RUN = Format(
     "precede-run",
@@ -61,5 +62,13 @@ RUNTIME_BENCH = Format(
         "backlogs": (list, "one entry for each size of the backlog of ks"),
         "backlogs[].messages": (int, "the messages that wait for one other"),
         "backlogs[].cpu_seconds": (float, "the CPU time to take them in and deliver them"),
+        "durability": (Added[list], "one entry for each setup with 3 processes; empty unless ks is among the models"),
+        "durability[].setup": (str, "ks with its options, or Redis Streams"),
+        "durability[].guarantee": (str, "the order that it gives, and the failures that its messages survive"),
+        "durability[].deliveries": (int, "the deliveries at all processes"),
+        "durability[].seconds": (float, "the wall-clock time"),
+        "durability[].cpu_seconds": (float, "the CPU time of all processes, a server included"),
+        "durability[].server_cpu_seconds": (float, "the CPU time of the server; 0 without one"),
+        "skipped": (Added[list[str]], "for each setup that was not measured, the reason"),
     },
 )
