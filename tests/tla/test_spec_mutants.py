@@ -23,8 +23,7 @@ TWO_SENDS = Bounds(processes=3, sends=2)
 EDITS = [
     ("ks", "KSLog", "LogAfterSend(L, M) == Purge(Struck(L, M.dests) \\cup {OwnEntry(M)})",
      "LogAfterSend(L, M) == Purge(L \\cup {OwnEntry(M)})"),
-    ("rst", "RST", "DELIV' = [DELIV EXCEPT ![j][i] = WithNext(@, Place(packet))]",
-     "DELIV' = [DELIV EXCEPT ![i][j] = WithNext(@, Place(packet))]"),
+    ("rst", "RST", "DELIV' = [DELIV EXCEPT ![j][i] = @ + 1]", "DELIV' = [DELIV EXCEPT ![i][j] = @ + 1]"),
     ("jang", "Jang", "WithOwn(C, M) == [C EXCEPT ![M.sender] = @ \\cup {Tuple(M.number, M.dests)}]",
      "WithOwn(C, M) == [C EXCEPT ![M.sender] = {Tuple(M.number, M.dests)}]"),
 ]  # fmt: skip

@@ -14,7 +14,7 @@ from tests.common.support.tla_runs import needs_java
 from tests.tla.test_spec_mutants import mutate_specification
 
 pytestmark = needs_java
-GUARD = "Ready(packet) == DeliveryCondition(SENT[packet.to], packet)"
+GUARD = "ST[k][j] <= DELIV[j][k]"
 
 
 def compare_with_tlc(capsys, *arguments):
@@ -26,7 +26,7 @@ def compare_with_tlc(capsys, *arguments):
 @pytest.mark.external
 def test_a_specification_that_delivers_too_early_has_extra_states(monkeypatch, capsys):
     """TLC ends at its violation; the sets are compared all the same."""
-    mutate_specification(monkeypatch, "RST", GUARD, "Ready(packet) == TRUE")
+    mutate_specification(monkeypatch, "RST", GUARD, "TRUE")
     code, document = compare_with_tlc(capsys)
     assert (code, document["precede"]["verdict"], document["tlc"]["verdict"]) == (1, "holds", "violated")
     sets = document["state_sets"]
@@ -38,7 +38,7 @@ def test_a_specification_that_delivers_too_early_has_extra_states(monkeypatch, c
 
 @pytest.mark.external
 def test_a_specification_that_waits_for_ever_lacks_states_of_the_model(monkeypatch, capsys):
-    mutate_specification(monkeypatch, "RST", GUARD, "Ready(packet) == FALSE")
+    mutate_specification(monkeypatch, "RST", GUARD, "FALSE")
     code, document = compare_with_tlc(capsys)
     assert (code, document["tlc"]["violated_property"]) == (1, "Delivery")
     sets = document["state_sets"]
