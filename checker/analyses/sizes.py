@@ -4,7 +4,7 @@ That addition, such as a vector clock, is the *control information*. A model giv
 and the abstract units of its paper. A first search collects all packets, and all *signals*, which are control messages
 such as acknowledgements. Equal packets count separately if their *causal pasts*, the sends that have influenced them,
 differ. A second search finds a shortest run to a largest packet. `ModelCalls` is the wrapper through which a search
-calls the model.
+calls the model. A measure that the model does not give can be estimated from the contents of the packets.
 """
 
 from __future__ import annotations
@@ -28,10 +28,11 @@ from precede.checker.core.result import Schedule
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_trace
-from precede.checker.render.report import describe_bounds, format_table
+from precede.checker.render.report import describe_bounds, fit_lines, format_table
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit.explore import collect_packets
+from precede.checker.simulation.compare.value_sizes import SIZE_RULE, count_values, estimate_size
 from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.formats import SIZES
 from precede.checker.support.progress import Progress
@@ -40,6 +41,11 @@ from precede.models import Model, Packet, Signal
 OnProgress = Callable[[Progress], None] | None
 NO_SIZE = "no size given"
 """The report's text for a measure that the model does not define."""
+ESTIMATES = {"units": count_values, "bytes": estimate_size}
+ESTIMATE_RULES = {
+    "units": "each number, string or other single value counts as one, except the keys of a dict",
+    "bytes": f"{SIZE_RULE}; the keys of a dict count too",
+}
 
 
 @dataclass(frozen=True)
@@ -50,6 +56,8 @@ class SizeStatistics:
     smallest: int
     mean: float
     largest: int
+    estimated: bool = False
+    """Whether sizes are taken from the contents, because the model does not give them."""
 
 
 @dataclass(frozen=True)
@@ -66,7 +74,7 @@ class LargestPacket:
     """A shortest run to a packet of the largest size: the copy of `message` that its last step transmits to `to`."""
 
     measure: str
-    """The string "bytes", or "units" if the model defines no size in bytes."""
+    """The string "bytes", or "units" if the model defines only those."""
     size: int
     message: MessageId
     to: int
@@ -96,20 +104,28 @@ class SizeResult:
 
 
 def measure_sizes(
-    calls: ModelCalls, bounds: Bounds, *, limits: Limits | None = None, on_progress: OnProgress = None
+    calls: ModelCalls,
+    bounds: Bounds,
+    *,
+    limits: Limits | None = None,
+    on_progress: OnProgress = None,
+    estimates: bool = False,
 ) -> SizeResult:
     """Explore every run within the bounds, and measure each distinct pair of a packet and its causal past once.
 
-    After a limit or Ctrl-C the result is incomplete. Raises ModelError if the model fails.
+    With `estimates`, a size that the model does not give is taken from the contents. After a limit or Ctrl-C the result
+    is incomplete. Raises ModelError if the model fails.
     """
     limits = limits or Limits()
     found = collect_packets(calls, bounds, limits, on_progress)
     counts, stopped = found.counts, found.stopped
     packets = [(copy, count) for copy, count in counts if isinstance(copy, Packet)]
     signals = [(copy, count) for copy, count in counts if isinstance(copy, Signal)]
-    measured = _measure_packets(calls.model, packets)
+    measured = _measure_packets(calls.model, packets, estimates)
     largest = _find_largest(calls, bounds, measured, limits, on_progress) if stopped is None else None
-    return SizeResult(measured, _measure_packets(calls.model, signals), largest, found.states, stopped, found.seconds)
+    return SizeResult(
+        measured, _measure_packets(calls.model, signals, estimates), largest, found.states, stopped, found.seconds
+    )
 
 
 class MeanSize(NamedTuple):
@@ -142,38 +158,44 @@ def measure_mean_size(
     return MeanSize(units, sizes), found.stopped
 
 
-def _measure_packets(model: Model, counts: list[tuple[Any, int]]) -> PacketSizes:
+def _measure_packets(model: Model, counts: list[tuple[Any, int]], estimates: bool = False) -> PacketSizes:
     """Summarise the sizes, given each distinct packet with the number of its causal pasts."""
-    units, sizes = (_compute_statistics(model, measure, counts) for measure in ("units", "bytes"))
+    units, sizes = (_compute_statistics(model, measure, counts, estimates) for measure in ("units", "bytes"))
     return PacketSizes(sum(count for _, count in counts), units, sizes)
 
 
-def _compute_statistics(model: Model, measure: str, counts: list[tuple[Any, int]]) -> SizeStatistics | None:
+def _compute_statistics(
+    model: Model, measure: str, counts: list[tuple[Any, int]], estimates: bool
+) -> SizeStatistics | None:
     """Return the statistics of one measure; None if the model lacks it or there is nothing to measure."""
     sizes: Counter[int] = Counter()
+    is_estimated = False
     for copy, count in counts:
         size = packet_size(model, measure, copy)
         if size is None:
-            return None
+            if not estimates:
+                return None
+            size, is_estimated = ESTIMATES[measure](copy.control), True
         sizes[size] += count
     if not sizes:
         return None
     total = sizes.total()
-    return SizeStatistics(total, min(sizes), sum(size * count for size, count in sizes.items()) / total, max(sizes))
+    mean = sum(size * count for size, count in sizes.items()) / total
+    return SizeStatistics(total, min(sizes), mean, max(sizes), is_estimated)
 
 
 def _find_largest(
     calls: ModelCalls, bounds: Bounds, packets: PacketSizes, limits: Limits, on_progress: OnProgress
 ) -> LargestPacket | None:
     """Find a shortest run to a packet of the largest size, by a second search."""
-    measure = "bytes" if packets.bytes else "units"
-    stats = packets.bytes or packets.units
-    if stats is None:
+    known = [(name, stats) for name, stats in (("bytes", packets.bytes), ("units", packets.units)) if stats]
+    if not known:
         return None
+    measure, stats = min(known, key=lambda entry: entry[1].estimated)  # the model's own measure comes first
 
     def is_smaller(packet: Packet) -> bool:
         size = packet_size(calls.model, measure, packet)
-        return size is None or size < stats.largest
+        return (ESTIMATES[measure](packet.control) if size is None else size) < stats.largest
 
     # A shortest counterexample to "every packet is smaller" is the run that we want.
     smaller = UserProperty(f"fewer than {stats.largest} {measure}", "packet", frozenset({"packet"}), is_smaller)
@@ -208,7 +230,16 @@ class SizesReport(JobResult):
     @property
     def notes(self) -> list[str]:
         """The notes that accompany the sizes."""
-        return [*self.problem.notes, *([NOTHING_MEASURED] if self.result.is_empty else [])]
+        notes = [*self.problem.notes, *([NOTHING_MEASURED] if self.result.is_empty else [])]
+        for measure, rule in ESTIMATE_RULES.items():
+            missing = [
+                f"{prefix}_{measure}"
+                for prefix, sizes in (("control", self.result.packets), ("signal", self.result.signals))
+                if (stats := getattr(sizes, measure)) and stats.estimated
+            ]
+            if missing:
+                notes.append(f"without a method {' or '.join(missing)}, the {measure} are from the contents: {rule}")
+        return notes
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the model, the bounds, the table of sizes and the run to a largest packet."""
@@ -223,7 +254,7 @@ class SizesReport(JobResult):
         yield ""
         yield from format_table(rows, right=[1, 3, 4, 5])
         yield f"  over {sizes.distinct_states:,} distinct global states, {sizes.seconds:.2f} s of search"
-        yield from (f"note: {note}" for note in self.notes)
+        yield from fit_lines([f"note: {note}" for note in self.notes])
         if self.trace and sizes.largest:
             yield f"\na shortest run to a packet of {sizes.largest.size} {sizes.largest.measure}"
             yield from counterexample_lines(self.trace)

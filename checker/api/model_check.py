@@ -488,7 +488,10 @@ def _measure_starvation(options: CheckOptions, problem: Problem, progress: Progr
 def _measure_sizes(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
     from precede.checker.analyses.sizes import SizesReport, measure_sizes, record_largest_trace
 
-    result = measure_sizes(problem.calls, problem.bounds, limits=problem.limits, on_progress=progress)
+    estimates = not options.program  # the packets of a program are opaque texts, of which only the length is known
+    result = measure_sizes(
+        problem.calls, problem.bounds, limits=problem.limits, on_progress=progress, estimates=estimates
+    )
     return SizesReport(problem, result, record_largest_trace(problem, result))
 
 

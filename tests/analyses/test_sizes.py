@@ -5,6 +5,7 @@ Sizes are in bytes and in units, the model's own measure: counters for "rst", an
 
 import json
 from collections import Counter
+from pathlib import Path
 
 import pytest
 
@@ -17,7 +18,8 @@ from precede.checker.core.semantics import Run
 from precede.checker.search.explicit import Limits, iter_full_states
 from precede.checker.support import formats
 from precede.checker.support.errors import ModelError
-from precede.models import Packet, Signal
+from precede.models import Model, Packet, Signal, Step
+from precede.models.null import Null
 from tests.common.fixtures import toy_models as toys
 
 
@@ -153,3 +155,31 @@ def test_the_result_is_incomplete_if_nothing_is_sent(tmp_path, capsys, command):
     assert run([command, *models, "--sends", "1", "--json", "-"]) == 3
     document = json.loads(capsys.readouterr().out)
     assert document["exit_code"] == 3 and "so nothing was" in document["notes"][0]
+
+
+@pytest.mark.slow
+def test_a_header_without_size_methods_is_measured_by_its_contents(capsys):
+    model = f"{Path(__file__).parents[1] / 'cases' / 'prove' / 'full_matrix.py'}:M"
+    assert run(["check", model, "--sizes", "--sends", "2", "--json", "-"]) == 0
+    packets = json.loads(capsys.readouterr().out)["packets"]
+    # There are nine counters, each under a pair of numbers.
+    assert [(packets[m]["largest"], packets[m]["estimated"]) for m in ("units", "bytes")] == [(9, True), (108, True)]
+
+
+def test_estimates_fill_only_the_gaps_and_find_the_run_to_a_growing_header():
+    class Growing(Null):
+        control_units, control_bytes = Model.control_units, Model.control_bytes
+
+        def send(self, state, message):
+            control = {"tag": "abc", "nothing": None, "earlier": list(range(1, message.number))}
+            return Step(state, [Packet(message.sender, to, message, control) for to in message.dests])
+
+    class InUnits(Growing):
+        def control_units(self, packet):
+            return 5
+
+    found = measure_sizes(*toy_calls_and_bounds(Growing()), estimates=True)
+    assert (found.packets.units.smallest, found.packets.units.largest) == (1, 2)
+    assert (found.largest.size, len(found.largest.schedule)) == (len("tagabcnothingearlier") + 4, 2)
+    found = measure_sizes(*toy_calls_and_bounds(InUnits()), estimates=True)
+    assert (found.largest.measure, found.largest.size, found.packets.units.estimated) == ("units", 5, False)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import pickle
 from array import array
 from collections import UserString
-from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import is_dataclass
 from datetime import date, time, timedelta
 from decimal import Decimal
@@ -40,6 +40,28 @@ def estimate_size(value: Any) -> int:
 
     So does a reference back to an enclosing value, as in a doubly linked list.
     """
+    return _add_up(value, _integer_size, _measure)
+
+
+def count_values(value: Any) -> int:
+    """Return how many numbers, strings and other single values a value holds, at any depth.
+
+    The keys of a dict do not count, so that a matrix has n * n values however it is stored. Nor does None.
+    """
+    return _add_up(value, lambda number: 1, _count)
+
+
+def _count(value: Any) -> int | Iterable[Any]:
+    if isinstance(value, Mapping):
+        return value.values()
+    if isinstance(value, np.ndarray | array):
+        return (value.tolist(),)
+    measured = _measure(value)
+    return int(value is not None) if isinstance(measured, int) else measured
+
+
+def _add_up(value: Any, measure_integer: Callable[[int], int], measure: Callable[[Any], int | Iterable[Any]]) -> int:
+    """Add the sizes of all single values. `measure` returns such a size, or the parts of a composite value."""
     total = 0
     # The enclosing values by id, the innermost last, each with its remaining parts. Recursion would fail on a long
     # chain, such as a history in which each entry holds the previous one.
@@ -49,11 +71,11 @@ def estimate_size(value: Any) -> int:
     while path:
         for part in next(reversed(path.values())).parts:
             if type(part) is int:  # by far the most common value, so it is tested first
-                total += _integer_size(part)
+                total += measure_integer(part)
             elif id(part) in finished:
                 _, size = finished[id(part)]
                 total += size
-            elif isinstance(measured := _measure(part), int):
+            elif isinstance(measured := measure(part), int):
                 total += measured
             elif id(part) not in path:
                 path[id(part)] = _Visit(part, iter(measured), total)

@@ -137,12 +137,16 @@ def size_fields(name: str, what: str) -> Fields:
     for measure, unit in (("units", "in the paper's own unit"), ("bytes", "counted as by Jang et al.")):
         fields[f"{name}.{measure}"] = (
             dict | None,
-            f"their sizes {unit}; null where the model gives none, or there is nothing",
+            f"their sizes {unit}; null if there is nothing, and for the units of a program",
         )
         fields[f"{name}.{measure}.count"] = (int, "the number measured")
         fields[f"{name}.{measure}.smallest"] = (int, "the smallest")
         fields[f"{name}.{measure}.mean"] = (float, "the mean")
         fields[f"{name}.{measure}.largest"] = (int, "the largest")
+        fields[f"{name}.{measure}.estimated"] = (
+            Added[bool],
+            "whether the model gives none, so that the contents count",
+        )
     return fields
 
 
