@@ -67,7 +67,13 @@ from precede.checker.tlc.cross_check.configuration import (
     select_invariants,
 )
 from precede.checker.tlc.cross_check.custom_specs import COARSER_MARKER, use_specification
-from precede.checker.tlc.cross_check.report import describe_unmatched, format_comparison, format_simulation
+from precede.checker.tlc.cross_check.first_difference import FirstDifference, find_first_difference
+from precede.checker.tlc.cross_check.report import (
+    describe_unmatched,
+    format_comparison,
+    format_first_difference,
+    format_simulation,
+)
 from precede.checker.tlc.cross_check.supplied_checks import examine_module
 from precede.checker.tlc.cross_check.transitions import describe_precede_path, describe_tlc_path
 from precede.checker.tlc.cross_check.unmatched_fields import UnmatchedFields
@@ -197,6 +203,8 @@ class CrossCheck(JobResult):
     """Whether the JSON says if the Python model has TLC's violation too."""
     written: WrittenFiles | None = None
     """The files, if the specification was only written."""
+    first_difference: FirstDifference | None = None
+    """The first step at which the two differ, if their states were compared."""
 
     @cached_property
     def replay(self) -> tuple[Trace | None, str | None]:
@@ -267,10 +275,12 @@ class CrossCheck(JobResult):
         return next(filter(None, codes), INCOMPLETE if self._unmatched else HOLDS)
 
     def lines(self) -> list[Text | str]:
-        """Return what limits the comparison, the results, and the conclusion unless the two agree."""
+        """Return what limits the comparison, the first difference, the results, and any disagreement."""
         limits = [f"cannot be compared: {describe_unmatched(self._unmatched)}"] if self._unmatched else []
         limits += [f"warning: {caveat}" for caveat in (self.tlc.caveats if self.tlc else ())]
         opening = [*fit_lines(limits), Text()] if limits else []
+        if self.first_difference:
+            opening += [*format_first_difference(self.first_difference), Text()]
         closing = [] if self.agree or self.precede is None else [Text(), *fit_lines([self._conclude()])]
         return [*opening, *self._format_results(), *closing]
 
@@ -329,6 +339,7 @@ class CrossCheck(JobResult):
                 "fields_left_out": list(sets.unmatched.left_out),
             },
             states_left_out=self.states_left_out,
+            first_difference=self.first_difference and self.first_difference.as_json(),
             executed=outcome,
             precede=None if self.precede is None else self.precede.as_json(),
             tlc=self.tlc.as_json(),
@@ -407,11 +418,21 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
     is_coarser = any(COARSER_MARKER in text for text in (run.specification.modules or {}).values())
     # `align_vacuity` turns TLC's "holds" into "incomplete" if precede saw that the runs had nothing to check.
     tlc = replace(align_vacuity(ours, tlc), is_coarser=is_coarser)
-    lines: list[Text | str] = [*format_comparison(ours, tlc, sets)]
+    rows, difference = compare_results(ours, tlc), None
+    if sets and (sets.differ or any(row.equal is False for row in rows)):
+        with suppress(KeyboardInterrupt):  # the disagreement is established, and only its explanation is lost
+            sets, difference = _locate_difference(run, sets)
+    # Whole states and the runs to them add nothing to the first difference.
+    shown = (
+        replace(sets, examples_ours=(), examples_tlc=(), run_ours=None, run_tlc=None) if sets and difference else sets
+    )
+    lines: list[Text | str] = [*format_comparison(ours, tlc, shown)]
     if is_coarser and ours.complete and tlc.complete and (ours.distinct_states or 0) > (tlc.distinct_states or 0):
         lines.append("\nprecede counts more states: the order of a dict, and shared lists, do not exist in TLA+")
     lines += [f"\nthe sets of states were not compared: {left_out}"] if left_out else []
-    return CrossCheck(run.specification, lines, tlc, ours, compare_results(ours, tlc), sets, left_out, reports_replay)
+    return CrossCheck(
+        run.specification, lines, tlc, ours, rows, sets, left_out, reports_replay, first_difference=difference
+    )
 
 
 def simulate_with_tlc(run: TlcRun) -> CrossCheck:
@@ -426,8 +447,7 @@ def _compare_state_sets(
 ) -> tuple[StateSetComparison | None, str | None]:
     """Return how all states of the bound compare, whatever the verdicts; or else why they were not compared.
 
-    If the sets differ, add a shortest run to a state that only one side has. `dump` has the states that TLC wrote.
-    Raises EnvironmentProblem if TLC wrote fewer states than it counted.
+    `dump` has the states that TLC wrote. Raises EnvironmentProblem if TLC wrote fewer states than it counted.
     """
     if ours.stopped is not None and ours.verdict == Verdict.INCOMPLETE:
         return None, f"precede did not explore all: {ours.stopped}"
@@ -443,13 +463,22 @@ def _compare_state_sets(
         written = sets.kept if tlc.symmetry else sets.common + sets.only_tlc
         if written != tlc.distinct_states:
             raise EnvironmentProblem(f"TLC found {tlc.distinct_states:,} states and wrote {written:,} of them")
-        if sets.unmatched and not sets.common:  # already the initial states differ
-            return replace(sets, run_ours=(), run_tlc=()), None
-        if sets.strays_ours:  # strays are states that only one side has
-            sets = replace(sets, run_ours=describe_precede_path(calls, bounds, sets.strays_ours))
-        graph = dump.with_name("graph.dot")
-        if sets.strays_tlc and run.explore_all(graph=graph).complete:
-            sets = replace(sets, run_tlc=describe_tlc_path(calls, bounds, sets.strays_tlc, graph))
         return sets, None
     except KeyboardInterrupt:
         return None, INTERRUPTED
+
+
+def _locate_difference(run: TlcRun, sets: StateSetComparison) -> tuple[StateSetComparison, FirstDifference | None]:
+    """Return `sets` with a shortest run to a state that only one side has, and the first step that differs."""
+    calls, bounds = run.problem.calls, run.problem.bounds
+    if sets.unmatched and not sets.common:  # all states differ in a field that only one side has
+        return replace(sets, run_ours=(), run_tlc=()), None
+    if sets.strays_ours:  # strays are states that only one side has
+        sets = replace(sets, run_ours=describe_precede_path(calls, bounds, sets.strays_ours))
+    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+        graph = Path(folder, "graph.dot")
+        if not run.explore_all(graph=graph).complete:
+            return sets, None
+        if sets.strays_tlc:
+            sets = replace(sets, run_tlc=describe_tlc_path(calls, bounds, sets.strays_tlc, graph))
+        return sets, find_first_difference(calls, bounds, graph)

@@ -56,6 +56,21 @@ TLC = Format(
             Added[list[str]],
             "the fields that need no variable: they never change, or a built-in specification omits them on purpose",
         ),
+        "first_difference": (
+            Added[dict | None],
+            "the first step at which the two differ; null if there is none, or the states were not compared",
+        ),
+        "first_difference.steps": (list[str], "a shortest run that ends in it; empty if the initial states differ"),
+        "first_difference.taken_by": (Literal["both", "precede", "tlc"], "who can take it: both, precede or tlc"),
+        "first_difference.action": (str | None, "the specification's action; null if it takes no such step"),
+        "first_difference.values": (list[dict], "what differs after it; a side that cannot take it keeps its state"),
+        "first_difference.values[].path": (str, "a part of a variable, such as clock[2][1]"),
+        "first_difference.values[].precede": (str | None, "its value in Python, in TLA+ syntax; null if absent"),
+        "first_difference.values[].tlc": (str | None, "its value in the specification; null if absent"),
+        "first_difference.before": (
+            dict[str, str],
+            "for a send or receipt of only one side: the process's variables and the packet's control, by path",
+        ),
         "states_left_out": (
             Added[str | None],
             "why the sets of states were not compared though it was asked for; null otherwise",

@@ -17,8 +17,13 @@ from precede.checker.support.verdicts import Verdict
 from ..common.coverage_table import format_action_counts
 from ..common.values import format_value
 from .comparison import StateSetComparison, compare_results
+from .first_difference import FirstDifference
 from .result import TlcResult
 from .unmatched_fields import UnmatchedFields
+
+MAX_SHOWN_VALUES = 8
+MAX_CELL_LENGTH = 36
+"""Longer values do not fit side by side, and are shown one below the other."""
 
 
 def format_remarks(tlc: TlcResult) -> list[Text]:
@@ -72,6 +77,38 @@ REPLAY_MESSAGES = {
     "not judged": "the Python model takes the same steps; {property} could not be evaluated there",
 }
 """The text for each outcome of replaying TLC's counterexample in the Python model."""
+
+
+def format_first_difference(difference: FirstDifference) -> list[Text]:
+    """Format the first difference as a sentence, then the run to it and the values."""
+    steps, action = difference.steps, difference.action
+    # The variable `past` only records what has happened, so it shows nothing new where another one differs.
+    shown = [value for value in difference.values if not value.path.startswith("past[")] or difference.values
+    rows = [[path, ours or "absent", theirs or "absent"] for path, ours, theirs in shown[:MAX_SHOWN_VALUES]]
+    fits = [max(map(len, row[1:])) <= MAX_CELL_LENGTH for row in rows]
+    if difference.taken_by == "precede":
+        what = "Python takes this step, and TLA+ does not allow it"
+    elif difference.taken_by == "tlc":
+        what = "TLA+ allows this step, and Python does not take it"
+    else:
+        path, ours, theirs = rows[0]
+        what = f"{path} is {ours} in Python and {theirs} in TLA+" if fits[0] else f"{path} differs"
+    where = f'at step {len(steps)}, "{steps[-1]}"' if steps else "in the initial state"
+    sentence = f"disagree {where}: {what}" + (f" (action {action})" if action else "")
+    lines = [*fit_lines([Text(sentence, style=STYLES[Verdict.VIOLATED])]), Text()]
+    if steps:
+        lines += [*(Text(f"  {number}  {step}") for number, step in enumerate(steps, 1)), Text()]
+    if difference.before:
+        inputs = [f"    {path} = {value}" for path, value in difference.before.items()]
+        return [*lines, Text(f"  before step {len(steps)}, on both sides:"), *fit_lines(inputs)]
+    if all(fits):
+        lines += format_table([[f"after step {len(steps)}" if steps else "", "Python", "TLA+"], *rows], right=[])
+    else:
+        for path, ours, theirs in rows:
+            lines += fit_lines([f"  {path}", f"    Python  {ours}", f"    TLA+    {theirs}"])
+    if len(shown) > len(rows):
+        lines.append(Text(f"  and {len(shown) - len(rows):,} more, which --json lists"))
+    return lines
 
 
 def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | None = None) -> list[Text]:

@@ -28,6 +28,7 @@ from .state_mappings import TlaState
 
 NODE = re.compile(r'^(?P<id>-?\d+) \[label="(?P<state>(?:[^"\\]|\\.)*)"')
 EDGE = re.compile(r'^(?P<before>-?\d+) -> (?P<after>-?\d+) \[label="(?P<action>\w+)')
+INITIAL_STYLE = re.compile(r"style ?= ?filled")
 ESCAPED = re.compile(r"\\(.)")
 
 
@@ -45,6 +46,8 @@ class StateNumbering:
     def __init__(self) -> None:
         self.numbers: dict[FrozenTlaState, int] = {}
         self.states: list[FrozenTlaState] = []
+        self.initial: list[int] = []
+        """The numbers of TLC's initial states, once its graph is read."""
 
     def __call__(self, tla_state: TlaState) -> int:
         """Return the number of a state, assigning the next one if the state is new."""
@@ -72,6 +75,8 @@ def iter_tlc_transitions(graph: Path, numbering: StateNumbering) -> Iterator[Tra
             for line in file:
                 if node := NODE.match(line):
                     nodes[node["id"]] = numbering(parse_state(ESCAPED.sub(_unescape, node["state"])))
+                    if INITIAL_STYLE.search(line, node.end()):
+                        numbering.initial.append(nodes[node["id"]])
                 elif edge := EDGE.match(line):
                     edges.append((edge["before"], edge["action"], edge["after"]))
         for before, action, after in edges:

@@ -1,0 +1,171 @@
+"""Finds the first step at which a Python model and its TLA+ specification differ.
+
+Both transition relations are searched together, breadth first, up to a state from which they have different steps. A
+step that only one side has is then paired with the other side's step for the same event, if there is one. "Ours" is the
+side of the Python model, `calls`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from itertools import pairwise
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.semantics import Run
+from precede.checker.core.trace.recorder import record_trace
+from ..common.values import Value, format_value
+from .replay import map_run_state, replay_prefix
+from .state_mappings import TlaState
+from .transitions import StateNumbering, Transition, iter_precede_transitions, iter_tlc_transitions
+from .value_differences import FRAMEWORK_VARIABLES, ValueDifference, list_differences, name_message, read_record
+
+Successors = defaultdict[int, dict[int, str]]
+"""For the number of each state, the numbers of the next states with the actions that lead to them."""
+
+
+class FirstDifference(NamedTuple):
+    """A shortest run whose last step differs. It has no `steps` if the initial states differ.
+
+    `taken_by` is "both", "precede" or "tlc", and `action` the specification's name for that step. `values` are those
+    that differ after it; a side that cannot take it keeps its state. In that case `before` has, by path, what a guard
+    may have read: the variables of the process, and the control information of the packet.
+    """
+
+    steps: list[str]
+    taken_by: str
+    action: str | None
+    values: list[ValueDifference]
+    before: dict[str, str]
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the object under "first_difference" in the JSON of `precede tlc`."""
+        return self._asdict() | {"values": [value._asdict() for value in self.values]}
+
+
+class _Step:
+    """A step between two states. Its event is the packets that it takes and the messages that it sends."""
+
+    def __init__(self, before: TlaState, action: str, after: TlaState) -> None:
+        self.before, self.action, self.after = before, action, after
+        self.taken = Counter(_flatten(before.get("network"))) - Counter(_flatten(after.get("network")))
+        self.sent = _collect_messages(after) - _collect_messages(before)
+
+    def has_event_of(self, other: _Step) -> bool:
+        """Return whether two steps from one state have the same cause, or else send and deliver the same."""
+        has_same_history = self.after["past"] == other.after["past"] != self.before["past"]
+        return has_same_history or (self.taken, self.sent) == (other.taken, other.sent)
+
+    def describe(self) -> str:
+        """Name the event as a trace would."""
+        for message in self.sent:
+            dests = sorted(map(format_value, _flatten(read_record(message).get("dests", ()))))
+            return f"send {name_message(message)} to {','.join(dests)}"
+        for packet in map(read_record, self.taken):
+            return f"receive {name_message(packet.get('msg'))} at {packet['to']}"
+        return "internal step"
+
+    def list_inputs(self) -> dict[str, str]:
+        """Return, by path, the variables of the process that sends or receives, and its packet's control."""
+        packets = list(map(read_record, self.taken))
+        processes = [packet["to"] for packet in packets] + [read_record(sent).get("sender") for sent in self.sent]
+        inputs = {
+            f"{name}[{process}]": format_value(value)
+            for name in sorted(self.before.keys() - set(FRAMEWORK_VARIABLES))
+            for process, value in enumerate(self.before[name], 1)
+            if process in processes
+        }
+        return inputs | ({"packet.control": format_value(packets[0]["control"])} if packets else {})
+
+
+def find_first_difference(calls: ModelCalls, bounds: Bounds, graph: Path) -> FirstDifference | None:
+    """Return the first difference; None if both have the same steps in all states that the Python model reaches.
+
+    `graph` has all transitions of TLC, from one worker. Raises EnvironmentProblem if it is unreadable.
+    """
+    numbering = StateNumbering()
+    theirs = _group(iter_tlc_transitions(graph, numbering))
+    initial = map_run_state(Run(calls, bounds))
+    for number in numbering.initial:
+        if values := list_differences(initial, dict(numbering.states[number])):
+            return FirstDifference([], "both", None, values, {})
+    ours = _group(iter_precede_transitions(calls, bounds, numbering))
+    path = _find_fork(numbering(initial), ours, theirs) if numbering.initial else None
+    if path is None:
+        return None
+    states = [dict(numbering.states[number]) for number in path]
+
+    def list_lone_steps(own: dict[int, str], other: dict[int, str]) -> list[_Step]:
+        return [_Step(states[-1], own[after], dict(numbering.states[after])) for after in own if after not in other]
+
+    our_next, their_next = ours[path[-1]], theirs[path[-1]]
+    return _explain(calls, bounds, states, list_lone_steps(our_next, their_next), list_lone_steps(their_next, our_next))
+
+
+def _group(transitions: Iterable[Transition]) -> Successors:
+    """Group transitions by their first state. Those that change nothing are left out: TLA+ always allows them."""
+    successors: Successors = defaultdict(dict)
+    for before, action, after in transitions:
+        if after != before:
+            successors[before].setdefault(after, action)
+    return successors
+
+
+def _find_fork(initial: int, ours: Successors, theirs: Successors) -> list[int] | None:
+    """Return a shortest path to a state whose successors differ."""
+    parents, queue = {initial: initial}, [initial]
+    for state in queue:
+        if ours[state].keys() != theirs[state].keys():
+            path = [state]
+            while path[-1] != initial:
+                path.append(parents[path[-1]])
+            return path[::-1]
+        for after in ours[state]:
+            if after not in parents:
+                parents[after] = state
+                queue.append(after)
+    return None
+
+
+def _explain(
+    calls: ModelCalls, bounds: Bounds, states: list[TlaState], ours: list[_Step], theirs: list[_Step]
+) -> FirstDifference:
+    """Describe the difference at the last of `states`, given the steps from there that only one side has."""
+    if not ours:
+        step = theirs[0]
+        labels = [*_label_steps(calls, bounds, states), step.describe()]
+        return FirstDifference(
+            labels, "tlc", step.action, list_differences(step.before, step.after), step.list_inputs()
+        )
+    step = ours[0]
+    labels = _label_steps(calls, bounds, [*states, step.after])
+    pairs = [(other.action, list_differences(step.after, other.after)) for other in theirs if other.has_event_of(step)]
+    if not pairs:
+        return FirstDifference(labels, "precede", None, list_differences(step.after, step.before), step.list_inputs())
+    # Of several alternatives for one event, the most similar is the likeliest to be meant as this step.
+    action, values = min(pairs, key=lambda pair: len(pair[1]))
+    return FirstDifference(labels, "both", action, values, {})
+
+
+def _label_steps(calls: ModelCalls, bounds: Bounds, states: list[TlaState]) -> list[str]:
+    """Name the steps between states. The replay can end early if a field of the Python state has no variable."""
+    labels = [step.label for step in record_trace(calls, bounds, replay_prefix(calls, bounds, states)).steps]
+    return labels + [_Step(before, "", after).describe() for before, after in pairwise(states[len(labels) :])]
+
+
+def _flatten(value: Value) -> Iterator[Value]:
+    """Yield the elements of nested sets and sequences."""
+    if isinstance(value, tuple | frozenset):
+        for part in value:
+            yield from _flatten(part)
+    else:
+        yield value
+
+
+def _collect_messages(state: TlaState) -> set[Value]:
+    """Return all messages that have been sent."""
+    sends = (send for past in _flatten(state["past"]) for send in _flatten(read_record(past).get("sent", ())))
+    return {read_record(send).get("msg") for send in sends}
