@@ -63,7 +63,7 @@ TLC = Format(
         "first_difference.steps": (list[str], "a shortest run that ends in it; empty if the initial states differ"),
         "first_difference.taken_by": (Literal["both", "precede", "tlc"], "who can take it: both, precede or tlc"),
         "first_difference.action": (str | None, "the specification's action; null if it takes no such step"),
-        "first_difference.values": (list[dict], "what differs after it; a side that cannot take it keeps its state"),
+        "first_difference.values": (list, "what differs after it; a side that cannot take it keeps its state"),
         "first_difference.values[].path": (str, "a part of a variable, such as clock[2][1]"),
         "first_difference.values[].precede": (str | None, "its value in Python, in TLA+ syntax; null if absent"),
         "first_difference.values[].tlc": (str | None, "its value in the specification; null if absent"),
