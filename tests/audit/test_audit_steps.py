@@ -51,13 +51,11 @@ class Names(Model):
 
 class LoggedGroup(Group):
     def __init__(self, model, **options):
-        self.events, self.steps = {}, {}
+        self.steps = {}
         super().__init__(model, durable=True, records_steps=True, **options)
 
     def collect(self, process):
-        core = self.cores[process]
-        self.events.setdefault(process, []).extend(core._scheduler.history)
-        self.steps.setdefault(process, []).extend(core.take_step_records())
+        self.steps.setdefault(process, []).extend(self.cores[process].take_step_records())
         super().collect(process)
 
     def write_logs(self, folder):

@@ -1,6 +1,7 @@
 """A group of the runtime's cores on a simulated network, which loses, repeats and reorders frames."""
 
 import random
+from collections import defaultdict
 
 from precede.runtime import Core
 
@@ -19,6 +20,7 @@ class Group:
         self.cores, self.frames, self.now = {}, [], 0.0
         """`frames` are (sender, receiver, bytes)."""
         self.histories = {p: [] for p in self.members}
+        self.events = defaultdict(list)
         self.deliveries = {p: [] for p in self.members}
         for p in self.members:
             self.start(p)
@@ -30,7 +32,8 @@ class Group:
 
     def collect(self, process):
         core = self.cores[process]
-        changes, frames, deliveries, _ = core.take_output()
+        changes, frames, deliveries, history = core.take_output()
+        self.events[process] += history
         self.store(process, changes)
         self.frames += [(process, to, frame) for to, frame in frames]
         for delivery in deliveries:
