@@ -155,7 +155,7 @@ def test_a_command_takes_a_feature_unless_its_cell_says_no(command: str, is_refu
         "check gk-ks --engine z3",
         "prove rst --channel rendezvous",
         "tlc rst --channel rendezvous",
-        "tlc sa --generate",
+        "tlc ks-dynamic --generate",
         "tlc mine.py:Clocks --self at-send",
     ],
 )

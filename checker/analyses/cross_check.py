@@ -66,7 +66,7 @@ from precede.checker.tlc.cross_check.configuration import (
     format_configuration,
     select_invariants,
 )
-from precede.checker.tlc.cross_check.custom_specs import COARSER_MARKER, use_specification
+from precede.checker.tlc.cross_check.custom_specs import COARSER_MARKER, ORDERED_MARKER, use_specification
 from precede.checker.tlc.cross_check.first_difference import FirstDifference, find_first_difference
 from precede.checker.tlc.cross_check.report import (
     describe_unmatched,
@@ -103,13 +103,11 @@ def is_bundled(model: object) -> bool:
         return isinstance(model, str) and model in SPEC_MODULES
 
 
-def generate_modules(problem: Problem) -> dict[str, str]:
-    """Translate a model to TLA+, by way of the prover's Z3 formulas, and return the module's text by its name.
+def generate_modules(problem: Problem, *, checks_fairness: bool = False) -> dict[str, str]:
+    """Translate a model to TLA+, and return the module's text by its name.
 
     Raises SpecificationError for unsupported Python, or UsageError.
     """
-    from precede.checker.prover.solver_lock import exclusive_solver
-    from precede.checker.prover.tla_codegen.modules import generate_module
     from precede.checker.prover.trusted.symexec.errors import Unsupported
 
     loaded = problem.calls.loaded
@@ -117,10 +115,7 @@ def generate_modules(problem: Problem) -> dict[str, str]:
         raise UsageError("--self at-send: a generated module has forbidden and network only; use `precede check`")
     name = re.sub(r"\W", "", type(loaded.model).__name__, flags=re.ASCII) + "Model"
     try:
-        with exclusive_solver():
-            if not loaded.model.direct:
-                _compare_with_python(problem)
-            return {name: generate_module(loaded, name, problem.bounds)}
+        return {name: _translate(problem, name, checks_fairness)}
     except Unsupported as error:
         if loaded.built_in:
             raise UsageError(
@@ -130,6 +125,30 @@ def generate_modules(problem: Problem) -> dict[str, str]:
         # `instead` is the advice with which the message ends.
         error.instead += "; or give a module of your own with --spec FILE"
         raise
+
+
+def _translate(problem: Problem, name: str, checks_fairness: bool) -> str:
+    """Translate the model's source code, or else the prover's formulas for it.
+
+    If both fail, the obstacle in the source is reported: the prover also refuses much that TLA+ can express.
+    """
+    from precede.checker.prover.solver_lock import exclusive_solver
+    from precede.checker.prover.tla_codegen.modules import generate_module, translate_source
+    from precede.checker.prover.trusted.symexec.errors import Unsupported
+
+    loaded, obstacle = problem.calls.loaded, None
+    if not loaded.model.semantic:
+        try:
+            return translate_source(loaded, name, checks_fairness=checks_fairness)
+        except Unsupported as error:
+            obstacle = error
+    try:
+        with exclusive_solver():
+            if not loaded.model.direct:
+                _compare_with_python(problem)
+            return generate_module(loaded, name, problem.bounds)
+    except Unsupported as error:
+        raise obstacle or error from None
 
 
 def _compare_with_python(problem: Problem) -> None:
@@ -415,7 +434,8 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
         ours = replace(ours, notes=(*ours.notes, *problem.notes))
         sets, left_out = _compare_state_sets(run, ours, tlc, dump) if compares_states else (None, None)
     # A generated module says in a comment if it may merge states that Python tells apart. Then the counts may differ.
-    is_coarser = any(COARSER_MARKER in text for text in (run.specification.modules or {}).values())
+    texts = (run.specification.modules or {}).values()
+    is_coarser = any(COARSER_MARKER in text or ORDERED_MARKER in text for text in texts)
     # `align_vacuity` turns TLC's "holds" into "incomplete" if precede saw that the runs had nothing to check.
     tlc = replace(align_vacuity(ours, tlc), is_coarser=is_coarser)
     rows, difference = compare_results(ours, tlc), None

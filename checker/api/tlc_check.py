@@ -262,8 +262,10 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     needs_states = is_supplied and options.simulate is None and options.scenario is None
     problem = options.build_problem(sends=SUPPLIED_SENDS if needs_states and options.sends is None else options.sends)
     modules = None
-    if is_supplied:
-        modules = read_modules(Path(options.spec)) if options.spec else cross_check.generate_modules(problem)
+    if options.spec:
+        modules = read_modules(Path(options.spec))
+    elif is_supplied:
+        modules = cross_check.generate_modules(problem, checks_fairness=options.temporal)
     specification = cross_check.Specification(problem, modules, is_users=options.spec is not None)
     loaded = problem.calls.loaded
     with specification.active():

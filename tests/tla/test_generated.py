@@ -5,6 +5,7 @@ a subset of Python. Signals are control messages.
 """
 
 import json
+import re
 import shutil
 
 import pytest
@@ -27,11 +28,13 @@ def compare_with_tlc(capsys, *words):
     return code, sets["common"], sets["only_precede"] + sets["only_tlc"]
 
 
+@pytest.mark.slow
 def test_the_module_reads_like_the_model_and_an_edited_one_is_kept(tmp_path, capsys):
     assert run(["tlc", "rst", "--write-spec", str(tmp_path)]) == 0 and SPEC_MODULES["rst"] == "RST"
     text = (tmp_path / "RSTModel.tla").read_text()
-    assert "Control(i, msg, to) == SENT[i]" in text and "UNCHANGED DELIV" in text
-    assert r"\A k \in Procs : packet.control[k][packet.to] <= DELIV[packet.to][k]" in text
+    assert r"\A k \in 1..Len(ST) : ST[k][state.j] <= state.DELIV[k]" in text
+    algorithm = text[text.index("The algorithm") : text.index("VARIABLES j, SENT, DELIV")]
+    assert not re.search(r'"[a-z]"|RST-\d', algorithm), "a reading that was not chosen shows"
     (tmp_path / "RSTModel.tla").write_text("mine")
     assert run(["tlc", "rst", "--write-spec", str(tmp_path)]) == 153
     assert (tmp_path / "RSTModel.tla").read_text() == "mine"
@@ -53,7 +56,7 @@ def test_a_model_outside_the_subset_is_refused_with_its_line(capsys):
 def test_a_module_of_the_user_is_compared_state_by_state(tmp_path, capsys):
     run(["tlc", f"{FILE}:Slices", "--write-spec", str(tmp_path)])
     file = tmp_path / "SlicesModel.tla"
-    file.write_text(file.read_text().replace("x_ >= y_", "x_ <= y_"))
+    file.write_text(file.read_text().replace("Max(", "Min("))
     code, common, different = compare_with_tlc(capsys, f"{FILE}:Slices", f"--spec={file}")
     assert code == 1 and common and different
     file.write_text(read_module("BSS").replace("MODULE BSS", "MODULE Own"))

@@ -50,7 +50,8 @@ def test_the_configurations_in_the_folder_are_those_of_the_manifest():
 
 def test_the_folder_has_exactly_the_expected_modules():
     shared = {"CausalHistory", "CausalMulticast", "CausalSystem", "CausalTransport", "CausalWorkload", "KSArrival",
-              "KSLog", "Permits", "RSTReadings", "SemanticHistory", "SemanticMulticast"}  # fmt: skip
+              "KSLog", "ModelTransport", "ModelValues", "Permits", "RSTReadings", "SemanticHistory",
+              "SemanticMulticast"}  # fmt: skip
     assert {path.stem for path in FOLDER.glob("*.tla")} == set(SPEC_MODULES.values()) | shared
 
 

@@ -1,4 +1,7 @@
-"""Generates a TLA+ module for a model, from the same formulas that Z3 gets.
+"""Generates a TLA+ module for a model.
+
+`translate_source` follows the model's code; see the package `source`. `generate_module`, which is described here,
+starts from the formulas that Z3 gets. It serves models with semantic order, NumPy arrays or exceptions.
 
 CausalSystem and CausalTransport, in tla/, have the network and the properties. The generated module extends one of
 them. It adds a TLA+ variable for each field of the model's state, operators for what its methods compute (written by
@@ -90,6 +93,28 @@ from .fixed_text import (
     adapt_to_semantic_order,
 )
 from .layout import quote, selectors
+from .source.system import write_definitions
+
+
+def translate_source(loaded: LoadedModel, name: str, *, checks_fairness: bool = False) -> str:
+    """Return the text of the module `name`, translated from the model's source code. Raises Unsupported.
+
+    With `checks_fairness` the module means the same and is harder to read, but TLC checks its liveness far sooner.
+    """
+    bases, body = write_definitions(loaded.model, checks_fairness=checks_fairness)
+    return f"{_format_head(loaded, name, bases)}\n\n{body}\n{'=' * 79}\n"
+
+
+def _format_head(loaded: LoadedModel, name: str, bases: str) -> str:
+    """Name the model with its options, such as its interpretation (*reading*) of an ambiguous step."""
+    options = [id + letter for id, letter in loaded.readings.items()]
+    options += [f"{n}={x}" for n, x in loaded.settings.items()]
+    model_text = re.sub(r"[^\w =,-]", "", " ".join([type(loaded.model).__name__, *options]), flags=re.ASCII)
+    return (
+        f"---- MODULE {name} ----".center(79, "-") + f"\n\\* {GENERATED_MARKER} {model_text}.\n"
+        f"\\* {bases.partition(',')[0]} has the network, the causal pasts and the properties.\nEXTENDS {bases}\n\n"
+        'ASSUME /\\ Procs = 1..Cardinality(Procs)\n       /\\ Self \\in {"forbidden", "network"}'
+    )
 
 
 def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
@@ -107,20 +132,10 @@ def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
     helpers = HELPERS
     if loaded.model.semantic:
         standard, helpers = f"SemanticHistory, {standard}", HELPERS | {"Numbers": SEMANTIC_NUMBERS}
-    # The header names the model with its options, such as its interpretation (*reading*) of an ambiguous step.
-    options = [id + letter for id, letter in loaded.readings.items()]
-    options += [f"{n}={x}" for n, x in loaded.settings.items()]
-    model_text = re.sub(r"[^\w =,-]", "", " ".join([type(loaded.model).__name__, *options]), flags=re.ASCII)
-    title = (
-        f"---- MODULE {name} ----".center(79, "-") + f"\n\\* {GENERATED_MARKER} {model_text}.\n"
-        f"\\* {module.base} has the network, the causal pasts and the properties.\nEXTENDS {module.base}, {standard}"
-    )
-    # The formulas are valid only for some values of the base module's constants. `Self` says what becomes of a message
-    # to its own sender, and `Load` to whom a message may be addressed.
-    assumption = 'ASSUME /\\ Procs = 1..Cardinality(Procs)\n       /\\ Self \\in {"forbidden", "network"}'
-    if bounds.dests == "unicast" and not loaded.model.direct:
-        assumption += '\n       /\\ Load = "unicast"'
-    head, variables = [title, assumption], [module.base_variables]
+    head = [_format_head(loaded, name, f"{module.base}, {standard}")]
+    if bounds.dests == "unicast" and not loaded.model.direct:  # the formulas are valid only for this load
+        head[0] += '\n       /\\ Load = "unicast"'
+    variables = [module.base_variables]
     if module.is_coarser:  # the marker tells the cross-check with TLC that the counts of states may differ
         head.append(f"\\* {COARSER_MARKER}")
     if module.variables:

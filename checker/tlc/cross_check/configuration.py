@@ -121,6 +121,8 @@ def format_configuration(
         **{name: _format_constant(value, names) for name, value in parameters.items()},
         **{name: f'"{letter}"' for name, letter in tla_specs.readings_to_constants(model, readings).items()},
     }
+    if tla_specs.VALUES_MODULE in tla_specs.list_extended_modules(SPEC_MODULES[model]):
+        constants["None"] = "None"
     lines = ["SPECIFICATION Spec", "CONSTANTS", *(f"    {name} = {value}" for name, value in constants.items())]
     if invariants:
         lines += ["INVARIANTS", *(f"    {name}" for name in invariants)]

@@ -8,8 +8,9 @@ other modules into those tables for a while, so that the rest of this package tr
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -18,11 +19,14 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.tla_specs import GENERATED_MARKER as GENERATED_MARKER
 from precede.checker.support.errors import SpecificationError
 from precede.checker.support.files import read_bytes
+from ..common.values import Value
 from . import mapping
-from .state_mappings import STATE_MAPPINGS, StateMapping, TlaState, get_fields, map_value
+from .state_mappings import STATE_MAPPINGS, StateMapping, TlaState, get_fields, map_model_value, map_value
 
 COARSER_MARKER = "The order of a dict, and whether two lists are one object, are not represented."
 """Marks a generated module that may have fewer states than the Python model."""
+ORDERED_MARKER = "A dict is the sequence of its pairs. Whether two lists are one object is not represented."
+"""The same for a module that keeps the order of dicts."""
 MAX_MODULE_BYTES = 2**22
 MODULE_HEADER = re.compile(r"^-{4,}\s*MODULE\s+(\w+)\s*-{4,}", re.MULTILINE | re.ASCII)
 IMPORT_CLAUSE = re.compile(r"\b(?:EXTENDS|INSTANCE)\s+(\w+(?:\s*,\s*\w+)*)", re.ASCII)
@@ -77,28 +81,18 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
     # These four belong to the framework in tla/. The rest are the model's own.
     own = variables - {"past", "network", "held", "events"}
 
-    def map_variables(state: Any) -> TlaState:
-        """Return the TLA+ values of the fields of one process's state that have a variable."""
-        return {
-            variable: map_value(value)
-            for field, value in _split_state(state).items()
-            for variable in (field, variable_name(field))
-            if variable in own
-        }
-
-    def select_unmatched(state: Any) -> dict[str, Any]:
-        """Return the fields that have none."""
-        parts = _split_state(state)
-        return {field: value for field, value in parts.items() if own.isdisjoint((field, variable_name(field)))}
-
     tables: list[Any] = [tla_specs.SPEC_MODULES, tla_specs.CUSTOM_SOURCES, tla_specs.CUSTOM_CLASSES, STATE_MAPPINGS]
     before = [dict(table) for table in tables]
     try:
-        if model not in tla_specs.SPEC_MODULES or GENERATED_MARKER in modules[name]:
-            STATE_MAPPINGS[model] = StateMapping(map_variables, unmatched=select_unmatched)
+        maps_by_name = model not in tla_specs.SPEC_MODULES or GENERATED_MARKER in modules[name]
         tla_specs.SPEC_MODULES[model], tla_specs.CUSTOM_CLASSES[model] = name, type(loaded.model)
         tla_specs.CUSTOM_SOURCES.update(modules)
         _clear_caches()
+        if tla_specs.VALUES_MODULE in tla_specs.list_extended_modules(name):
+            convert = partial(map_model_value, keeps_dict_order=ORDERED_MARKER in modules[name])
+            STATE_MAPPINGS[model] = _map_by_name(own, convert, _keep_whole if own == {"state"} else _split_state)
+        elif maps_by_name:
+            STATE_MAPPINGS[model] = _map_by_name(own, map_value, _split_state)
         extends_base = tla_specs.WORKLOAD_MODULE in tla_specs.list_extended_modules(name)
         if not extends_base or not {"Spec", "TypeOK"} <= tla_specs.collect_definitions(name):
             raise SpecificationError(
@@ -113,8 +107,33 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
         _clear_caches()
 
 
+def _map_by_name(
+    variables: set[str], convert: Callable[[Any], Value], split: Callable[[Any], dict[str, Any]]
+) -> StateMapping:
+    """Return the mapping of each field of a state to the variable of its name."""
+
+    @cache
+    def find_variable(field: str) -> str | None:
+        return next((name for name in (field, variable_name(field), f"{field}_") if name in variables), None)
+
+    def map_variables(state: Any) -> TlaState:
+        return {name: convert(value) for field, value in split(state).items() if (name := find_variable(field))}
+
+    def select_unmatched(state: Any) -> dict[str, Any]:
+        return {field: value for field, value in split(state).items() if not find_variable(field)}
+
+    def map_control(control: Any, processes: int) -> Value:
+        return convert(control)
+
+    return StateMapping(map_variables, map_control, map_control, unmatched=select_unmatched)
+
+
 def _split_state(state: Any) -> dict[str, Any]:
-    return get_fields(state) or {"state": state}
+    return get_fields(state) or _keep_whole(state)
+
+
+def _keep_whole(state: Any) -> dict[str, Any]:
+    return {"state": state}
 
 
 def _clear_caches() -> None:

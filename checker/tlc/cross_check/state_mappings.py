@@ -13,11 +13,12 @@ Singhal; its log entry ((s, t), D) says that message t of process s must still r
 
 from __future__ import annotations
 
+import sys
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, fields, is_dataclass
 from enum import Enum
-from functools import cached_property
+from functools import cached_property, lru_cache, partial
 from logging import Logger
 from typing import Any
 
@@ -26,7 +27,7 @@ import numpy as np
 from precede.checker.core.identity import slots_of
 from precede.models import Message
 from precede.models.ks import KSState
-from ..common.values import Function, Value, function, record
+from ..common.values import Function, Symbol, Value, function, record
 
 TlaState = dict[str, Value]
 """A TLA+ state: the value of each variable, by name."""
@@ -68,6 +69,35 @@ def map_value(value: Any) -> Value:
     if isinstance(value, set | frozenset | dict):
         return frozenset(map(map_value, value.items() if isinstance(value, dict) else value))
     return tuple(map(map_value, value)) if isinstance(value, tuple | list | deque) else value
+
+
+@lru_cache(maxsize=256)
+def has_twin(cls: type) -> bool:
+    """Return whether another dataclass or named tuple in the module of this class has the same fields."""
+    names = {*getattr(cls, "__match_args__", ())}
+    neighbours = getattr(sys.modules.get(cls.__module__), "__dict__", {}).values()
+    others = (other for other in neighbours if isinstance(other, type) and other.__name__ != cls.__name__)
+    return bool(names) and any({*getattr(other, "__match_args__", ())} == names for other in others)
+
+
+def map_model_value(value: Any, *, keeps_dict_order: bool) -> Value:
+    """Convert a Python value as tla/ModelValues.tla represents it. None is a model value, and a dict is a function or,
+    to keep its order, the sequence of its pairs. If the fields of an object do not tell its class, `class` does."""
+    if value is None:
+        return Symbol("None")
+    if isinstance(value, int | str | Enum | Logger):
+        return map_value(value)
+    convert = partial(map_model_value, keeps_dict_order=keeps_dict_order)
+    if isinstance(value, dict):
+        pairs = tuple(map(convert, value.items()))
+        return pairs if keeps_dict_order and not all(isinstance(key, str) for key, _ in pairs) else function(pairs)
+    if parts := get_fields(value):
+        return convert({**parts, "class": type(value).__name__} if has_twin(type(value)) else parts)
+    if isinstance(value, set | frozenset):
+        return frozenset(map(convert, value))
+    if isinstance(value, tuple | list | deque | range) and not hasattr(value, "_fields"):
+        return tuple(map(convert, value))
+    return function([("class", type(value).__name__)])
 
 
 def map_fields(state: Any) -> TlaState:

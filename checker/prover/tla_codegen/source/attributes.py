@@ -1,0 +1,120 @@
+"""Looks up global names and attributes: fields, properties, methods and constants."""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import inspect
+from dataclasses import replace
+from enum import Enum
+from functools import cached_property
+from types import FunctionType
+from typing import Any, NamedTuple
+
+from precede.models import Model
+from . import syntax as tla
+from .containers import get_field
+from .context import Context, Frame
+from .datatypes import NONE, STATIC
+from .operators import build_type_test, is_written
+from .values import Choice, Place, Unreachable, Untranslatable, Value, choose_value, from_python, narrow
+
+
+class Closure(NamedTuple):
+    """A lambda or a local function, with the frame in which it was defined."""
+
+    node: ast.Lambda | ast.FunctionDef
+    frame: Frame
+
+
+class Method(NamedTuple):
+    """A method with its object. `function` is a name for the methods of built-in types."""
+
+    owner: Value
+    function: Any
+    is_inherited: bool = False
+    """Whether it was reached through `super()`. It is then translated as a part of the method that extends it."""
+
+
+class Super(NamedTuple):
+    """The result of `super()` in a method of `cls`."""
+
+    owner: Value
+    cls: type
+
+
+def to_static(constant: Any) -> Value:
+    """Return a value that exists only during the translation."""
+    return Value(tla.NONE, STATIC, constant)
+
+
+def look_up(context: Context, name: str) -> Value:
+    """Return the value of a variable."""
+    if variable := context.find(name):
+        return context.read(Place(variable))
+    function = context.frame.function
+    code = function.__code__
+    if name in code.co_freevars:
+        return from_python(function.__closure__[code.co_freevars.index(name)].cell_contents)
+    if name not in (*code.co_varnames, *code.co_cellvars):
+        for scope in (function.__globals__, vars(builtins)):
+            if name in scope:
+                return from_python(scope[name])
+    raise Unreachable  # Python raises NameError
+
+
+def get_attribute(context: Context, owner: Value, name: str) -> Value:
+    """Translate `owner.name`."""
+    constant = owner.constant
+    if isinstance(constant, Super):
+        cls = type(constant.owner.constant) if constant.owner.type == STATIC else constant.owner.type.cls
+        found = _get_class_attribute(context, constant.owner, cls.__mro__[cls.__mro__.index(constant.cls) + 1 :], name)
+        return to_static(found.constant._replace(is_inherited=True)) if isinstance(found.constant, Method) else found
+    if isinstance(constant, Choice):
+        raise Untranslatable(f"`{name}` is read from a class or function that varies", "use `if`")
+    if isinstance(constant, Model) and name not in vars(constant):
+        return _get_class_attribute(context, owner, type(constant).__mro__, name)
+    if owner.type == STATIC or isinstance(constant, Enum):
+        if not hasattr(constant, name):
+            raise Unreachable
+        return from_python(getattr(constant, name))
+    if any(name in kind.names and kind.cls is not dict for kind in owner.type.alternatives):
+        return get_field(owner, name)
+    if owner.type.cls and issubclass(owner.type.cls, Enum) and name in ("name", "value"):
+        return select_case(owner, [(member, getattr(member, name)) for member in owner.type.cls])
+    owner = narrow(owner, lambda kind: kind != NONE and hasattr(kind.cls, name), f"the attribute `{name}`")
+    first, *others = owner.type.alternatives
+    if all(kind.cls is first.cls for kind in others):
+        return _get_class_attribute(context, owner, first.cls.__mro__, name)
+    rest = narrow(owner, lambda kind: kind != first, name)
+    return context.choose(
+        build_type_test(owner, lambda kind: kind == first),
+        lambda: get_attribute(context, replace(owner, type=first), name),
+        lambda: get_attribute(context, rest, name),
+    )
+
+
+def select_case(key: Value, table: list[tuple[Any, Any]]) -> Value:
+    """Return the constant that a table of pairs has for the key."""
+    (case, result), *rest = table
+    if not rest:
+        return from_python(result)
+    return choose_value(tla.relate(key.expr, "=", from_python(case).expr), from_python(result), select_case(key, rest))
+
+
+def _get_class_attribute(context: Context, owner: Value, classes: tuple[type, ...], name: str) -> Value:
+    home = next((cls for cls in classes if name in vars(cls)), None)
+    if home is None:
+        raise Unreachable
+    found = vars(home)[name]
+    if isinstance(found, property | cached_property):
+        return context.call(from_python(found.fget if isinstance(found, property) else found.func), [owner])
+    if isinstance(found, staticmethod | classmethod):
+        return from_python(getattr(classes[0], name))
+    if is_written(found) or is_written(getattr(found, "__wrapped__", None)):
+        return to_static(Method(owner, found))
+    if isinstance(found, FunctionType) or inspect.ismethoddescriptor(found):
+        return to_static(Method(owner, name))
+    if inspect.isdatadescriptor(found):
+        raise Untranslatable(f"the attribute `{name}` of {home.__name__} is not translated")
+    return from_python(found)

@@ -1,0 +1,219 @@
+"""Reads and replaces the parts of records, sequences and dicts. Nothing here changes a variable."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, replace
+
+from . import syntax as tla
+from .datatypes import INT, NEVER, STR, Type, join, join_all, sequence_type, widen
+from .syntax import Expr, Name
+from .values import (
+    Stream,
+    Unreachable,
+    Untranslatable,
+    Value,
+    build_collection,
+    build_record,
+    from_python,
+    narrow,
+    narrow_to,
+    require_data,
+    to_number,
+)
+
+COLLECTIONS = ("sequence", "tuple", "set", "dict", "record")
+
+
+class DictOrderMatters(Exception):
+    """The model may depend on the order in which keys were inserted, so dicts must be sequences of pairs."""
+
+
+def get_field(owner: Value, name: str) -> Value:
+    """Return a field of a record."""
+    kinds = narrow(owner, lambda kind: name in kind.names, f"the field `{name}`").type.alternatives
+    kind = join_all(kind.parts[kind.names.index(name)] for kind in kinds)
+    return _build_part(owner, name, tla.select(owner.expr, name), kind)
+
+
+def get_all_fields(owner: Value) -> dict[str, Value]:
+    """Return the fields of a record, by name."""
+    return {name: get_field(owner, name) for name in owner.type.names}
+
+
+def _build_part(owner: Value, key: str | Value, expr: Expr, kind: Type) -> Value:
+    if kind == NEVER:
+        raise Unreachable
+    if kind == STR and isinstance(expr, tla.Node) and expr.tag == "string":
+        return from_python(json.loads(expr.form))
+    return Value(expr, kind, place=owner.place and owner.place.extend(key), is_borrowed=owner.is_borrowed)
+
+
+def replace_field(owner: Value, name: str, new: Value) -> Value:
+    """Return the record with a field replaced or added."""
+    kinds = [kind for kind in owner.type.alternatives if name in kind.names]
+    if owner.type.kind == "union" and kinds:  # as when only the sequencer's state has this field
+        changed = [replace_field(replace(owner, type=kind), name, new).type for kind in kinds]
+        others = [kind for kind in owner.type.parts if kind not in kinds]
+        return Value(tla.update(owner.expr, name, new.expr), join_all(changed + others))
+    owner = narrow_to(owner, ("record",), f"setting `{name}`")
+    rebuilt = build_record(owner.type.cls, get_all_fields(owner) | {name: new})
+    is_update = name in owner.type.names and not tla.match(owner.expr, "record")
+    return Value(tla.update(owner.expr, name, new.expr) if is_update else rebuilt.expr, rebuilt.type)
+
+
+def to_position(sequence: Value, index: Value) -> Expr:
+    """Convert an index of Python, from 0 or from the end, to one of TLA+."""
+    expr = to_number(index)
+    if (offset := tla.get_number(expr) or 0) < 0:
+        return tla.shift(tla.call("Len", sequence.expr), offset + 1)
+    return tla.shift(expr, 1)
+
+
+def forget_names(value: Value) -> Value:
+    """View a named tuple as a plain one, and a dict with fixed keys as any dict."""
+    if value.type.kind != "record":
+        return value
+    if issubclass(value.type.cls, tuple):
+        return build_collection(tuple, [*get_all_fields(value).values()])
+    if value.type.cls is not dict:
+        raise Untranslatable(f"an object of the class {value.type.describe()} is used as a collection")
+    return replace(value, type=widen(value.type))
+
+
+def stream_set(members: Expr, kind: Type) -> Stream:
+    """Go through a set. Python lists small numbers in ascending order, and anything else by its hash."""
+    is_numbers = kind.kind in ("int", "never")
+    ordered = tla.call("Ascending" if is_numbers else "Listed", members)
+    return Stream(members, ordered, lambda x: borrow(x, kind), "" if is_numbers else "set")
+
+
+def stream_positions(length: Expr) -> Stream:
+    """Go through 1..length."""
+    return stream_set(tla.interval(tla.number(1), length), INT)
+
+
+def borrow(expr: Expr, kind: Type) -> Value:
+    """Return an item of a collection, whose place in it is not known."""
+    if kind == NEVER:
+        raise Unreachable
+    return Value(expr, kind, is_borrowed=kind.is_mutable)
+
+
+def map_sequence(ordered: Expr, name: Name, item: Expr) -> Expr:
+    """Return the sequence of `item` for each `name` of a sequence."""
+    if item is name:
+        return ordered
+    if (call := tla.match(ordered, "call")) and call[0] == tla.Node("Ascending"):
+        (members,) = tla.match(call[1], "")
+        if tla.match(members, "..")[:1] == (tla.number(1),):
+            return tla.function(name, members, item)
+    return tla.call("Map", ordered, tla.abstract([name], item))
+
+
+def collect(stream: Stream, cls: type = list) -> Value:
+    """Return the sequence of a stream's items."""
+    name = Name("k")
+    try:
+        item = stream.item(name)
+    except Unreachable:
+        return build_collection(cls, [])
+    kind = sequence_type(item.type, cls, stream.order)
+    return Value(map_sequence(stream.ordered, name, item.expr), kind, stream=stream)
+
+
+@dataclass(frozen=True)
+class Containers:
+    """The operations that depend on how dicts are represented."""
+
+    keeps_dict_order: bool
+    """Whether a dict is the sequence of its pairs, and not a function. One with strings as keys never is."""
+
+    def is_pairs(self, kind: Type) -> bool:
+        """Return whether this is a dict that is represented by its pairs."""
+        return self.keeps_dict_order and kind.kind == "dict" and kind.parts[0].kind != "str"
+
+    def to_function(self, value: Value) -> Expr:
+        """Return a dict as a function."""
+        return tla.call("ToFunction", value.expr) if self.is_pairs(value.type) else value.expr
+
+    def get_keys(self, value: Value) -> Expr:
+        """Return the set of a dict's keys."""
+        return tla.call("Keys", value.expr) if self.is_pairs(value.type) else tla.prefix("DOMAIN", value.expr)
+
+    def build_dict(self, pairs: Value) -> Value:
+        """Return `dict(pairs)` for a sequence of pairs."""
+        if pairs.type.item == NEVER:
+            return Value(tla.EMPTY, Type("dict", (NEVER, NEVER), dict, order="dict"))
+        if pairs.type.item.kind != "tuple":
+            raise Untranslatable(f"a dict is built from items of type {pairs.type.item.describe()}", "use plain pairs")
+        kind = Type("dict", pairs.type.item.parts, dict, order=pairs.type.order or "dict")
+        return Value(tla.call("ToDict" if self.is_pairs(kind) else "ToFunction", pairs.expr), kind)
+
+    def get(self, owner: Value, key: str | Value) -> Value:
+        """Return a field or an item."""
+        if isinstance(key, str):
+            return get_field(owner, key)
+        kinds, index = owner.type.alternatives, key.constant
+        if isinstance(index, str) and any(index in kind.names for kind in kinds):
+            return get_field(owner, index)
+        if isinstance(index, int) and {kind.kind for kind in kinds} - {"none", "str", "int"} == {"tuple"}:
+            kind = join_all(kind.parts[index] for kind in kinds if -len(kind.parts) <= index < len(kind.parts))
+            return _build_part(owner, key, tla.select(owner.expr, to_position(owner, key)), kind)
+        owner = narrow_to(owner, ("sequence", "tuple", "dict", "record"), "indexing")
+        if owner.type.kind == "record" and isinstance(index, int) and index < len(owner.type.names):
+            return get_field(owner, owner.type.names[index])
+        owner = forget_names(owner)
+        if owner.type.kind != "dict":
+            return _build_part(owner, key, tla.select(owner.expr, to_position(owner, key)), owner.type.item)
+        if key.fallback:
+            expr = tla.call("Get", self.to_function(owner), key.expr, key.fallback.expr)
+            return _build_part(owner, key, expr, join(owner.type.parts[1], key.fallback.type))
+        expr = (
+            tla.call("Lookup", owner.expr, key.expr) if self.is_pairs(owner.type) else tla.select(owner.expr, key.expr)
+        )
+        return _build_part(owner, key, expr, owner.type.parts[1])
+
+    def put(self, owner: Value, key: str | Value, new: Value, *, exists: bool) -> Value:
+        """Return the owner with a field or an item replaced. `exists` says that a dict is known to have the key."""
+        if isinstance(key, str):
+            return replace_field(owner, key, new)
+        owner = narrow_to(owner, ("sequence", "tuple", "dict", "record"), "assignment to an item")
+        if owner.type.kind == "record" and isinstance(key.constant, str):
+            return replace_field(owner, key.constant, new)
+        kind = owner.type
+        if kind.kind != "dict":
+            known = key.constant % len(kind.parts) if isinstance(key.constant, int) else None
+            parts = (join(part, new.type) if known in (None, n) else part for n, part in enumerate(kind.parts))
+            position = key.expr if kind.kind == "record" else to_position(owner, key)
+            return Value(tla.update(owner.expr, position, require_data(new).expr), replace(kind, parts=tuple(parts)))
+        kind = replace(kind, parts=(join(kind.parts[0], key.type), join(kind.parts[1], require_data(new).type)))
+        if self.is_pairs(kind):
+            return Value(tla.call("StoreIfPresent" if key.fallback else "Store", owner.expr, key.expr, new.expr), kind)
+        if exists or _always_reads(new.expr, tla.select(owner.expr, key.expr)):
+            return Value(tla.update(owner.expr, key.expr, new.expr), kind)
+        return Value(tla.call("Put", owner.expr, key.expr, new.expr), kind)
+
+    def stream(self, value: Value) -> Stream:
+        """Go through the items of a collection, or the keys of a dict."""
+        if value.stream:
+            return value.stream
+        value = forget_names(narrow_to(value, COLLECTIONS, "iteration"))
+        kind = value.type
+        if kind.kind == "set":
+            return stream_set(value.expr, kind.item)
+        if kind.kind != "dict":
+            literal = tla.match(value.expr, "sequence")
+            members = tla.set_of(literal) if literal else tla.call("Items", value.expr)
+            return Stream(members, value.expr, lambda x: borrow(x, kind.item), kind.order)
+        keys = stream_set(self.get_keys(value), kind.item)
+        if self.is_pairs(kind):
+            return keys._replace(ordered=tla.call("KeyList", value.expr), order="set" if kind.order == "set" else "")
+        return keys._replace(order=kind.order or (keys.order and "dict"))
+
+
+def _always_reads(expr: Expr, item: Expr) -> bool:
+    """Return whether `item` is an operand of the expression, so that its key must exist."""
+    if isinstance(expr, Name) or expr.binds or expr.level <= tla.LOGIC:
+        return False
+    return expr == item or any(_always_reads(argument, item) for argument in expr.args)

@@ -1,0 +1,202 @@
+"""The methods of lists, deques, sets, dicts and named tuples. Each public method here translates its namesake."""
+
+from __future__ import annotations
+
+import inspect
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import partial, partialmethod, reduce
+from typing import Any
+
+from . import library, operators
+from . import syntax as tla
+from .containers import collect, forget_names, get_all_fields, to_position
+from .context import NEW_ITEM, NO_VALUE, Context
+from .datatypes import BOOL, INT, join, set_type, widen
+from .syntax import Expr
+from .values import (
+    Untranslatable,
+    Value,
+    build_collection,
+    build_record,
+    build_row,
+    from_python,
+    narrow,
+    narrow_to,
+    to_number,
+)
+
+
+def invoke(name: str, translate: Callable[..., Value | None], /, *args: Any, **keywords: Value) -> Value:
+    """Call the translation of a library function, or refuse arguments that it does not know."""
+    try:
+        inspect.signature(translate).bind(*args, **keywords)
+    except TypeError:
+        raise Untranslatable(f"{name} is not translated with these arguments") from None
+    return translate(*args, **keywords) or NO_VALUE
+
+
+def call_method(
+    context: Context, owner: Value, name: str, args: Sequence[Value], keywords: Mapping[str, Value]
+) -> Value:
+    """Translate a call of a method that Python or its library defines."""
+    owner = narrow(owner, lambda kind: hasattr(kind.cls, name), f"the method `{name}`")
+    if name == "__init__" and not args:
+        return NO_VALUE
+    if name == "copy":
+        return library.copy_value(context, owner)
+    if name == "_replace":
+        return library.replace_fields(context, owner, **keywords)
+    if name == "_asdict":
+        return build_record(dict, get_all_fields(owner))
+    kind = widen(owner.type.alternatives[0]).kind
+    methods = {"sequence": _Sequence, "set": _Set, "dict": _Dict}.get(kind, _Methods)(context, owner)
+    if name.startswith("_") or not hasattr(methods, name):
+        raise Untranslatable(f"{owner.type.describe()}.{name} is called, which has no counterpart in TLA+")
+    return invoke(name, getattr(methods, name), *args, **keywords)
+
+
+@dataclass
+class _Methods:
+    context: Context
+    owner: Value
+
+    def _rearrange(self, operator: str, *args: Expr) -> None:
+        self._become(tla.call(operator, self.owner.expr, *args))
+
+    def _become(self, expr: Expr) -> None:
+        operators.rearrange(self.context, self.owner, Value(expr, self.owner.type))
+
+    def clear(self) -> None:
+        self._become(tla.EMPTY_SET if self.owner.type.kind == "set" else tla.EMPTY)
+
+
+class _Sequence(_Methods):
+    def append(self, item: Value) -> None:
+        self.extend(build_collection(list, [item]))
+        if item.place and item.type.is_mutable and all(isinstance(key, str) for key in item.place.path):
+            self.context.embedded += (item.place,)
+
+    def extend(self, items: Value) -> None:
+        context, owner = self.context, self.owner
+        if owner.place:  # no item moves, but a loop over the list must learn that it grows
+            context.vacated.append(owner.place.extend(NEW_ITEM))
+        context.change(owner, operators.combine(context, "add", owner, operators.to_sequence(context, items)))
+
+    def insert(self, index: Value, item: Value) -> None:
+        expr = tla.call("InsertAfter", self.owner.expr, to_number(index), item.expr)
+        kind = join(self.owner.type, build_collection(list, [item]).type)
+        operators.rearrange(self.context, self.owner, Value(expr, kind))
+
+    def appendleft(self, item: Value) -> None:
+        self.insert(from_python(0), item)
+
+    def pop(self, index: Value | None = None) -> Value:
+        index = index or from_python(-1)
+        item = self.context.containers.get(self.owner, index)
+        if index.constant == 0:
+            self._rearrange("Tail")
+        else:
+            self._rearrange("RemoveAt", to_position(self.owner, index))
+        return Value(item.expr, item.type)
+
+    def popleft(self) -> Value:
+        return self.pop(from_python(0))
+
+    def remove(self, item: Value) -> None:
+        self._rearrange("RemoveFirst", operators.adapt(item, self.owner.type.item).expr)
+
+    def index(self, item: Value) -> Value:
+        return Value(tla.shift(tla.call("PositionOf", self.owner.expr, item.expr), -1), INT)
+
+    def count(self, item: Value) -> Value:
+        return Value(tla.call("Occurrences", self.owner.expr, item.expr), INT)
+
+    def sort(self, **keywords: Value) -> None:
+        operators.rearrange(self.context, self.owner, self.context.call(from_python(sorted), [self.owner], keywords))
+
+    def reverse(self) -> None:
+        self._rearrange("Reversed")
+
+    def rotate(self, steps: Value | None = None) -> None:
+        self._rearrange("Rotated", to_number(steps or from_python(1)))
+
+
+class _Set(_Methods):
+    def _combine(self, operator: str, *others: Value) -> Value:
+        sets = (operators.to_set(self.context, other) for other in others)
+        return reduce(partial(operators.combine, self.context, operator), sets, replace(self.owner, place=None))
+
+    def _update(self, operator: str, *others: Value) -> None:
+        self.context.change(self.owner, self._combine(operator, *others))
+
+    def _compare(self, operator: str, other: Value) -> Value:
+        return Value(operators.compare(self.context, operator, self.owner, operators.to_set(self.context, other)), BOOL)
+
+    union, update = partialmethod(_combine, "or"), partialmethod(_update, "or")
+    difference, difference_update = partialmethod(_combine, "sub"), partialmethod(_update, "sub")
+    intersection, intersection_update = partialmethod(_combine, "and"), partialmethod(_update, "and")
+    issubset, issuperset = partialmethod(_compare, "le"), partialmethod(_compare, "ge")
+
+    def isdisjoint(self, other: Value) -> Value:
+        return Value(tla.relate(self._combine("and", other).expr, "=", tla.EMPTY_SET), BOOL)
+
+    def add(self, item: Value) -> None:
+        self._update("or", build_collection(set, [item]))
+
+    def discard(self, item: Value) -> None:
+        self._update("sub", build_collection(set, [operators.adapt(item, self.owner.type.item)]))
+
+    remove = discard
+
+    def pop(self) -> Value:
+        item = library.take_first(self.context, replace(self.owner, place=None))
+        self.discard(item)
+        return item
+
+
+class _Dict(_Methods):
+    def _view(self, build: Callable[[Value, Value], Value]) -> Value:
+        owner = forget_names(self.owner)
+        keys = self.context.containers.stream(owner)
+        return collect(
+            keys._replace(item=lambda x: build(key := keys.item(x), self.context.containers.get(owner, key)))
+        )
+
+    def keys(self) -> Value:
+        keys = self.context.containers.stream(self.owner)
+        return Value(keys.members, set_type(widen(self.owner.type).item), stream=keys)
+
+    def values(self) -> Value:
+        return self._view(lambda _, value: value)
+
+    def items(self) -> Value:
+        return self._view(build_row)
+
+    def get(self, key: Value, default: Value = NO_VALUE) -> Value:
+        if self.owner.type.kind == "dict" or not key.is_constant:
+            return operators.get_or_default(
+                self.context, narrow_to(forget_names(self.owner), ("dict", "record"), "get"), key, default
+            )
+        has_key = operators.build_type_test(self.owner, lambda kind: key.constant in kind.names)
+        return self.context.choose(has_key, lambda: self.context.containers.get(self.owner, key), lambda: default)
+
+    def setdefault(self, key: Value, default: Value = NO_VALUE) -> Value:
+        return operators.set_default(self.context, forget_names(self.owner), key, default)
+
+    def pop(self, key: Value, default: Value | None = None) -> Value:
+        context, owner = self.context, forget_names(self.owner)
+        item = self.get(key, default) if default else context.containers.get(self.owner, key)
+        if owner.place:
+            context.vacate(owner.place.extend(key))
+        operator = "RemovePair" if context.containers.is_pairs(owner.type) else "RemoveKey"
+        expr = tla.call(operator, owner.expr, operators.adapt(key, owner.type.item).expr)
+        context.change(owner, Value(expr, replace(owner.type, order=owner.type.order or "dict")))
+        return Value(item.expr, item.type)
+
+    def update(self, other: Value | None = None, /, **fields: Value) -> None:
+        if self.owner.type.cls is Counter:
+            raise Untranslatable("Counter.update is not translated", "add to each count in a loop")
+        new = library.build_dict(self.context, other, **fields)
+        operators.rearrange(self.context, self.owner, operators.merge_dicts(self.context, self.owner, new))

@@ -1,0 +1,474 @@
+"""The meaning of Python's operators: truth, comparisons, arithmetic, indexing and iteration, by the operands' types."""
+
+from __future__ import annotations
+
+import ast
+import dataclasses
+import inspect
+from collections import Counter
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from enum import Enum
+from types import FunctionType
+from typing import Any
+
+from precede.checker.tlc.cross_check.state_mappings import has_twin
+from . import syntax as tla
+from .containers import COLLECTIONS, collect, forget_names, get_field
+from .context import ANY_KEY, Context
+from .datatypes import BOOL, INT, NEVER, NONE, STR, Type, join, join_all, set_type, widen
+from .syntax import Expr, Name
+from .values import (
+    Place,
+    Stream,
+    Unreachable,
+    Untranslatable,
+    Value,
+    build_collection,
+    build_record,
+    choose_value,
+    from_python,
+    is_shared,
+    narrow,
+    narrow_to,
+    require_data,
+    to_number,
+)
+
+OPERATOR_NAMES = {
+    ast.Add: "add", ast.Sub: "sub", ast.Mult: "mul", ast.FloorDiv: "floordiv", ast.Mod: "mod", ast.Pow: "pow",
+    ast.BitOr: "or", ast.BitAnd: "and", ast.BitXor: "xor", ast.Div: "truediv", ast.LShift: "lshift",
+    ast.RShift: "rshift", ast.MatMult: "matmul",
+}  # fmt: skip
+ARITHMETIC = {"add": "+", "sub": "-", "mul": "*", "floordiv": "\\div", "mod": "%", "pow": "^"}
+SET_OPERATORS = {"or": "\\cup", "and": "\\cap", "sub": "\\"}
+ORDERINGS = {"lt": "<", "le": "<=", "gt": ">", "ge": ">="}
+FAMILIES = {"tuple": "sequence", "dict": "sequence"}
+"""The kinds that the operator KindOf knows by another name."""
+MIRRORED = {"lt": "gt", "le": "ge", "gt": "lt", "ge": "le"}
+
+
+def is_written(function: Any) -> bool:
+    """Return whether this is a function that somebody wrote, and not one that a library made for a class."""
+    if not isinstance(function, FunctionType):
+        return False
+    is_generated = function.__code__.co_filename.startswith(("<string>", "<attrs"))
+    return not is_generated and function.__globals__.get("__name__") not in (
+        "collections",
+        "functools",
+        "dataclasses",
+        "typing",
+    )
+
+
+def call_special(context: Context, name: str, owner: Value, *args: Value) -> Value | None:
+    """Call a method such as `__len__`, given as "len", if the owner's class defines it."""
+    for kind in owner.type.alternatives:
+        if kind.kind == "record" and is_written(method := inspect.getattr_static(kind.cls, f"__{name}__", None)):
+            return context.call(from_python(method), [replace(owner, type=kind), *args])
+    return None
+
+
+def to_boolean(context: Context, value: Value) -> Expr:
+    """Translate `bool(value)`."""
+    if value.is_constant:
+        return from_python(bool(value.constant)).expr
+    kinds = value.type.alternatives
+    if NONE in kinds:
+        rest = replace(value, type=value.type.without_none)
+        return tla.conjoin(tla.relate(value.expr, "#", tla.NONE), to_boolean(context, rest))
+    if special := call_special(context, "bool", value) or call_special(context, "len", value):
+        return to_boolean(context, special)
+    tests = {_differs_from_empty(value.expr, kind) for kind in kinds}
+    if len(tests) > 1:
+        return tla.call("IsTrue", value.expr)
+    return tests.pop() if tests else tla.FALSE
+
+
+def _differs_from_empty(expr: Expr, kind: Type) -> Expr:
+    empty = {"int": tla.number(0), "str": tla.string(""), "set": tla.EMPTY_SET, "sequence": tla.EMPTY}
+    if kind.kind == "dict":
+        return tla.relate(tla.prefix("DOMAIN", expr), "#", tla.EMPTY_SET)
+    if kind.kind in empty:
+        return tla.relate(expr, "#", empty[kind.kind])
+    return expr if kind == BOOL else tla.TRUE
+
+
+def iterate(context: Context, value: Value) -> Stream:
+    """Translate `iter(value)`."""
+    return context.containers.stream(call_special(context, "iter", value) or value)
+
+
+def to_sequence(context: Context, value: Value, cls: type = list) -> Value:
+    """Translate `list(value)`. A tuple of fixed length stays one."""
+    if cls is tuple and value.type.kind in ("tuple", "record") and issubclass(value.type.cls, tuple):
+        return forget_names(value)
+    return collect(iterate(context, value), cls)
+
+
+def to_set(context: Context, value: Value, cls: type = set) -> Value:
+    """Translate `set(value)`."""
+    stream, name = iterate(context, value), Name("x")
+    try:
+        item = stream.item(name)
+    except Unreachable:
+        return Value(tla.EMPTY_SET, set_type(NEVER, cls))
+    return Value(tla.image(name, stream.members, item.expr), set_type(item.type, cls))
+
+
+def measure(context: Context, value: Value) -> Value:
+    """Translate `len(value)`."""
+    if special := call_special(context, "len", value):
+        return special
+    value = forget_names(narrow_to(value, COLLECTIONS, "len"))
+    if value.type.kind in ("set", "dict"):
+        return Value(tla.call("Cardinality", iterate(context, value).members), INT)
+    return Value(tla.call("Len", value.expr), INT)
+
+
+def adapt(value: Value, kind: Type) -> Value:
+    """Convert between a plain tuple and a named one, which Python calls equal, to match `kind`."""
+    if value.type.kind == "tuple" and len(kind.names) == len(value.type.parts) and issubclass(kind.cls, tuple):
+        parts = (Value(tla.select(value.expr, tla.number(n)), part) for n, part in enumerate(value.type.parts, 1))
+        return build_record(kind.cls, dict(zip(kind.names, parts, strict=True)))
+    is_named = value.type.kind == "record" and issubclass(value.type.cls, tuple)
+    return forget_names(value) if is_named and kind.kind == "tuple" else value
+
+
+def _list_compared_fields(kind: Type) -> Sequence[str]:
+    if dataclasses.is_dataclass(kind.cls):
+        return [field.name for field in dataclasses.fields(kind.cls) if field.compare]
+    return kind.names
+
+
+def are_equal(context: Context, left: Value, right: Value) -> Expr:
+    """Translate `left == right`."""
+    if left.is_constant and right.is_constant:
+        return from_python(left.constant == right.constant).expr
+    if NONE in (left.type, right.type):
+        may_be = NONE in left.type.alternatives and NONE in right.type.alternatives
+        return tla.TRUE if left.type == right.type else tla.relate(left.expr, "=", right.expr) if may_be else tla.FALSE
+    if special := call_special(context, "eq", left, right):
+        return to_boolean(context, special)
+    right = adapt(require_data(right), require_data(left).type)
+    both = join(left.type, right.type)
+    kinds = {widen(kind).kind for kind in both.alternatives} - {"none"}
+    if kinds == {"int", "bool"}:
+        return tla.relate(to_number(left), "=", to_number(right))
+    if len(kinds) > 1:  # TLC refuses to compare a string with a number, say
+        return tla.relate(tla.call("ToString", left.expr), "=", tla.call("ToString", right.expr))
+    if both.kind == "record" and len(names := _list_compared_fields(both)) < len(both.names):
+        return tla.conjoin(*(are_equal(context, get_field(left, name), get_field(right, name)) for name in names))
+    return tla.relate(context.containers.to_function(left), "=", context.containers.to_function(right))
+
+
+def contains(context: Context, collection: Value, item: Value) -> Expr:
+    """Translate `item in collection`."""
+    if collection.is_constant and item.is_constant:
+        return from_python(item.constant in collection.constant).expr
+    if special := call_special(context, "contains", collection, item):
+        return to_boolean(context, special)
+    members = to_set(context, collection)
+    return tla.relate(adapt(item, members.type.item).expr, "\\in", members.expr)
+
+
+def compare(context: Context, name: str, left: Value, right: Value) -> Expr:
+    """Translate the ordering "lt", "le", "gt" or "ge"."""
+    if special := call_special(context, name, left, right) or call_special(context, MIRRORED[name], right, left):
+        return to_boolean(context, special)
+    if left.type.without_none.kind == right.type.without_none.kind == "union":
+        one, *others = left.type.without_none.parts
+        cases = (compare(context, name, replace(left, type=kind), right) for kind in (one, join_all(others)))
+        return tla.choose_boolean(build_type_test(left, lambda kind: kind == one), *cases)
+    left, right = _narrow_operands(left, right, f"`{ORDERINGS[name]}`")
+    kind = left.type
+    if kind.kind in ("int", "bool"):
+        if left.is_constant and right.is_constant:
+            return from_python(getattr(left.constant, f"__{name}__")(right.constant)).expr
+        return tla.relate(to_number(left), ORDERINGS[name], to_number(right))
+    if name in ("gt", "ge"):
+        return compare(context, MIRRORED[name], right, left)
+    if kind.cls is Counter and name == "le":
+        return tla.call("CountsAtMost", *map(context.containers.to_function, (left, right)))
+    if "set" in (kind.kind, right.type.kind):
+        first, second = to_set(context, left).expr, to_set(context, right).expr
+        differ = tla.relate(first, "#", second) if name == "lt" else tla.TRUE
+        return tla.conjoin(tla.relate(first, "\\subseteq", second), differ)
+    if name == "le":
+        return tla.negate(compare(context, "lt", right, left))
+    if kind.kind == "sequence":
+        return tla.call("LexLess", left.expr, right.expr, build_order(context, join(kind.item, right.type.item)))
+    if kind.kind == "str":
+        return tla.call("TextLess", left.expr, right.expr)
+    if kind.kind not in ("tuple", "record"):
+        raise Untranslatable(f"values of type {kind.describe()} are ordered, and TLC has no order for them")
+    return _compare_parts(context, left, adapt(right, kind))
+
+
+def _compare_parts(context: Context, left: Value, right: Value) -> Expr:
+    """Compare tuples or records by the first part in which they differ."""
+    first, second = Name("a"), Name("b")
+    keys: Sequence[str | Value] = _list_compared_fields(left.type) or [*map(from_python, range(len(left.type.parts)))]
+
+    def compare_from(position: int) -> Value:
+        a = context.containers.get(Value(first, left.type), keys[position])
+        b = context.containers.get(Value(second, right.type), keys[position])
+        # Python raises an error if two parts without an order differ.
+        is_unordered = all(
+            kind.cls.__lt__ in (object.__lt__, dict.__lt__) or kind == NONE for kind in a.type.alternatives
+        )
+        less = tla.FALSE if is_unordered else compare(context, "lt", a, b)
+        if position + 1 == len(keys):
+            return Value(less, BOOL)
+        return Value(tla.choose_boolean(tla.relate(a.expr, "#", b.expr), less, compare_from(position + 1).expr), BOOL)
+
+    name = left.type.describe()
+    operator = tla.Operator(f"{name[0].upper()}{name[1:]}Less")
+    operator.parameters, operator.body = (first, second), context.enclose(lambda: compare_from(0)).expr
+    return tla.call(operator, left.expr, right.expr)
+
+
+def build_order(context: Context, item: Type, key: Value | None = None, name: str = "lt") -> Expr:
+    """Return `LAMBDA a, b : key(a) < key(b)` for items of a type."""
+    names = Name("a"), Name("b")
+
+    def compare_keys() -> Value:
+        values = [Value(name, item) for name in names]
+        if key and key.type != NONE:
+            values = [context.call(key, [value]) for value in values]
+        return Value(compare(context, name, *values), BOOL)
+
+    return tla.abstract(names, tla.FALSE if item == NEVER else context.enclose(compare_keys).expr)
+
+
+def _narrow_operands(left: Value, right: Value, use: str) -> tuple[Value, Value]:
+    """Where an operand may have several types, take the one that the other operand has."""
+    common = {widen(kind).kind for kind in left.type.alternatives} & {
+        widen(kind).kind for kind in right.type.alternatives
+    }
+    kinds = [*(common - {"none"})] or ["int", "bool", "str", *COLLECTIONS]
+    kinds += ["tuple"] * ("sequence" in kinds) + ["record"] * ("dict" in kinds)
+    return narrow_to(left, kinds, use), narrow_to(right, kinds, use)
+
+
+def combine(context: Context, name: str, left: Value, right: Value) -> Value:
+    """Translate a binary operator, given by the name of its method: "add" for `+`."""
+    if special := call_special(context, name, left, right):
+        return special
+    left, right = _narrow_operands(left, right, f"the operator __{name}__")
+    kinds = {widen(left.type).kind, widen(right.type).kind}
+    if kinds == {"bool"} and name in ("and", "or"):
+        return Value((tla.conjoin if name == "and" else tla.disjoin)(left.expr, right.expr), BOOL)
+    if kinds <= {"int", "bool"}:
+        return Value(_calculate(name, to_number(left), to_number(right)), INT)
+    if kinds == {"set"} and name == "xor":
+        return combine(context, "sub", combine(context, "or", left, right), combine(context, "and", left, right))
+    if kinds <= {"set", "sequence"} and name in SET_OPERATORS:  # a sequence here is a view, such as `d.keys()`
+        first, second = to_set(context, left), to_set(context, right)
+        item = join(first.type.item, second.type.item) if name == "or" else first.type.item
+        cls = frozenset if left.type.cls is frozenset else set
+        return Value(tla.infix(first.expr, SET_OPERATORS[name], second.expr), set_type(item, cls))
+    if kinds in ({"sequence"}, {"str"}) and name == "add":
+        expr = right.expr if left.expr == tla.EMPTY else tla.infix(left.expr, "\\o", right.expr)
+        if len(items := tla.match(right.expr, "sequence")) == 1 and left.expr != tla.EMPTY:
+            expr = tla.call("Append", left.expr, items[0])
+        if left.type.kind == right.type.kind == "tuple":
+            return Value(expr, replace(left.type, parts=left.type.parts + right.type.parts))
+        return Value(expr, join(widen(left.type), widen(right.type)))
+    if kinds == {"sequence", "int"} and name == "mul":
+        return _repeat(right, left) if left.type.kind == "int" else _repeat(left, right)
+    if kinds == {"dict"} and name == "or":
+        if left.type.cls is not Counter:
+            return merge_dicts(context, left, right)
+        if not context.containers.keeps_dict_order:
+            return Value(tla.call("MaxCounts", left.expr, right.expr), join(left.type, right.type))
+    raise Untranslatable(f"__{name}__ is not translated for {left.type.describe()} and {right.type.describe()}")
+
+
+def _calculate(name: str, left: Expr, right: Expr) -> Expr:
+    if name in ("add", "sub") and (offset := tla.get_number(right)) is not None:
+        return tla.shift(left, offset if name == "add" else -offset)
+    if name in ARITHMETIC:
+        return tla.infix(left, ARITHMETIC[name], right)
+    if name in ("lshift", "rshift"):
+        return tla.infix(left, "*" if name == "lshift" else "\\div", tla.infix(tla.number(2), "^", right))
+    if name in ("and", "or", "xor"):
+        return tla.call(f"Bit{name.title()}", left, right)
+    raise Untranslatable("`/` gives a float, and TLC has only whole numbers", "use `//`")
+
+
+def _repeat(items: Value, times: Value) -> Value:
+    if items.type.item.is_mutable:
+        raise Untranslatable("`*` repeats one mutable object, which TLA+ cannot share", "use a comprehension")
+    positions, literal = tla.interval(tla.number(1), times.expr), tla.match(items.expr, "sequence")
+    if len(literal) == 1:
+        return Value(tla.function(Name("k"), positions, literal[0]), widen(items.type))
+    return Value(tla.call("Flatten", tla.function(Name("k"), positions, items.expr)), widen(items.type))
+
+
+def merge_dicts(context: Context, old: Value, new: Value) -> Value:
+    """Translate `{**old, **new}`."""
+    if old.type.kind == new.type.kind == "record":
+        for name in new.type.names:
+            old = context.containers.put(old, name, get_field(new, name), exists=False)
+        return old
+    kind = replace(join(widen(old.type), widen(new.type)), cls=old.type.cls, default=old.type.default)
+    if context.containers.is_pairs(kind):
+        return Value(tla.call("ToDict", tla.infix(old.expr, "\\o", new.expr)), kind)
+    return Value(tla.infix(new.expr, "@@", old.expr), kind)
+
+
+def get_item(context: Context, owner: Value, key: Value) -> Value:
+    """Translate `owner[key]`, which adds a missing key to a defaultdict."""
+    if owner.is_constant and key.is_constant and not owner.type.is_mutable:
+        try:
+            return from_python(owner.constant[key.constant])
+        except (LookupError, TypeError):
+            raise Unreachable from None
+    if special := call_special(context, "getitem", owner, key):
+        return special
+    if owner.type.kind == "dict":
+        key = adapt(key, owner.type.item)
+    default = next((kind.default for kind in owner.type.alternatives if kind.default), None)
+    if default is None:
+        return context.containers.get(unify_tuples(owner), key)
+    owner = narrow_to(owner, ("dict",), "indexing")
+    if owner.type.cls is Counter or not owner.place:
+        return get_or_default(context, owner, key, default)
+    return set_default(context, owner, key, default)
+
+
+def get_or_default(context: Context, owner: Value, key: Value, default: Value) -> Value:
+    """Translate `owner.get(key, default)`."""
+    kind = join(owner.type.parts[1], default.type)
+    key = adapt(key, owner.type.item)
+    expr = tla.call("Get", context.containers.to_function(owner), key.expr, default.expr)
+    if owner.place and owner.type.parts[1].is_mutable:
+        return Value(
+            expr, kind, place=owner.place.extend(replace(key, fallback=default)), is_borrowed=owner.is_borrowed
+        )
+    return Value(expr, kind, is_borrowed=owner.type.parts[1].is_mutable)
+
+
+def set_default(context: Context, owner: Value, key: Value, default: Value) -> Value:
+    """Translate `owner.setdefault(key, default)`."""
+    kind = context.containers.put(owner, key, default, exists=False).type
+    operator = "StoreDefault" if context.containers.is_pairs(kind) else "PutDefault"
+    new = Value(tla.call(operator, owner.expr, key.expr, default.expr), kind)
+    context.change(owner, new)
+    return context.containers.get(context.read(owner.place) if owner.place else new, key)
+
+
+def set_part(context: Context, owner: Value, key: str | Value, new: Value) -> None:
+    """Translate `owner.key = new` or `owner[key] = new`. A local object that is stored there becomes an alias."""
+    if isinstance(key, Value):
+        if call_special(context, "setitem", owner, key, new):
+            return
+        if isinstance(key.constant, str) and any(kind.names for kind in owner.type.alternatives):
+            key = key.constant
+    place = owner.place and owner.place.extend(key)
+    if place and place == new.place and new.type.is_mutable:
+        return
+    if place:
+        context.vacate(place)
+    context.change(owner, context.containers.put(owner, key, new, exists=False))
+    if place and new.place and new.type.is_mutable and not is_shared(new):
+        _move(context, new.place, place)
+
+
+def _move(context: Context, old: Place, new: Place) -> None:
+    aliases = (bound for bound in context.bindings.values() if isinstance(bound, Place))
+    if old.variable[0] is context.frame and old.variable not in (new.variable, *(alias.variable for alias in aliases)):
+        context.bindings = context.bindings | {old.variable: new}
+
+
+def rearrange(context: Context, owner: Value, new: Value) -> None:
+    """Change a collection in a way that moves or removes items."""
+    if owner.place:
+        context.vacate(owner.place.extend(ANY_KEY))
+    context.change(owner, new)
+
+
+def slice_sequence(context: Context, owner: Value, low: Value | None, high: Value | None) -> Value:
+    """Translate `owner[low:high]`."""
+    owner = forget_names(owner)
+    if owner.type.kind == "tuple" and all(bound is None or bound.is_constant for bound in (low, high)):
+        parts = unpack(context, owner, len(owner.type.parts))
+        return build_collection(tuple, parts[low.constant if low else None : high.constant if high else None])
+    whole = to_sequence(context, owner)
+    start = to_number(low) if low else tla.number(0)
+    expr = tla.call("Slice", whole.expr, start, to_number(high) if high else tla.call("Len", whole.expr))
+    return Value(
+        expr if low or high else whole.expr, replace(whole.type, cls=tuple if owner.type.cls is tuple else list)
+    )
+
+
+def build_type_test(value: Value, accepts: Callable[[Type], bool]) -> Expr:
+    """Return the test that a value is of one of the accepted alternatives of its type."""
+    chosen = [kind for kind in value.type.alternatives if accepts(kind)]
+    others = [kind for kind in value.type.alternatives if not accepts(kind)]
+    if not chosen or not others:
+        return tla.TRUE if chosen else tla.FALSE
+    if NONE in chosen:
+        return tla.negate(build_type_test(value, lambda kind: not accepts(kind)))
+    is_present = tla.relate(value.expr, "#", tla.NONE) if NONE in others else tla.TRUE
+    if others == [NONE]:
+        return is_present
+    rivals = [kind for kind in others if kind != NONE]
+    return tla.conjoin(is_present, tla.disjoin(*(_tell_apart(value.expr, kind, rivals) for kind in chosen)))
+
+
+def _tell_apart(expr: Expr, kind: Type, others: Sequence[Type]) -> Expr:
+    """Return a test that holds for the values of one type, and for none of the others."""
+    family = FAMILIES.get(kind.kind, kind.kind)
+    alike = [other for other in others if FAMILIES.get(other.kind, other.kind) == family]
+    test = tla.relate(tla.call("KindOf", expr), "=", tla.string(family)) if len(alike) < len(others) else tla.TRUE
+    if not alike:
+        return test
+    if all(other.kind == "tuple" for other in (kind, *alike)):
+        return tla.conjoin(test, tla.relate(tla.call("Len", expr), "=", tla.number(len(kind.parts))))
+    if family == "record" and (not kind.names or has_twin(kind.cls)):
+        tag = tla.call("Get", expr, tla.string("class"), tla.NONE)
+        return tla.conjoin(test, tla.relate(tag, "=", tla.string(kind.describe())))
+    if all({*other.names} != {*kind.names} for other in alike):
+        return tla.conjoin(
+            test, tla.relate(tla.prefix("DOMAIN", expr), "=", tla.set_of([*map(tla.string, kind.names)]))
+        )
+    what = f"TLC cannot tell a {kind.describe()} from a {alike[0].describe()}"
+    raise Untranslatable(what, 'begin each with a text, as in ("ack", t)')
+
+
+def unify_tuples(value: Value) -> Value:
+    """View a value that may be one of several named or plain tuples as a plain tuple."""
+    kinds = value.type.without_none.alternatives
+    named = next((kind for kind in kinds if kind.names and issubclass(kind.cls, tuple)), None)
+    if named is None or len(kinds) == 1:
+        return value
+    rest = unify_tuples(replace(value, type=join_all(kind for kind in kinds if kind != named)))
+    test = build_type_test(value, lambda kind: kind == named)
+    return choose_value(test, forget_names(replace(value, type=named)), forget_names(rest))
+
+
+def unpack(context: Context, value: Value, count: int) -> list[Value]:
+    """Return the items of a collection that has `count` of them."""
+    if value.components:
+        return list(value.components)
+    value = call_special(context, "iter", value) or value
+    is_fixed = ("tuple", "record")
+    value = narrow(
+        value, lambda kind: len(kind.parts) == count if kind.kind in is_fixed else bool(kind.parts), "unpacking"
+    )
+    value = unify_tuples(value)
+    if value.type.kind in ("set", "dict"):
+        value = to_sequence(context, value)
+    if not tla.match(value.expr, "select") and not tla.match(value.expr, "sequence"):
+        value = replace(value, expr=context.define("parts", value.expr))
+    return [context.containers.get(value, from_python(index)) for index in range(count)]
+
+
+def to_text(value: Value) -> Value:
+    """Translate `str(value)`."""
+    value = narrow_to(value, ("int", "str"), "formatting")
+    if issubclass(value.type.cls, Enum):
+        raise Untranslatable("a member of an enum is formatted")
+    return Value(value.expr if value.type == STR else tla.call("ToString", value.expr), STR)
