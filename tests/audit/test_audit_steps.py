@@ -204,3 +204,25 @@ def test_a_stored_result_is_not_reused_after_the_steps_have_changed(tmp_path):
     locate_steps(logs / "process-2.ndjson").write_text("")
     with pytest.raises(precede.PrecedeError, match="other"):
         replay(logs, "sa", out=out)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", ["sa", "gk", "centralised"])
+def test_each_epoch_of_a_log_is_replayed_from_a_fresh_state(tmp_path, model):
+    group = LoggedGroup(model, processes=4)
+    group.run_at_random(8)
+    first_epoch = {process: len(group.events[process]) for process in group.members}
+    group.members = (1, 3, 4)
+    del group.cores[2]
+    for process in group.members:
+        group.cores[process].change_members(group.members, epoch=2)
+    group.run_until_quiet(rounds=20)
+    for sender, to in ((3, 4), (3, 4), (4, 3)) if model == "sa" else ((1, 4), (4, 3), (3, 1)):
+        assert group.send(sender, to)
+        group.run_until_quiet(rounds=5)
+    for process, count in first_epoch.items():
+        with closing(EventLog(tmp_path / f"process-{process}.ndjson", process, None, None)) as log:
+            log.write(group.events[process][:count], group.steps[process])
+            log.write(group.events[process][count:], [], epoch=2)
+    found = [execution["model"] for execution in precede.audit(tmp_path, model=model).json["executions"]]
+    assert [each["verdict"] for each in found] == ["follows", "follows"], found

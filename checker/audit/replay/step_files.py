@@ -1,6 +1,7 @@
 """Read the files in which the nodes of the runtime record the steps of their model (`runtime/step_records.py`).
 
-Each lies beside the log of its node. Like a log it may come from anyone, so every record is validated.
+Each lies beside the log of its node. Like a log it may come from anyone, so every record is validated. After a change
+of the members the model starts afresh, in a new *epoch*, whose steps follow another header in the same file.
 """
 
 from __future__ import annotations
@@ -27,12 +28,15 @@ class StepFile(NamedTuple):
     process: int
     processes: int
     algorithm: str
+    start: int  # the line of the epoch's header
 
     def read_steps(self) -> Generator[tuple[int, StepRecord]]:
-        """Yield each step with its line. Raises DamagedSteps."""
+        """Yield each step of the epoch with its line. Raises DamagedSteps."""
         for line, record in _read_objects(self.path):
-            if line == 1:
+            if line <= self.start:
                 continue
+            if record.get("format") == STEPS_FORMAT:
+                return
             if not (self._has_cause(record) and self._has_effects(record)):
                 raise DamagedSteps(f"{self.path}:{line} is not the record of a step")
             yield line, record
@@ -63,20 +67,33 @@ class StepFile(NamedTuple):
         return False
 
 
-def open_steps(log: Path) -> StepFile | None:
-    """Return the steps beside a log; None if there are none from the node's first start on. Raises DamagedSteps."""
+def open_steps(log: Path, event: int = 1) -> StepFile | None:
+    """Return the steps beside a log, for the epoch that has its `event`, counted from 1, or else for the last.
+
+    Return None if there are no steps from the node's first start on. Raises DamagedSteps.
+    """
     path = locate_steps(log)
     if not path.is_file():
         return None
+    epoch, events = None, 0
     with closing(_read_objects(path)) as records:
-        _, first = next(records, (0, None))
-    if first is None or "step" in first:
-        return None
-    if (first.get("format"), first.get("version")) == (STEPS_FORMAT, STEPS_VERSION):
-        match first:
+        for line, record in records:
+            if "step" not in record:
+                epoch = _read_header(path, line, record)
+                continue
+            delivered = record.get("delivers")
+            events += (record["step"] == "send") + (len(delivered) if isinstance(delivered, list) else 0)
+            if epoch is None or events >= event:
+                break
+    return epoch
+
+
+def _read_header(path: Path, line: int, record: StepRecord) -> StepFile:
+    if (record.get("format"), record.get("version")) == (STEPS_FORMAT, STEPS_VERSION):
+        match record:
             case {"process": int(me), "processes": int(n), "algorithm": str(algorithm)} if 1 <= me <= n:
-                return StepFile(path, me, n, algorithm)
-    raise DamagedSteps(f"{path}:1 is not the start of {STEPS_FORMAT}, version {STEPS_VERSION}")
+                return StepFile(path, me, n, algorithm, line)
+    raise DamagedSteps(f"{path}:{line} is not the start of {STEPS_FORMAT}, version {STEPS_VERSION}")
 
 
 def find_relay_steps(logs: Iterable[Path]) -> Iterator[StepFile]:

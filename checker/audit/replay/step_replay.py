@@ -53,7 +53,8 @@ def replay_steps(table: pa.Table, model: Model, files: Sequence[str], paths: Map
     execution = execution_from_table("", table.filter(is_named & pc.field("kind").isin([SEND, DELIVER])))
     try:
         indices = np.unique(execution.file).tolist()
-        by_log = {index: steps for index in indices if index in paths and (steps := open_steps(paths[index]))}
+        first_lines = {index: int(execution.line[execution.file == index].min()) for index in indices if index in paths}
+        by_log = {index: steps for index, line in first_lines.items() if (steps := open_steps(paths[index], line))}
         if not by_log or len(by_log) < len(indices):
             return None
         runs = {(steps.processes, steps.algorithm) for steps in by_log.values()}
@@ -69,7 +70,8 @@ def replay_steps(table: pa.Table, model: Model, files: Sequence[str], paths: Map
         relays = [steps for steps in find_relay_steps(paths[i] for i in indices) if steps.algorithm == algorithm]
         for process in set(range(1, processes + 1)) - logged:
             found = [steps for steps in relays if (steps.process, steps.processes) == (process, processes)]
-            if len(found) == 1:
+            # Without events, nothing tells which of several epochs is meant.
+            if len(found) == 1 and all(steps.start == 1 for steps in (*found, *by_log.values())):
                 replay.add_node(found[0], [])
         return replay.run()
     except (DamagedSteps, SetupError) as error:
@@ -127,6 +129,8 @@ class _StepReplay:
 
     def add_node(self, file: StepFile, events: list[int]) -> None:
         """Start the model of a process. `events` are the sends and deliveries in its log."""
+        if len(names := np.unique(self.execution.process[events])) == 1:
+            self.numbers[names[0]] = file.process
         members = tuple(range(1, file.processes + 1))
         destinations = Destinations(self.model, file.process, members, "self-addressed" in file.algorithm)
         process = Process(self.model, self.codec, file.process, file.processes)
