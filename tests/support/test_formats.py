@@ -141,7 +141,8 @@ def test_formats_are_named_in_one_file_only():
     """The exceptions are the cache file of `--keep`, which only the command that wrote it reads, and a log's own
     format."""
     named = {path.name for path in (ROOT / "checker").rglob("*.py") if '"format": ' in path.read_text()}
-    assert named == {"common.py", "result_cache.py", "read_stats.py"}
+    # The runtime is installed alone and may not import the formats, so it names its file of steps itself.
+    assert named == {"common.py", "result_cache.py", "read_stats.py", "step_records.py"}
 
 
 def test_the_manual_names_every_field_of_results_and_traces():
