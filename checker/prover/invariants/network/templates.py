@@ -84,6 +84,8 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
         about_process_1 = _fixed_relay_atoms()
         yield _relay_family(about_process_1)
         copy_atoms += about_process_1
+        if conditions.is_fifo and conditions.load == "broadcast":
+            yield _sequencer_family()
     elif HAS_LEFT in copy_atoms or HAS_ARRIVED in copy_atoms:
         copy_atoms += _in_transit_atoms()
 
@@ -125,6 +127,20 @@ def _relay_family(about_process_1: list[Atom]) -> Family:
         Atom(eq(TRANSMITTER(k, t, d), p), f"{format_term(p)} has transmitted it") for p in (k, smt.FIRST_PROCESS)
     ]
     return Family((k, t, d), HAS_LEFT._replace(cost=0), [SENT, equality_atom(k, d), *about_process_1, *transmitted_by])
+
+
+def _sequencer_family() -> Family:
+    """Return the template for why a sequencer keeps causal order: what a receiver lacks is ahead on the same channel.
+
+    The clauses about two copies imply this one. But Z3 instantiates those by matching DEST, which is simplified away
+    for broadcasts. Here d is quantified inside, so Z3 needs to match only CLOCK. The cost 0 makes the search prefer it.
+    """
+    latest = CLOCK(q, u, k)
+    is_missing = and_(TRANSMITTED(q, u, d), lt(KNOWN(d, k), latest))
+    is_ahead = and_(OLDER(k, latest, q, u, d), eq(TRANSMITTER(k, latest, d), TRANSMITTER(q, u, d)))
+    text = "the latest of them is ahead of {q}.{u} on each channel that has {q}.{u}, unless the receiver knows it"
+    has_predecessors = Atom(lt(smt.ZERO, latest), "messages of {k} precede {q}.{u}", 0)
+    return Family((q, u, k), has_predecessors, [Atom(smt.forall([d], smt.implies(is_missing, is_ahead)), text, 0)], 1)
 
 
 def _in_transit_atoms() -> Iterator[Atom]:
