@@ -40,7 +40,7 @@ class CausalPastStrategy(Strategy[SymbolicAlgorithm]):
         # Extra guesses for an algorithm that transmits only changed values. They need the types of the state and of
         # the metadata on a packet (`control`).
         incremental = incremental_templates.find_candidates(
-            self.encoding.state, self.encoding.control, samples.interpretations
+            self.encoding.state, self.encoding.control, samples.interpretations, self.bounds.dests
         )
         conditions = DirectConditions(self.encoding, self.bounds)  # what Z3 must prove
         generators = self.create_generators(samples)  # the usual guesses, with one generator for each variable

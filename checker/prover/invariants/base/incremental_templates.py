@@ -23,18 +23,19 @@ Terms:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import permutations, product
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import islice, permutations, product
+from typing import NamedTuple
 
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, holds_in_all
-from ...trusted.smt.terms import BOOL, INT, PROCESS, Term, forall, implies, lt
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Term, and_, eq, forall, implies, le, lt, not_
 from ...trusted.symexec.encoding.shapes import Shape
 from ...trusted.symexec.translation.model_interface import CONTROL, ME, SENDER, STATE, TO
 from ...trusted.theories.base.axioms import CLOCK, COPY_PAST, COUNT_TO, LATEST, STATE_PAST, SymbolicPast, maximum
 from ...trusted.theories.slots import Slot, find_slots
 from ...trusted.theories.theory import Conjunct
-from .templates import PASTS
+from .templates import PASTS, Template
 
 MEASURES: dict[str, Callable[..., Term]] = {
     "the count of {known} messages of {k}": lambda k, t, d: t,
@@ -42,84 +43,205 @@ MEASURES: dict[str, Callable[..., Term]] = {
     "the count of {known} messages of {k} to {d}": COUNT_TO.__call__,
 }
 """Each measure by its wording, as a function of a sender k, the count t of its known messages, and a destination d."""
+RELATIONS: dict[str, Callable[[Term, Term], Term]] = {
+    "is": eq,
+    "is at most": le,
+    "is at least": lambda a, b: le(b, a),
+    "is above": lambda a, b: lt(b, a),
+}
 
 
-def find_candidates(state: Shape, control: Shape, samples: Mapping[str, Sequence[Interpretation]]) -> list[Conjunct]:
-    """Return the guesses that hold in the samples; none unless copies carry each changed value and omit some others.
+class _Growth(NamedTuple):
+    """The value of a measure `now` and at an earlier send (`before`), with the wording of the measure and that send."""
+
+    now: Term
+    before: Term
+    text: str
+    send_text: str
+    channel_exists: Term = smt.TRUE  # false for the indices that stand for a channel from a process to itself
+
+    @property
+    def has_grown(self) -> Term:
+        """The formula "the measure has grown since that send"."""
+        return lt(self.before, self.now)
+
+
+def find_candidates(
+    state: Shape, control: Shape, samples: Mapping[str, Sequence[Interpretation]], load: str
+) -> list[Conjunct]:
+    """Return the guesses that hold in the samples; none unless copies carry only what has changed.
 
     `state` and `control` are the types of a state and of a copy's metadata. `samples` has the sampled ones, by holder.
+    `load` is unicast, multicast or broadcast.
     """
-    # First the copies, which tell the measures that the model uses; then the state, for those measures only.
-    found, measures = dict[Term, Conjunct](), dict[str, None]()
-    for slot in find_slots(control, CONTROL, CONTROL):
-        for measure, always, conjunct in _copy_templates(slot):
-            if not holds_in_all(always, samples[CONTROL]) and holds_in_all(conjunct.formula, samples[CONTROL]):
-                found[conjunct.formula], measures[measure] = conjunct, None
-    for slot, measure in product(find_slots(state, STATE, STATE), measures):
-        found |= {
-            template.formula: template
-            for template in _state_templates(slot, measure)
-            if holds_in_all(template.formula, samples[STATE])
-        }
-    return list(found.values())
+
+    def holds(conjunct: Conjunct) -> bool:
+        return holds_in_all(conjunct.formula, samples[conjunct.holder])
+
+    found: list[Conjunct] = []
+    slots = list(find_slots(state, STATE, STATE))
+    for measure in list(MEASURES)[:1] if load == "broadcast" else MEASURES:  # for broadcasts they are all the same
+        # First the copies, which tell whether the model uses this measure; only then the state.
+        changes, increments = list[Conjunct](), list[Conjunct]()
+        for slot in find_slots(control, CONTROL, CONTROL):
+            for k, growth in _growths_on_copy(slot, measure, load):
+                changes += islice(filter(holds, _change_templates(slot, k, growth, samples[CONTROL])), 1)
+                increments += filter(holds, _increment_templates(slot, growth))
+        if changes or increments:
+            found += changes + increments
+            # An increment is right only if the sender knows exactly what it has sent. Otherwise a bound is enough.
+            relation = "is" if increments else "is at most"
+            for slot in slots:
+                found += filter(holds, _sender_templates(slot, measure, load, relation))
+                found += filter(holds, _receiver_templates(slot, measure, load))
+            found += _find_update_time_candidates(slots, measure, load, holds)
+    return list({conjunct.formula: conjunct for conjunct in found}.values())
 
 
-def _known_at_last_send(past: SymbolicPast, sender: Term, to: Term, k: Term) -> Term:
+def _known_at_last_send(past: SymbolicPast, sender: Term, to: Term, k: Term, load: str) -> Term:
     """Return how many messages of k the sender knew just after its last message to `to` in this past."""
-    last = past.latest(sender, to)
+    last = past.known(sender) if load == "broadcast" else past.latest(sender, to)
     # A message's clock does not count the message itself, and without any message (0) nothing was known.
-    return smt.ite(smt.or_(smt.eq(k, sender), smt.eq(last, smt.ZERO)), last, maximum(smt.ZERO, CLOCK(sender, last, k)))
+    return smt.ite(smt.or_(eq(k, sender), eq(last, smt.ZERO)), last, maximum(smt.ZERO, CLOCK(sender, last, k)))
 
 
-def _copy_templates(slot: Slot) -> Iterator[tuple[str, Term, Conjunct]]:
-    """Yield (measure, always, candidate) for each measure that this slot of a copy may store.
+def _quantify(slot: Slot, premise: Term, statement: Term, text: str) -> Conjunct:
+    """Return the candidate that the premise implies the statement at all indices of the slot."""
+    return Conjunct(slot.holder, forall(slot.symbol.axes, implies(premise, statement)), f"{slot.text} {text}")
 
-    For a set S of pairs (k, t) and the first measure, `always` is "S has (k, known(k)) whenever known(k) > 0". The
-    weaker candidate demands that pair only if known(k) has grown since the previous copy on the channel.
-    """
-    axes, numbers = slot.axes(PROCESS), list(slot.axes(INT))
-    is_set_with_number = slot.symbol.sort == BOOL and len(numbers) == 1  # such as "S has (k, t)"
-    is_integer = slot.symbol.sort == INT and not numbers  # such as V[k]
-    if slot.present is not smt.TRUE or not (is_set_with_number or is_integer):
-        return
+
+def _growths_on_copy(slot: Slot, measure: str, load: str) -> Iterator[tuple[Term, _Growth]]:
+    """Yield each index k of a copy's slot, with the growth of the measure since the previous copy on the channel."""
+    axes = slot.axes(PROCESS)
     # The measure is about messages from k to d. With only one process index, d is the copy's own destination.
     pairs = permutations(axes, 2) if len(axes) > 1 else ((k, TO) for k in axes)
-    for (k, d), (measure, compute), (known, past) in product(pairs, MEASURES.items(), PASTS[CONTROL].items()):
-        counts = (past.known(k), _known_at_last_send(COPY_PAST, SENDER, TO, k))
-        now, at_last_send = (compute(k, count, d) for count in counts)
-        is_stored = smt.eq(slot.value, now) if is_integer else smt.substitute(slot.value, {numbers[0]: now})
-        always = forall(slot.symbol.axes, implies(lt(smt.ZERO, now), is_stored))
-        if_grown = forall(slot.symbol.axes, implies(lt(at_last_send, now), is_stored))
-        value = measure.format(known=known, k=axes[k], d=slot.processes[d])
-        verb = "where t is" if numbers else "is"
-        text = f"{slot.text} {verb} {value}, if that grew since the last copy on the channel"
-        yield measure, always, Conjunct(CONTROL, if_grown, text)
+    for (k, d), (known, past) in product(pairs, PASTS[CONTROL].items()):
+        counts = (past.known(k), _known_at_last_send(COPY_PAST, SENDER, TO, k, load))
+        now, before = (MEASURES[measure](k, count, d) for count in counts)
+        text = measure.format(known=known, k=axes[k], d=slot.processes[d])
+        yield k, _Growth(now, before, text, "the last copy on the channel")
 
 
-def _state_templates(slot: Slot, measure: str) -> Iterator[Conjunct]:
+def _has_current_value(slot: Slot, growth: _Growth) -> Template | None:
+    """Return the formula "the slot has an entry for the measure", worded for the case that the measure has grown."""
+    numbers, since = list(slot.axes(INT)), f"grew since {growth.send_text}"
+    if slot.symbol.sort == BOOL and not numbers:  # a flag "has changed", or the key of a dict
+        return Template(slot.value, f"if {growth.text} {since}")
+    if slot.symbol.sort == BOOL and len(numbers) == 1:  # such as "S has (k, t)"
+        has_entry = smt.substitute(slot.value, {numbers[0]: growth.now})
+        return Template(has_entry, f"where t is {growth.text}, if that {since}")
+    if slot.symbol.sort == INT and not numbers:  # such as V[k]
+        return Template(eq(slot.value, growth.now), f"is {growth.text}, if that {since}")
+    return None
+
+
+def _change_templates(slot: Slot, k: Term, growth: _Growth, copies: Sequence[Interpretation]) -> Iterator[Conjunct]:
+    """Yield "the copy has the measure if that has grown", strongest first; nothing if the `copies` always have it."""
+    if slot.present is not smt.TRUE or not (entry := _has_current_value(slot, growth)):
+        return
+    # Even a whole vector may leave out zeros, and what the sender and the receiver have sent themselves.
+    is_needed = and_(lt(smt.ZERO, growth.now), not_(eq(k, SENDER)), not_(eq(k, TO)))
+    if not holds_in_all(forall(slot.symbol.axes, implies(is_needed, entry.term)), copies):
+        yield _quantify(slot, growth.has_grown, entry.term, entry.text)
+        text = f"{entry.text}, unless {slot.processes[k]} is the receiver"
+        yield _quantify(slot, and_(growth.has_grown, not_(eq(k, TO))), entry.term, text)
+
+
+def _increment_templates(slot: Slot, growth: _Growth) -> Iterator[Conjunct]:
+    """Yield "the copy says by how much the measure has grown"."""
+    if slot.symbol.sort == INT and not slot.axes(INT):
+        is_increment = eq(slot.value, smt.arithmetic("-", growth.now, growth.before))
+        yield _quantify(slot, slot.present, is_increment, f"is the growth of {growth.text} since {growth.send_text}")
+
+
+def _growth_in_state(indices: Sequence[Term], names: Mapping[Term, str], measure: str, load: str) -> _Growth:
+    """Return the growth of a measure since ME's last send to a receiver, or since its last broadcast.
+
+    The `indices` are that receiver (ME for a broadcast), the k of the measure, and perhaps its d.
+    """
+    receiver, k, *rest = indices
+    d = rest[0] if rest else receiver
+    counts = (STATE_PAST.known(k), _known_at_last_send(STATE_PAST, ME, receiver, k, load))
+    now, before = (MEASURES[measure](k, count, d) for count in counts)
+    text = measure.format(known="known", k=names[k], d=names[d])
+    if receiver is ME:
+        return _Growth(now, before, text, "the last send")
+    return _Growth(now, before, text, f"the last send to {names[receiver]}", not_(eq(receiver, ME)))
+
+
+def _channel_indices(slot: Slot) -> Iterable[tuple[Term, ...]]:
+    """Return each way to read the slot's process indices as (the other end of a channel, k, and perhaps d)."""
+    axes = slot.axes(PROCESS)
+    return permutations(axes) if len(axes) in (2, 3) else ()
+
+
+def _sender_templates(slot: Slot, measure: str, load: str, relation: str) -> Iterator[Conjunct]:
     """Yield candidates which say that a slot records what each process was last sent, or what has changed since.
 
-    The slot is indexed by that `receiver`, by the k of the measure, and perhaps by its d, in any order. An example is
-    "SENT[receiver][k] is at most the count of known messages of k at the last send to the receiver".
+    An example, with the `relation` "is at most", is "SENT[d][k] is at most the count of known messages of k at the last
+    send to d". For broadcasts, one record serves for all receivers.
     """
-    axes = slot.axes(PROCESS)
-    # The number that may be the measure: the slot itself, or a part of its entries. Without one, the slot is a flag.
-    numbers = [slot.value] if slot.symbol.sort == INT else list(slot.axes(INT))
-    if len(axes) in (2, 3) and slot.symbol.sort != PROCESS:
-        for receiver, k, *rest in permutations(axes):
-            d = rest[0] if rest else receiver
-            counts = (STATE_PAST.known(k), _known_at_last_send(STATE_PAST, ME, receiver, k))
-            now, at_last_send = (MEASURES[measure](k, t, d) for t in counts)
-            value = measure.format(known="known", k=axes[k], d=axes[d])
-            last = f"the last send to {axes[receiver]}"
-            if not numbers:  # a flag "has changed"
-                term = implies(lt(at_last_send, now), slot.value)
-                text = f"if {value} grew since {last}"
-            elif slot.symbol.sort == INT:  # the value that was last sent
-                term = smt.le(slot.value, at_last_send)
-                text = f"is at most {value} at {last}"
-            else:  # a set of the values that were sent
-                term = implies(slot.value, smt.le(numbers[0], at_last_send))
-                text = f"only if t is at most {value} at {last}"
-            for_others = smt.and_(slot.present, smt.not_(smt.eq(receiver, ME)))
-            yield Conjunct(STATE, forall(slot.symbol.axes, implies(for_others, term)), f"{slot.text} {text}")
+    axes, numbers = slot.axes(PROCESS), list(slot.axes(INT))
+    for indices in [(ME, *axes)] if load == "broadcast" and len(axes) == 1 else _channel_indices(slot):
+        growth = _growth_in_state(indices, slot.processes, measure, load)
+        exists, sent_text = and_(slot.present, growth.channel_exists), f"{growth.text} at {growth.send_text}"
+        if slot.symbol.sort == INT:  # the value that was last sent
+            yield _quantify(slot, exists, RELATIONS[relation](slot.value, growth.before), f"{relation} {sent_text}")
+        if slot.symbol.sort == BOOL and numbers:  # a set of the values that were sent
+            were_sent = implies(slot.value, le(numbers[0], growth.before))
+            yield _quantify(slot, exists, were_sent, f"only if t is at most {sent_text}")
+        if slot.symbol.sort == BOOL and (entry := _has_current_value(slot, growth)):  # the changes for the next copy
+            yield _quantify(slot, exists, implies(growth.has_grown, entry.term), entry.text)
+
+
+def _receiver_templates(slot: Slot, measure: str, load: str) -> Iterator[Conjunct]:
+    """Yield candidates which say that a slot has the whole value of each sender, rebuilt from its changes."""
+    names = slot.processes
+    for sender, k, *rest in _channel_indices(slot) if slot.symbol.sort == INT else ():
+        d = rest[0] if rest else ME
+        rebuilt = MEASURES[measure](k, _known_at_last_send(STATE_PAST, sender, ME, k, load), d)
+        value = measure.format(known="earlier or present", k=names[k], d=names[d])
+        text = f"is {value} for the last delivered message of {names[sender]}"
+        yield _quantify(slot, and_(slot.present, not_(eq(sender, ME))), eq(slot.value, rebuilt), text)
+
+
+def _find_update_time_candidates(
+    slots: Sequence[Slot], measure: str, load: str, holds: Callable[[Conjunct], bool]
+) -> Iterator[Conjunct]:
+    """Yield the candidates about a sender that finds the changes by comparing times (Singhal and Kshemkalyani).
+
+    It notes by a local clock when it has last `updated` each entry, and when it has last `sent` to each process e.
+    """
+    e = smt.variable("e", PROCESS)
+    numbers = [slot for slot in slots if slot.symbol.sort == INT and set(slot.symbol.takes) <= {PROCESS}]
+    times = [slot for slot in numbers if len(slot.symbol.takes) <= 1]
+    for updated, sent in product(numbers, times):
+        axes = updated.symbol.axes
+        if updated is sent or len(axes) not in (1, 2) or not (sent.symbol.takes or load == "broadcast"):
+            continue
+        has_time, time, time_text = _read_item(sent, e, "e")
+        for indices in permutations(axes):
+            receiver = e if sent.symbol.takes else ME
+            growth = _growth_in_state((receiver, *indices), updated.processes | {e: "e"}, measure, load)
+            premise = and_(updated.present, has_time, growth.channel_exists, growth.has_grown)
+            for relation in ("is above", "is at least"):
+                formula = forall([e, *axes], implies(premise, RELATIONS[relation](updated.value, time)))
+                text = f"{updated.text} {relation} {time_text} if {growth.text} grew since {growth.send_text}"
+                if holds(conjunct := Conjunct(STATE, formula, text)):
+                    yield conjunct
+                    yield from filter(holds, _clock_templates(sent, times))
+                    break
+
+
+def _clock_templates(sent: Slot, clocks: Sequence[Slot]) -> Iterator[Conjunct]:
+    """Yield "the time of a send is not ahead of the local clock", which may be the own item of a vector."""
+    for clock in clocks:
+        if clock is not sent:
+            has_time, time, text = _read_item(clock, ME, "this process")
+            yield _quantify(sent, and_(sent.present, has_time), le(sent.value, time), f"is at most {text}")
+
+
+def _read_item(slot: Slot, process: Term, name: str) -> tuple[Term, Term, str]:
+    """Return whether a vector has an item for the process, that item, and its wording. A number is its own item."""
+    at = dict.fromkeys(slot.symbol.axes, process)
+    return smt.substitute(slot.present, at), smt.substitute(slot.value, at), slot.describe([name] * len(at))

@@ -22,7 +22,7 @@ Terms:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -40,6 +40,7 @@ from ...trusted.theories.network.axioms import basic_invariants
 from ...trusted.theories.network.conditions import DeltaConditions, NetworkConditions
 from ...trusted.theories.network.redundant_fields import find_buffer_axis, find_collections, find_id_axis
 from ...trusted.theories.theory import Conjunct
+from ..base import incremental_templates
 from ..base.houdini import InvariantSearch
 from ..base.sampling import Samples
 from ..base.strategy import Strategy
@@ -91,10 +92,9 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         protocol = self.encoding
         with defer_signals():
             conditions = self.theory_type(protocol, self.bounds)
+        hints = [*hints, *self.find_extra_candidates(samples)]
         skipped = list(self.skipped_paths)  # the paths of the variables whose meaning is not guessed
-        if protocol.traffic.batches:  # add guesses about which earlier messages a packet carries
-            hints = [*hints, *find_batch_conjuncts(protocol, samples.interpretations)]
-        else:  # the causal past does not determine a buffer; clauses about the whole system describe it
+        if not protocol.traffic.batches:  # the causal past does not determine a buffer; clauses describe it
             # A collection is a buffer if its keys name messages. These functions find where in the key they do.
             find_axis = find_id_axis if protocol.traffic.second_copies else partial(find_buffer_axis, protocol)
             skipped += [at for at, shape in find_collections(protocol.state) if find_axis(shape) is not None]
@@ -107,6 +107,13 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
                 skipped += [symbol.name] if is_eliminated and ".entry" in symbol.name else []
         generators = partial(self.create_generators, samples, skipped)
         return NetworkSearch(conditions, samples.global_states, generators, hints, self.on_progress, effort, deadline)
+
+    def find_extra_candidates(self, samples: Samples) -> Iterable[Conjunct]:
+        """Return guesses about which earlier messages a packet carries, or which changed values."""
+        protocol, local = self.encoding, samples.interpretations
+        if protocol.traffic.batches:
+            return find_batch_conjuncts(protocol, local)
+        return incremental_templates.find_candidates(protocol.state, protocol.control, local, self.bounds.dests)
 
     def suggest_rewrite(self) -> str | None:
         """Return advice if messages wait in a collection whose entries no guess can relate to them."""
@@ -148,11 +155,9 @@ class DeltaStrategy(NetworkStrategy):
         """Return the samples that were taken to decide that this strategy applies."""
         return self._samples
 
-    def create_search(
-        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
-    ) -> InvariantSearch:
-        """Create the search, with additional candidates about the decoded values."""
+    def find_extra_candidates(self, samples: Samples) -> Iterable[Conjunct]:
+        """Return guesses about the decoded values, and note the fields that need no others."""
         model = self.loaded.model
         assert isinstance(model, DecodingModel)
         more, self.skipped_paths = delta_templates.find_candidates(model, self.encoding, samples.interpretations[STATE])
-        return super().create_search(samples, [*hints, *more], effort, deadline)
+        return more
