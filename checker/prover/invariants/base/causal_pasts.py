@@ -13,7 +13,6 @@ from collections.abc import Sequence
 from ...trusted.symexec.translation.algorithm import SymbolicAlgorithm
 from ...trusted.theories.base.conditions import DirectConditions
 from ...trusted.theories.theory import Conjunct
-from . import incremental_templates
 from .houdini import InvariantSearch
 from .sampling import Samples, sample_direct
 from .strategy import Strategy
@@ -37,11 +36,7 @@ class CausalPastStrategy(Strategy[SymbolicAlgorithm]):
 
         `effort` multiplies Z3's resource limits, and `deadline` is a time of `time.monotonic()`.
         """
-        # Extra guesses for an algorithm that transmits only changed values. They need the types of the state and of
-        # the metadata on a packet (`control`).
-        incremental = incremental_templates.find_candidates(
-            self.encoding.state, self.encoding.control, samples.interpretations, self.bounds.dests
-        )
         conditions = DirectConditions(self.encoding, self.bounds)  # what Z3 must prove
+        extra = self.find_extra_candidates(conditions, samples)
         generators = self.create_generators(samples)  # the usual guesses, with one generator for each variable
-        return InvariantSearch(conditions, generators, [*hints, *incremental], self.on_progress, effort, deadline)
+        return InvariantSearch(conditions, generators, [*hints, *extra], self.on_progress, effort, deadline)

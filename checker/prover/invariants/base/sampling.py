@@ -60,6 +60,13 @@ class Samples:
     values: int = 0  # the values compared in them
     violations: dict[str, tuple[Bounds, tuple[Event, ...]]] = field(default_factory=dict)
     """By the name of a violated property, the bounds and the events of the first run that violates it."""
+    runs: dict[int, list[Interpretation]] = field(default_factory=dict)
+    """The `interpretations` again, by the seed of their run."""
+
+    def add(self, seed: int, holder: str, sample: Interpretation) -> None:
+        """Record a state or a copy (the `holder`) of the run with this seed."""
+        self.interpretations[holder].append(sample)
+        self.runs.setdefault(seed, []).append(sample)
 
 
 def sized_bounds(bounds: Bounds, sizes: Sequence[tuple[int, int]]) -> list[Bounds]:
@@ -143,6 +150,7 @@ class RandomWalk:
         interpret: Callable[..., Interpretation] = build_interpretation,
     ) -> None:
         self._interpret = interpret  # builds the sample of a state or a copy
+        self.seed = seed
         rng = Random(seed)
         self.compares = seed < len(COMPARED_RUNS)  # whether this run tests the formulas
         self.receive_bias = rng.choice((0.5, 2, 4))
@@ -157,7 +165,7 @@ class RandomWalk:
         self.speed = {(p, q): rng.choice((1, 10, 10)) for p in run.processes for q in run.processes}
         for p in run.processes:
             self._compare(algorithm.start, p, (Step(run.states[p]),))
-        samples.interpretations[STATE].append(self._interpret(algorithm, self.process_count, self._state_and_past(1)))
+        samples.add(seed, STATE, self._interpret(algorithm, self.process_count, self._state_and_past(1)))
 
     def _state_and_past(self, p: int) -> tuple[int, Any, Past]:
         return p, self.run.states[p], self.run.pasts[p]
@@ -190,11 +198,11 @@ class RandomWalk:
             self.samples.violations.setdefault("CausalOrder", (run.bounds, tuple(self.schedule)))
             return False
         sample = self._interpret(algorithm, self.process_count, self._state_and_past(p))
-        self.samples.interpretations[STATE].append(sample)
+        self.samples.add(self.seed, STATE, sample)
         for transit in result.transmitted:
             assert isinstance(transit.packet, Packet)
             sample = self._interpret(algorithm, self.process_count, copy=(transit.packet, past))
-            self.samples.interpretations[CONTROL].append(sample)
+            self.samples.add(self.seed, CONTROL, sample)
         return True
 
     def _choose_send(self) -> SendEvent | None:

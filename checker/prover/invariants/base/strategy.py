@@ -20,22 +20,28 @@ Terms:
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
 from typing import Any, Generic, TypeVar
 
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
+from precede.checker.core.semantics import Run
 from ...trusted.requirements import translate_user_property
 from ...trusted.smt.evaluation import Interpretation
 from ...trusted.symexec.translation.algorithm import SymbolicAlgorithm
 from ...trusted.symexec.translation.handlers import SymbolicProtocol
 from ...trusted.symexec.translation.model_interface import CONTROL, STATE
-from ...trusted.theories.slots import find_slots
-from ...trusted.theories.theory import SYSTEM, Conjunct
+from ...trusted.theories.slots import Slot, find_slots
+from ...trusted.theories.theory import SYSTEM, Conjunct, Theory
+from . import incremental_templates
 from .candidates import CandidateGenerator
 from .houdini import InvariantSearch
 from .interpretations import build_interpretation
 from .sampling import Samples
+from .timestamps import Timestamps, find_timestamps
 
 Encoding = TypeVar("Encoding", SymbolicAlgorithm, SymbolicProtocol)
 """A model as formulas: the first for one that delivers each packet as it receives it, the second for any other."""
@@ -56,6 +62,7 @@ class Strategy(ABC, Generic[Encoding]):
         self.bounds = problem.bounds  # the kinds of channels and sends, and the size of the runs for the final test
         self.encoding: Encoding = encoding
         self.notes: dict[str, str] = {}
+        self.timestamps: Timestamps | None = None  # those by which the model names messages, if it does
 
     @abstractmethod
     def sample_runs(self) -> Samples:
@@ -72,12 +79,31 @@ class Strategy(ABC, Generic[Encoding]):
 
     def create_generators(self, samples: Samples, skipped: Sequence[str] = ()) -> list[CandidateGenerator]:
         """Create a candidate generator for each slot of the state and of a copy, except under the `skipped` paths."""
-        return [
-            CandidateGenerator(slot, samples.interpretations[holder], self.bounds.dests, self.on_progress)
-            for holder, shape in ((STATE, self.encoding.state), (CONTROL, self.encoding.control))
-            for slot in find_slots(shape, holder, holder)
-            if not any(f"{slot.symbol.name}.".startswith(f"{path}.") for path in skipped)
-        ]
+        generators = []
+        for slot in self._find_slots():
+            if not any(f"{slot.symbol.name}.".startswith(f"{path}.") for path in skipped):
+                arguments = slot, samples.interpretations[slot.holder], self.bounds.dests, self.on_progress
+                of_timestamps = self.timestamps.create_generator(*arguments) if self.timestamps else None
+                generators.append(of_timestamps or CandidateGenerator(*arguments))
+        return generators
+
+    def _find_slots(self) -> list[Slot]:
+        return [*find_slots(self.encoding.state, STATE, STATE), *find_slots(self.encoding.control, CONTROL, CONTROL)]
+
+    def find_extra_candidates(self, theory: Theory, samples: Samples) -> Iterable[Conjunct]:
+        """Return the guesses for a model that names messages by timestamps, or that transmits only changed values.
+
+        Call it before `create_generators`, since it sets `timestamps`.
+        """
+        slots, encoding = self._find_slots(), self.encoding
+        self.timestamps = find_timestamps(theory, slots, samples)
+        found = incremental_templates.find_candidates(
+            encoding.state, encoding.control, samples.interpretations, self.bounds.dests
+        )
+        if self.timestamps:
+            self.notes["timestamp"] = self.timestamps.note
+            found += self.timestamps.find_candidates(slots, samples)
+        return found
 
     def translate_property(self, user_property: UserProperty) -> Conjunct:
         """Translate a user's property into a conjunct. Raises Unsupported."""
@@ -85,7 +111,15 @@ class Strategy(ABC, Generic[Encoding]):
 
     def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
         """Yield, for each global state reachable with `sends` sends, whether the non-local conjuncts hold."""
-        yield from ()
+        if self.timestamps and (stamped := list(filter(self._reads_timestamps, conjuncts))):
+            bounds = replace(self.bounds, sends=sends, sends_per_process=None)
+            interpret = partial(build_interpretation, self.encoding, bounds.processes)
+            for holds in self.timestamps.check_runs(Run(ModelCalls(self.loaded, bounds), bounds), stamped, interpret):
+                self.on_progress("checking the invariant about timestamps")
+                yield holds
+
+    def _reads_timestamps(self, conjunct: Conjunct) -> bool:
+        return self.timestamps is not None and self.timestamps.stamp in conjunct.formula.symbols
 
     def suggest_rewrite(self) -> str | None:
         """Return how to write the model so that a proof which has failed may succeed; None if nothing is known."""
@@ -93,7 +127,7 @@ class Strategy(ABC, Generic[Encoding]):
 
     def is_local(self, conjunct: Conjunct) -> bool:
         """Return whether the model checker can evaluate the conjunct as a property of one state or one copy."""
-        return conjunct.holder != SYSTEM
+        return conjunct.holder != SYSTEM and not self._reads_timestamps(conjunct)
 
     def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:
         """Build the interpretations in which local conjuncts must hold, for one of two keywords.

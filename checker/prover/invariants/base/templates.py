@@ -220,10 +220,10 @@ def _message_templates(slot: Slot, messages: Sequence[_NamedMessage]) -> Iterato
             yield Template(is_last, f"{message_name} is {word}, and no {word} message follows it")
         for d, d_name in slot.processes.items():
             if d is not k:
-                yield from _destination_templates(slot, k, t, d, message_name, d_name)
+                yield from destination_templates(slot, k, t, d, message_name, d_name)
                 yield Template(DEST(k, t, d), f"{message_name} goes to {d_name}")
         d = smt.fresh(PROCESS)
-        for_some_process = _destination_templates(slot, k, t, d, message_name, "some process")
+        for_some_process = destination_templates(slot, k, t, d, message_name, "some process")
         yield from (Template(exists([d], each.term), each.text) for each in for_some_process)
     for (k, t, message_name), (q, u, other_name) in permutations(messages, 2):
         if t is not u and k is not q:
@@ -242,11 +242,11 @@ def _some_message_templates(slot: Slot) -> Iterator[Template]:
         # The message comes from any process q, or from one that the slot can name.
         senders = [(q, "some message"), *((k, f"some message of {k_name}") for k, k_name in slot.processes.items())]
         for k, message_name in senders:
-            for template in _destination_templates(slot, k, t, d, message_name, d_name):
+            for template in destination_templates(slot, k, t, d, message_name, d_name):
                 yield Template(exists([q, t], template.term), template.text)
 
 
-def _destination_templates(slot: Slot, k: Term, t: Term, d: Term, message_name: str, d_name: str) -> Iterator[Template]:
+def destination_templates(slot: Slot, k: Term, t: Term, d: Term, message_name: str, d_name: str) -> Iterator[Template]:
     """Yield what may be known of the delivery of message k.t at process d, given their printed names."""
     word, past = _own_past(slot)
     is_in_past_for_d = and_(past.has(k, t), DEST(k, t, d))

@@ -179,17 +179,16 @@ def sample_protocol(
         observer = observe(loaded, protocol, run_bounds)
         run = observer.run
         processes = run_bounds.processes
-        local = samples.interpretations  # the samples of single states and copies, as tables of values
         states[processes].append(observer.tabulate_state())
-        local[STATE].append(build_interpretation(protocol, processes, (1, run.states[1], run.pasts[1])))
+        samples.add(seed, STATE, build_interpretation(protocol, processes, (1, run.states[1], run.pasts[1])))
         for _, taken, p in checked_steps(observer, seed, samples, on_progress):
             states[processes] += [*observer.intermediate_states, observer.tabulate_state()]
             # Single states and copies are sampled in a fixed number of runs only; global states in all.
             if seed < len(RUNS) // 2:
-                local[STATE].append(build_interpretation(protocol, processes, (p, run.states[p], run.pasts[p])))
+                samples.add(seed, STATE, build_interpretation(protocol, processes, (p, run.states[p], run.pasts[p])))
                 for packet, sent, _ in taken.transmitted:
                     if sent and isinstance(packet, Packet):
-                        local[CONTROL].append(build_interpretation(protocol, processes, copy=(packet, sent.past)))
+                        samples.add(seed, CONTROL, build_interpretation(protocol, processes, copy=(packet, sent.past)))
     if protocol.signals and bounds.channel.startswith("fifo"):
         # The proof does not assume FIFO order for signals, so further runs remove the guesses that rely on it.
         for seed, run_bounds in enumerate(sized_bounds(bounds, runs[len(COMPARED_RUNS) :: 2])):

@@ -39,8 +39,7 @@ from ...trusted.symexec.translation.model_interface import STATE
 from ...trusted.theories.network.axioms import basic_invariants
 from ...trusted.theories.network.conditions import DeltaConditions, NetworkConditions
 from ...trusted.theories.network.redundant_fields import find_buffer_axis, find_collections, find_id_axis
-from ...trusted.theories.theory import Conjunct
-from ..base import incremental_templates
+from ...trusted.theories.theory import SYSTEM, Conjunct, Theory
 from ..base.houdini import InvariantSearch
 from ..base.sampling import Samples
 from ..base.strategy import Strategy
@@ -92,7 +91,7 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         protocol = self.encoding
         with defer_signals():
             conditions = self.theory_type(protocol, self.bounds)
-        hints = [*hints, *self.find_extra_candidates(samples)]
+        hints = [*hints, *self.find_extra_candidates(conditions, samples)]
         skipped = list(self.skipped_paths)  # the paths of the variables whose meaning is not guessed
         if not protocol.traffic.batches:  # the causal past does not determine a buffer; clauses describe it
             # A collection is a buffer if its keys name messages. These functions find where in the key they do.
@@ -108,12 +107,11 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         generators = partial(self.create_generators, samples, skipped)
         return NetworkSearch(conditions, samples.global_states, generators, hints, self.on_progress, effort, deadline)
 
-    def find_extra_candidates(self, samples: Samples) -> Iterable[Conjunct]:
-        """Return guesses about which earlier messages a packet carries, or which changed values."""
-        protocol, local = self.encoding, samples.interpretations
-        if protocol.traffic.batches:
-            return find_batch_conjuncts(protocol, local)
-        return incremental_templates.find_candidates(protocol.state, protocol.control, local, self.bounds.dests)
+    def find_extra_candidates(self, theory: Theory, samples: Samples) -> Iterable[Conjunct]:
+        """Return guesses about which earlier messages a packet carries, if it has batches; else the usual ones."""
+        if self.encoding.traffic.batches:
+            return find_batch_conjuncts(self.encoding, samples.interpretations)
+        return super().find_extra_candidates(theory, samples)
 
     def suggest_rewrite(self) -> str | None:
         """Return advice if messages wait in a collection whose entries no guess can relate to them."""
@@ -130,9 +128,11 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
 
         The states of one breadth-first level are evaluated together, and share their answer.
         """
+        if not all(super().check_global_states(conjuncts, sends)):
+            yield False
         formulas = [
             *basic_invariants(self.encoding).values(),
-            *(conjunct.formula for conjunct in conjuncts if not self.is_local(conjunct)),
+            *(conjunct.formula for conjunct in conjuncts if conjunct.holder == SYSTEM),
         ]
         bounds = replace(self.bounds, sends=sends, sends_per_process=None)
         for level in explore_batches(IteratingObserver(self.loaded, self.encoding, bounds), self.on_progress):
@@ -155,7 +155,7 @@ class DeltaStrategy(NetworkStrategy):
         """Return the samples that were taken to decide that this strategy applies."""
         return self._samples
 
-    def find_extra_candidates(self, samples: Samples) -> Iterable[Conjunct]:
+    def find_extra_candidates(self, theory: Theory, samples: Samples) -> Iterable[Conjunct]:
         """Return guesses about the decoded values, and note the fields that need no others."""
         model = self.loaded.model
         assert isinstance(model, DecodingModel)

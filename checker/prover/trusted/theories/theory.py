@@ -35,6 +35,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
 from ..smt import terms as smt
 from ..smt.terms import DEST, Term
+from ..symexec.encoding.cells import Cell
 from ..symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, SIGNAL, STATE, TO
 from .base import axioms
 
@@ -122,6 +123,8 @@ class Theory(ABC):
         self.load, self.channel = bounds.dests, bounds.channel
         self._axioms = cache(axioms.step_axioms)  # by the name of a step and the load
         self._induction_steps = dict[Conjunct, list[Condition]]()
+        self.timestamps: dict[smt.Symbol, Term] = {}
+        """The history variables of `define_timestamps`, each with its value for the message that ME sends."""
 
     def covers(self, problem: Problem) -> bool:
         """Return whether the axioms are true of the runs of this problem, and can express its properties."""
@@ -135,7 +138,7 @@ class Theory(ABC):
         holder, formula = conjunct.holder, conjunct.formula
         if not formula.free.keys() <= SUBJECT_VARIABLES[holder]:
             return False
-        return all(symbol in TIMELESS_SYMBOLS or self._may_read(holder, symbol) for symbol in formula.symbols)
+        return all(self._may_read(holder, x) for x in formula.symbols.difference(TIMELESS_SYMBOLS, self.timestamps))
 
     def _may_read(self, holder: str, symbol: smt.Symbol) -> bool:
         """Return whether a conjunct about this holder may read the function: a stored variable, or its causal past."""
@@ -164,7 +167,7 @@ class Theory(ABC):
     def preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
         """Return the conditions that make a conjunct hold initially and after every step."""
         if conjunct not in self._induction_steps:
-            parts = (replace(conjunct, formula=part) for part in _split_formula(conjunct.formula))
+            parts = (replace(conjunct, formula=part) for part in split_formula(conjunct.formula))
             conditions = (condition for part in parts for condition in self._preservation_conditions(part))
             self._induction_steps[conjunct] = [replace(one, preserves=conjunct) for one in conditions]
         return self._induction_steps[conjunct]
@@ -183,11 +186,36 @@ class Theory(ABC):
         # Some functions always count as occurring: the destinations, and the message counts of the two causal pasts.
         symbols |= {DEST, smt.PROCESS_COUNT.data, *(axioms.past_symbols(holder)[0] for holder in (STATE, CONTROL))}
         symbols |= {axioms.LATEST_IN} if axioms.COUNT_IN in symbols else set()
-        return [x for x in (*self._axioms(step, self.load), *axioms.group_axioms(step)) if x.symbols <= symbols]
+        found = [x for x in (*self._axioms(step, self.load), *axioms.group_axioms(step)) if x.symbols <= symbols]
+        if step == "send":
+            found += [smt.eq(stamp(ME, NUMBER), value) for stamp, value in self.timestamps.items() if stamp in symbols]
+        return found
 
     def specialise(self, term: Term) -> Term:
         """Simplify the term if every message is a broadcast."""
         return smt.expand(term, axioms.BROADCAST_DEFINITIONS) if self.load == "broadcast" else term
+
+
+def timestamp_symbol(field: smt.Symbol) -> smt.Symbol:
+    """Return the function stamp(k, t): the value of this field of the metadata when process k sent its message t."""
+    return smt.Symbol(f"timestamp.{field.name}", (smt.PROCESS, smt.INT), smt.INT)
+
+
+def define_timestamps(cells: Iterable[Cell]) -> dict[smt.Symbol, Term]:
+    """Return a history variable, with its value, for each number that the `cells` of `send` put on a copy.
+
+    Of a vector, that is the sender's own item. A send may assume that stamp(ME, NUMBER) is this value. That excludes no
+    run, because each message is sent once, and the value depends only on the message and on the sender's state. A value
+    that depends on more, such as the destination of the copy, gets no history variable.
+    """
+    found = dict[smt.Symbol, Term]()
+    for cell in cells:
+        field = cell.symbol
+        if field.role == CONTROL and field.sort == smt.INT and field.takes in ((), (smt.PROCESS,)):
+            value = smt.substitute(cell.value, dict.fromkeys(field.axes, ME))
+            if value.free.keys() <= {ME, NUMBER} and all(x.role == STATE for x in value.symbols - TIMELESS_SYMBOLS):
+                found.setdefault(timestamp_symbol(field), value)
+    return found
 
 
 def has_only_built_in_goals(properties: Iterable[object]) -> bool:
@@ -195,7 +223,7 @@ def has_only_built_in_goals(properties: Iterable[object]) -> bool:
     return all(isinstance(item, str) and item != "Minimality" for item in properties)
 
 
-def _split_formula(formula: Term) -> tuple[Term, ...]:
+def split_formula(formula: Term) -> tuple[Term, ...]:
     """Split a formula into conjuncts. An equivalence becomes two implications, which Z3 proves more easily."""
     # "For all x, P implies a = b" is stored as "not exists x: P and not a = b".
     if formula.op == "not" and formula.args[0].op == "exists":

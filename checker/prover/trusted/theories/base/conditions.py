@@ -38,7 +38,7 @@ from ...smt import terms as smt
 from ...smt.terms import DEST, Term, message_group
 from ...symexec.translation.algorithm import Action, SymbolicAlgorithm
 from ...symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, STATE, TO
-from ..theory import WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct, Theory
+from ..theory import WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct, Theory, define_timestamps
 from . import axioms
 
 
@@ -53,6 +53,7 @@ class DirectConditions(Theory):
     def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds) -> None:
         super().__init__(bounds)
         self.algorithm, receive = algorithm, algorithm.receive
+        self.timestamps = define_timestamps(algorithm.send.cells)
         # On the channel `fifo-delivery`, a packet is offered only after the earlier ones of its sender are delivered.
         fifo = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
         # The guard of `receive` must be false while some k.t is missing (safety), and true once none is (liveness).

@@ -61,7 +61,16 @@ from ..base import axioms as base
 from ..base.axioms import CLOCK, d, k, past_symbols, t
 from ..base.conditions import instantiation_hints
 from ..slots import find_slots
-from ..theory import SYSTEM, WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct, Theory, has_only_built_in_goals
+from ..theory import (
+    SYSTEM,
+    WAITS_LONG_ENOUGH,
+    WAITS_NO_LONGER,
+    Condition,
+    Conjunct,
+    Theory,
+    define_timestamps,
+    has_only_built_in_goals,
+)
 from . import axioms as network
 from . import batch_conditions, crash_conditions
 from .axioms import (
@@ -133,6 +142,7 @@ class NetworkConditions(Theory):
         }
         self.goals["Delivery"] = self._delivery_conditions(bounds)
         sends = [step for step in self.steps if step.handler.name == "send"]
+        self.timestamps = define_timestamps(cell for step in sends for x in step.move.transmissions for cell in x.cells)
         # If Z3 can derive false at every send, or at every delivery, the hypotheses contradict each other.
         self.vacuity_checks = [
             [self._step_condition(step, (), smt.FALSE, "no send happens") for step in sends],

@@ -1,0 +1,220 @@
+"""Guesses invariants for a model that names messages by timestamps, such as Lamport times, in place of their numbers.
+
+The usual templates take a pair (k, t) for k.t, message number t of process k. A Lamport time skips numbers, and the
+causal past does not say which. So the theory has a history variable, stamp(k, t): the timestamp that k.t was sent with
+(`Theory.timestamps`). The invariant then has two parts:
+
+- The timestamps of each sender rise, because its clock is never behind its last one. So each names only one message.
+- Each variable has a usual meaning, with stamp(k, t) in place of t: "APPLIED has (k, stamp(k, t)) if k.t is known".
+
+Terms:
+
+- A *copy* is message NUMBER of process SENDER on its way to one destination. ME is the process that has a state.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k]. Its *holder* is a process
+  (STATE) or a copy (CONTROL). A set is a Boolean slot: "it has the entry (k, t)".
+- An `Interpretation` is a sampled state or copy, as a table for each SMT function.
+- The *load* says whom a message may address: unicast, multicast or broadcast.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from dataclasses import replace
+from itertools import product
+
+from precede.checker.core.semantics import Run
+from precede.models import Packet
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, holds_in_all
+from ...trusted.smt.terms import BOOL, INT, ONE, PROCESS, ZERO, Term, and_, eq, exists, forall, implies, le, lt, not_
+from ...trusted.symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, STATE, TO
+from ...trusted.theories.base.axioms import COPY_PAST, STATE_PAST, SymbolicPast, k, t, u
+from ...trusted.theories.slots import Slot
+from ...trusted.theories.theory import Conjunct, Theory, split_formula, timestamp_symbol
+from . import templates
+from .candidates import CandidateGenerator
+from .sampling import Samples
+from .templates import PASTS, Template
+
+StampTable = dict[tuple[int, ...], int]
+"""The timestamps of one run, by the sender and the number of each message."""
+
+
+class Timestamps:
+    """The timestamps that copies carry in the slot `field`: a number, or the sender's own item of a vector."""
+
+    def __init__(self, field: Slot, definition: Term) -> None:
+        """`definition` is the timestamp of the message that ME sends, as a term over its state."""
+        self.stamp = timestamp_symbol(field.symbol)
+        self.definition = definition
+        self.on_copy = field.symbol(*(SENDER for _ in field.symbol.axes))
+        self.note = f"the timestamp of a message is {field.describe(['the sender'] * len(field.letters))} of its copies"
+
+    def tabulate(self, samples: Iterable[Interpretation]) -> StampTable:
+        """Read the timestamps from the copies among some samples of one run."""
+        copies = (sample for sample in samples if NUMBER in sample.variables)
+        return {(copy.variables[SENDER], copy.variables[NUMBER]): copy.evaluate(self.on_copy) for copy in copies}
+
+    def find_stored(self, slot: Slot, samples: Sequence[Interpretation]) -> tuple[Term, Term] | None:
+        """Return (sender, time) if the slot's value, or an index of each entry, is always a timestamp of one sender."""
+        _, past = _whole_past(slot.holder)
+        times = [slot.value] if slot.symbol.sort == INT else list(slot.axes(INT)) if slot.symbol.sort == BOOL else []
+        for sender, time in product(slot.processes, times):
+            # 0 and -1 may stand for "no message".
+            is_stored = and_(slot.present, lt(ZERO, time), slot.value if slot.symbol.sort == BOOL else smt.TRUE)
+            is_stamp = exists([t], and_(past.has(sender, t), eq(time, self.stamp(sender, t))))
+            is_always_stamp = holds_in_all(forall(slot.symbol.axes, implies(is_stored, is_stamp)), samples)
+            if is_always_stamp and not holds_in_all(forall(slot.symbol.axes, not_(is_stored)), samples):
+                return sender, time
+        return None
+
+    def find_candidates(self, slots: Sequence[Slot], samples: Samples) -> list[Conjunct]:
+        """Return the candidates that no generator has, chiefly that timestamps rise, if they hold in the samples."""
+        found = []
+        for holder in (STATE, CONTROL):
+            word, past = _whole_past(holder)
+            rises = implies(and_(le(ONE, t), lt(t, u), le(u, past.known(k))), lt(self.stamp(k, t), self.stamp(k, u)))
+            found.append(Conjunct(holder, forall([k, t, u], rises), f"the timestamps of {word} messages of k rise"))
+            for least in (ONE, ZERO):
+                formula = forall([k, t], implies(past.has(k, t), le(least, self.stamp(k, t))))
+                found.append(Conjunct(holder, formula, f"the timestamps of {word} messages are at least {least.data}"))
+        for slot in filter(self._is_clock, slots):
+            clock = slot.symbol(*(ME for _ in slot.symbol.axes))
+            name = slot.describe(["this process"] * len(slot.letters))
+            found += [Conjunct(STATE, le(least, clock), f"{name} is at least {least.data}") for least in (ONE, ZERO)]
+            for relation, words in ((le, "at least"), (lt, "above")):  # it may tick before or after a send
+                formula = forall([t], implies(STATE_PAST.has(ME, t), relation(self.stamp(ME, t), clock)))
+                found.append(Conjunct(STATE, formula, f"{name} is {words} each timestamp of this process"))
+        for slot in slots:
+            if slot.holder == CONTROL and slot.symbol.sort == BOOL:
+                found += self._has_latest_templates(slot, samples.interpretations[CONTROL])
+        return [one for one in found if holds_in_all(one.formula, samples.interpretations[one.holder])]
+
+    def _has_latest_templates(self, slot: Slot, copies: Sequence[Interpretation]) -> Iterator[Conjunct]:
+        """Yield "the set on a copy names each sender's latest message".
+
+        That follows if it names all earlier messages. But no term of a query would lead Z3 to this instance.
+        """
+        if stored := self.find_stored(slot, copies):
+            sender, time = stored
+            count, name = COPY_PAST.known(sender), slot.processes[sender]
+            is_latest = and_(le(ONE, count), not_(eq(sender, TO)), eq(time, self.stamp(sender, count)))
+            text = f"{slot.axes(INT)[time]} is the timestamp of the latest earlier message of {name} to the receiver"
+            yield Conjunct(CONTROL, forall(slot.symbol.axes, implies(is_latest, slot.value)), f"{slot.text} if {text}")
+
+    def _is_clock(self, slot: Slot) -> bool:
+        """Return whether the slot is a number or a vector from which `send` computes the timestamp."""
+        symbol = slot.symbol
+        return symbol in self.definition.symbols and symbol.sort == INT and symbol.takes in ((), (PROCESS,))
+
+    def create_generator(
+        self, slot: Slot, samples: list[Interpretation], load: str, on_progress: Callable[[str], None]
+    ) -> CandidateGenerator | None:
+        """Create the generator of candidates for a slot that stores timestamps; return None for any other slot."""
+        stored = self.find_stored(slot, samples)
+        if slot.symbol.sort == INT and (stored or self._is_clock(slot)):
+            return CandidateGenerator(slot, samples, load, on_progress, self._value_templates(slot, load))
+        if stored:
+            return _EntryGenerator(slot, samples, load, on_progress, self._entry_templates(slot, *stored, load))
+        return None
+
+    def _value_templates(self, slot: Slot, load: str) -> Iterator[Template]:
+        """Yield the timestamps that an integer may equal or be bounded by."""
+        if slot.holder == CONTROL:
+            yield Template(self.stamp(SENDER, NUMBER), "the timestamp of the message")
+        for (word, past), (sender, name) in product(PASTS[slot.holder].items(), slot.processes.items()):
+            numbers = {f"the latest {word} message of {name}": past.known(sender)}
+            for to, to_name in slot.processes.items():
+                if load != "broadcast" and to is not sender:
+                    numbers[f"the latest {word} message of {name} to {to_name}"] = past.latest(sender, to)
+            for (message, number), default in product(numbers.items(), (0, -1)):
+                value = smt.ite(le(ONE, number), self.stamp(sender, number), smt.constant(default))
+                yield Template(value, f"the timestamp of {message}, or {default} without one")
+
+    def _entry_templates(self, slot: Slot, sender: Term, time: Term, load: str) -> Iterator[Template]:
+        """Yield what the entries of a set may mean, each of which names a message by its `sender` and its `time`."""
+        name = slot.processes[sender]
+        subject = f"{slot.axes(INT)[time]} is the timestamp of"
+        for word, past in PASTS[slot.holder].items():
+            is_in_past = exists([t], and_(past.has(sender, t), eq(time, self.stamp(sender, t))))
+            yield Template(is_in_past, f"{subject} some {word} message of {name}")
+            count, latest = past.known(sender), f"{subject} the latest {word} message of {name}"
+            is_latest = and_(le(ONE, count), eq(time, self.stamp(sender, count)))
+            yield Template(is_latest, latest)
+            yield Template(and_(is_latest, lt(past.followed(sender), count)), f"{latest}, which no {word} one follows")
+        for to, to_name in slot.processes.items():
+            if load != "broadcast" and to is not sender:
+                for term, text, _ in templates.destination_templates(slot, sender, t, to, "that", to_name):
+                    is_stamp = exists([t], and_(term, eq(time, self.stamp(sender, t))))
+                    yield Template(is_stamp, f"{subject} a message of {name} {text}")
+
+    def check_runs(
+        self, start: Run, conjuncts: Sequence[Conjunct], interpret: Callable[..., Interpretation]
+    ) -> Iterator[bool]:
+        """Yield, for each state that is reachable from `start`, whether the conjuncts hold there.
+
+        The model checker cannot evaluate them, as it forgets the timestamps of delivered messages. `interpret` builds
+        the interpretation of a `state` or a `copy`.
+        """
+        stack, seen = [(start, StampTable())], set()
+        while stack:
+            run, stamps = stack.pop()
+            states = [interpret(state=(p, run.states[p], run.pasts[p])) for p in run.processes]
+            in_transit = run.in_transit.values()
+            copies = [interpret(copy=(x, sent.past)) for x, sent, _ in in_transit if sent and isinstance(x, Packet)]
+            stamps = self.tabulate(copies) | stamps
+            for sample in (*states, *copies):
+                sample.tables[self.stamp] = stamps
+            yield all(holds_in_all(one.formula, states if one.holder == STATE else copies) for one in conjuncts)
+            for event in run.enabled():
+                (successor := run.branch()).take(event)
+                if (key := (successor.global_state(), frozenset(stamps.items()))) not in seen:
+                    seen.add(key)
+                    stack.append((successor, stamps))
+
+
+def find_timestamps(theory: Theory, slots: Sequence[Slot], samples: Samples) -> Timestamps | None:
+    """Return the timestamps by which the model's copies name other messages, if any, and add them to the samples."""
+    on_copies = [slot for slot in slots if slot.holder == CONTROL]
+    for field in on_copies:
+        if (definition := theory.timestamps.get(timestamp_symbol(field.symbol))) is None:
+            continue
+        timestamps = Timestamps(field, definition)
+        runs = [(run, timestamps.tabulate(run)) for run in samples.runs.values()]
+        gaps = {table[p, n] - table[p, n - 1] for _, table in runs for p, n in table if (p, n - 1) in table}
+        if not gaps or min(gaps) < 1 or max(gaps) == 1:  # it does not rise, or it only counts messages
+            continue
+        for run, table in runs:
+            for sample in run:
+                sample.tables[timestamps.stamp] = table
+        # A timestamp that only orders concurrent writes needs no meaning. Dependencies come in a set or a vector.
+        collections = (slot for slot in on_copies if slot.symbol.takes)
+        if any(timestamps.find_stored(slot, samples.interpretations[CONTROL]) for slot in collections):
+            return timestamps
+    return None
+
+
+def _whole_past(holder: str) -> tuple[str, SymbolicPast]:
+    """Return the causal past of a state, or of a copy with its own message, and the adjective for its messages."""
+    return list(PASTS[holder].items())[-1]
+
+
+class _EntryGenerator(CandidateGenerator):
+    """Generates the candidates for a set of timestamps, in a form that Z3 can instantiate."""
+
+    def select_strongest(self, dropped: Container[Term | None]) -> list[Conjunct]:
+        """Return the usual selection, with each formula rewritten to an equivalent one."""
+        return [
+            replace(conjunct, formula=and_(*map(_merge_quantifiers, split_formula(conjunct.formula))))
+            for conjunct in super().select_strongest(dropped)
+        ]
+
+
+def _merge_quantifiers(formula: Term) -> Term:
+    """Rewrite "for all x: if x is stamp(t) for some t, then S has x" to "for all t: S has stamp(t)"."""
+    counterexample = not_(formula)
+    if counterexample.op != "exists":
+        return formula
+    outer, body = smt.open_binder(counterexample)
+    parts = [smt.open_binder(part) if part.op == "exists" else ((), part) for part in smt.conjuncts(body)]
+    return not_(exists([*outer, *(x for inner, _ in parts for x in inner)], and_(*(part for _, part in parts))))
