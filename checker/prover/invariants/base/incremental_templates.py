@@ -5,6 +5,9 @@ false of it. The guesses here say "the copy has V[k] if that grew since the last
 sender remembers what it last sent to each process. A *measure* is a meaning that such a value may have, such as "the
 count of known messages of k". A guess (`Conjunct`) is a holder, a formula and its wording.
 
+A sender may instead mark the changed items, or note when each has changed. A copy may carry increments in place of
+values, and a receiver may rebuild the sender's whole vector. Each of these has its guesses too.
+
 Terms:
 
 - ME is the process that takes the step.
