@@ -1,10 +1,9 @@
 """Does an algorithm keep more information than causal order needs? For `precede minimal` and `precede.minimal`.
 
-The information is counted in *facts* of the form "process d must still get message m". For each process state and each
-*copy* (a message to one destination) within a bound, Z3 finds the facts without which some continuation of the run
-would violate causal order, and these are compared with the model's. They depend only on the *causal past*: the sends
-that can have influenced the state or copy. Each `option(...)` is both a flag of the command and a keyword of the
-function. The work is in `prover/minimality.py`.
+There are two analyses. For any model, `analyses/headers/` finds the parts of its header that are not needed. A model
+may also declare its *facts*, of the form "process d must still get message m". Then `prover/minimality.py` compares
+those of each state and packet with the facts that Z3 finds necessary. Each `option(...)` is both a flag of the command
+and a keyword of the function.
 """
 
 from __future__ import annotations
@@ -33,9 +32,11 @@ from .jobs import library_call
 from .limit_options import LimitOptions
 
 if TYPE_CHECKING:
+    from precede.checker.analyses.headers.result import HeaderResult
     from precede.checker.prover.minimality_result import MinimalityResult
 
 SUPPORTED_DESTS = ("unicast", "multicast", "broadcast")
+DEFAULT_SENDS = 3
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -49,15 +50,20 @@ class MinimalityOptions:
     sends: int = option_like(
         ProblemOptions,
         "sends",
-        3,
+        DEFAULT_SENDS,
         rule=Integer(1, 10),
-        help="The most sends in the runs whose states and copies are examined, 1 to 10.",
+        help="The most sends in the runs that are searched exhaustively, 1 to 10.",
     )
     dests: Dests | None = option_like(ProblemOptions, "dests", rule=SUPPORTED_DESTS)
     settings: tuple[str, ...] = option_like(ProblemOptions, "settings")
     readings: tuple[str, ...] = option_like(ProblemOptions, "readings")
-    more: int = option(1, "The most further sends when Z3 continues a run, 1 to 3.", Integer(1, 3), "N")
-    sample: int | None = option(None, "Examine only N causal pasts, drawn at random.", Integer(1), "N")
+    parts: bool = option(False, "Examine the parts of the header even if the model declares its facts, as ks does.")
+    more: int = option(
+        1, "For declared facts: the most further sends when Z3 continues a run, 1 to 3.", Integer(1, 3), "N"
+    )
+    sample: int | None = option(
+        None, "For declared facts: examine only N causal pasts, drawn at random.", Integer(1), "N"
+    )
     seed: int = option(0, "Seed of --sample.", SEED, "N")
     time_limit: float | None = option_like(LimitOptions, "time_limit")
 
@@ -66,20 +72,29 @@ class MinimalityOptions:
         if self.sample is None:
             refuse_options(self, ["seed"], "needs --sample")
 
-    def build_problem(self) -> Problem:
-        """Load the model and return the problem, with unordered channels. Raises a PrecedeError for a mistake."""
+    def build_problem(self, channel: str | None = "unordered") -> Problem:
+        """Load the model and return the problem; a `channel` of None is the model's own. Raises a PrecedeError."""
         return build_problem(
-            self.model, self.processes, self.sends, dests=self.dests, channel="unordered", settings=self.settings,
+            self.model, self.processes, self.sends, dests=self.dests, channel=channel, settings=self.settings,
             readings=self.readings, properties=("CausalOrder",),
         )  # fmt: skip
 
 
-def run_minimality_check(options: MinimalityOptions, progress: ProgressLine | None = None) -> MinimalityResult:
+def run_minimality_check(
+    options: MinimalityOptions, progress: ProgressLine | None = None
+) -> MinimalityResult | HeaderResult:
     """Check that a model stores only the dependencies that causal order needs. Raises a PrecedeError for a mistake."""
     from precede.checker.prover.minimality import check_minimality
 
-    problem, show = options.build_problem(), text_callback(progress)
+    problem, show = options.build_problem(channel=None), text_callback(progress)
     show(STARTING)
+    model = problem.calls.model
+    if options.parts or not problem.calls.has_facts() or not model.direct or model.semantic:
+        from precede.checker.analyses.headers.analysis import HeaderAnalysis
+
+        refuse_options(options, ["more", "sample"], "is for the declared facts of a model such as ks, not for parts")
+        return HeaderAnalysis(problem, options.time_limit, show, may_lower_sends=options.sends <= DEFAULT_SENDS).run()
+    problem = options.build_problem()
     return check_minimality(
         problem.calls, problem.bounds, more=options.more, sample=options.sample, seed=options.seed,
         time_limit=options.time_limit, on_progress=progress or (lambda counts: None), on_text=show,
@@ -95,12 +110,16 @@ def minimal(
     dests: Dests | None = None,
     set: Mapping[str, Any] | Iterable[str] | str = (),
     reading: Iterable[str] | str = (),
+    parts: bool = False,
     more: int = MinimalityOptions.more,
     sample: int | None = None,
     seed: int = MinimalityOptions.seed,
     time_limit: float | None = None,
-) -> MinimalityResult:
-    """Check whether a model keeps exactly the facts that causal order needs, in every state and copy within a bound.
+) -> MinimalityResult | HeaderResult:
+    """Find the parts of a model's header that are not needed, and how far it is from the optimum.
+
+    The result is a `HeaderResult`. A direct model that declares its facts, such as `ks`, is compared fact by fact with
+    the optimum instead, unless `parts` is true, and gives a `MinimalityResult`.
 
     The options are those of `precede minimal`, with `time_limit` in seconds. A mistake raises a `PrecedeError`.
     """

@@ -328,6 +328,13 @@ class CheckOptions(LimitOptions, ProblemOptions):
         return self.mode in (Mode.EXPLORE, Mode.DIRECTED)
 
     @property
+    def can_remove_parts(self) -> bool:
+        """Whether this is an exhaustive search of a model at a fixed bound, without faults or a scenario."""
+        is_exhaustive = self.mode is Mode.EXPLORE and self.search != "random" and self.sends != "auto"
+        has_faults = any((self.duplicates, self.losses, self.crashes, self.restarts))
+        return is_exhaustive and not has_faults and self.scenario is None and self.program is None
+
+    @property
     def max_steps(self) -> int:
         """The length of the runs that Z3 searches."""
         return self.steps or DEFAULT_STEPS
@@ -433,7 +440,13 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
     """Search, and add a note if no run within the bound could have violated the order."""
     from precede.checker.core.vacuity import qualify_unbreakable_order
 
-    outcome = _search_within_bounds(options, problem, progress)
+    if "Minimality" in problem.properties and not problem.calls.has_facts() and options.can_remove_parts:
+        from precede.checker.analyses.headers.minimality import add_required_properties, decide_minimality
+
+        outcome = _search_within_bounds(options, add_required_properties(problem), progress)
+        outcome = replace(outcome, result=decide_minimality(problem, outcome.result, text_callback(progress)))
+    else:
+        outcome = _search_within_bounds(options, problem, progress)
     result = qualify_unbreakable_order(outcome.result)
     return outcome if result == outcome.result else replace(outcome, result=result)
 

@@ -136,6 +136,11 @@ class ProblemOptions:
         options = ProblemOptions(**{name: getattr(self, name) for name in PROBLEM_FIELDS} | overrides)
         reading = find_default_reading(options.model, options.readings)
         problem = _build_problem(options, (reading,) if reading else ())
+        if set(problem.properties) == {"Minimality"} and not problem.calls.has_facts() and not self.can_remove_parts:
+            raise UsageError(
+                "--property Minimality: the model does not say what its control information asserts (state_facts, "
+                "packet_facts), so there is nothing to check with these options; `precede minimal` needs neither"
+            )
         if not self.takes_default_settings or options.scenario is not None or isinstance(options.model, Model):
             return problem  # a scenario is written for particular parameters, and an instance has its own
         loaded = problem.calls.loaded
@@ -145,6 +150,11 @@ class ProblemOptions:
     @property
     def takes_default_settings(self) -> bool:
         """Whether the job searches for violations within a bound, and so needs the settings of `check_defaults`."""
+        return False
+
+    @property
+    def can_remove_parts(self) -> bool:
+        """Whether the job can decide Minimality without declared facts, by removing parts of the model's header."""
         return False
 
 
@@ -210,13 +220,7 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
 
         bounds = scripted_bounds(scenario, bounds)
     require_clear_hooks(loaded.model, bounds)
-    problem = Problem(ModelCalls(loaded, bounds), bounds, properties, scenario)
-    if set(problem.properties) == {"Minimality"} and not problem.calls.has_facts():
-        raise UsageError(
-            "--property Minimality: the model does not say what its control information asserts (state_facts, "
-            "packet_facts), so there is nothing to check"
-        )
-    return problem
+    return Problem(ModelCalls(loaded, bounds), bounds, properties, scenario)
 
 
 def watch_inherited_steps(problem: Problem) -> Problem:

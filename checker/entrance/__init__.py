@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from precede.checker.analyses.benchmark_reports import BenchReport
     from precede.checker.analyses.comparison import ComparisonReport
     from precede.checker.analyses.cross_check import CrossCheck
+    from precede.checker.analyses.headers.result import HeaderResult
     from precede.checker.analyses.replica_assumptions import ReplicaAssumptions
     from precede.checker.api.ablation import ablate
     from precede.checker.api.assumption_table import AssumptionsReport, assumptions
@@ -80,6 +81,7 @@ __all__ = [
     "ComparisonReport",
     "CrossCheck",
     "DemoResult",
+    "HeaderResult",
     "JobResult",
     "LiveRunResult",
     "LoadComparison",
@@ -142,6 +144,7 @@ _MODULES = {
     "JobResult": "core.job_result",
     "LiveRunResult": "api.live_run",
     "LoadComparison": "simulation.compare.report",
+    "HeaderResult": "analyses.headers.result",
     "ManifestReport": "api.tlc_manifest",
     "MinimalityResult": "prover.minimality_result",
     "PrecedeError": "support.errors",

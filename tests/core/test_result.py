@@ -42,7 +42,7 @@ def test_a_model_without_facts_has_no_verdict_on_minimality_alone():
     assert explore(calls_of("rst", bounds), bounds, ("Minimality", "Delivery")).verdict == "holds"
 
 
-@pytest.mark.parametrize("command", ["check", "tlc"])
+@pytest.mark.parametrize("command", ["check --lose 1", "tlc"])
 def test_the_command_line_refuses_a_check_with_no_applicable_property(command, capsys):
-    assert run([command, "rst", "--property", "Minimality"]) == 2
+    assert run([*command.split(), "rst", "--property", "Minimality"]) == 2
     assert "nothing to check" in capsys.readouterr().err

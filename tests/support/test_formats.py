@@ -49,7 +49,7 @@ def test_every_command_that_writes_json_is_among_these_tests():
     }  # fmt: skip
     assert set(FORMATS) == {
         "RESULT", "TRACE", "REPLAY", "TLC", "DEMO", "LIST", "BENCH", "ABLATION", "ASSUMPTIONS", "SIZES", "COMPARE",
-        "SILENCE", "TLC_SPEC", "TLA_TRACE",
+        "MINIMAL_HEADER", "SILENCE", "TLC_SPEC", "TLA_TRACE",
         "VALIDATION", "RUNS", "PROOFS", "BOUNDED", "MINIMAL", "AUDIT", "EXPLORATION", "LEVEL", "QUERY", "GROWTH",
         "STUDY", "STUDY_CLAIMS", "STUDY_COMPARISON",
         "SIMULATION", "THROUGHPUT", "VERDICTS", "SEEK", "SHRUNK", "THEOREM", "SEQUENCE_AUDIT",

@@ -22,10 +22,11 @@ from ..common.result_output import run_and_report
 @declared_options(MinimalityOptions)
 @json_option
 def minimal(json_target: str | None, **values: Any) -> int:
-    """Check whether MODEL keeps exactly the facts that causal order needs, in every state and copy.
+    """Find the parts of MODEL's header that are not needed, and how far it is from the optimum.
 
-    A fact says that a process must still get a message. Z3 finds the smallest set of facts with which no continuation
-    of the run violates causal order. It knows neither the model nor the paper's definition of required facts. The exit
-    code is 0 if the model has exactly these sets, 12 if it has more or fewer facts, and 3 if the search was incomplete.
+    A part is "never needed" if the model is proved without it, for any number of processes. A needed part gets the
+    shortest run that goes wrong without it. A model that declares its facts ("d must still get m"), as ks does, is
+    compared with the smallest set of facts that Z3 finds instead. The exit code is 0 if nothing can go, 12 if the model
+    carries too much or too little, and 3 if the search was incomplete.
     """
     return run_and_report(run_minimality_check, MinimalityOptions(**values), None, json_target)

@@ -63,7 +63,7 @@ EXAMPLES = {
     },
     "minimal": {
         "minimal ks --sends 2": "keeps exactly what is needed",
-        "minimal jang --sends 2": "the same question for Jang et al.",
+        "minimal bss": "which entries of a vector clock can go",
     },
     "claims": {
         "claims --list": "the verdicts, by paper",

@@ -22,7 +22,7 @@ from .common import compared_quantity_fields as compared_quantity_fields
 from .common import difference_fields as difference_fields
 from .common import size_fields as size_fields
 from .directed_search import SEEK, SHRUNK
-from .proofs import BOUNDED, MINIMAL, PROOFS, THEOREM
+from .proofs import BOUNDED, MINIMAL, MINIMAL_HEADER, PROOFS, THEOREM
 from .results import DEMO, LIST, RESULT
 from .runtime import LIVE_RUN, RUNTIME_BENCH
 from .spark_exploration import EXPLORATION, LEVEL, QUERY
@@ -48,6 +48,7 @@ __all__ = [
     "LIST",
     "LIVE_RUN",
     "MINIMAL",
+    "MINIMAL_HEADER",
     "PROOFS",
     "QUERY",
     "REPLAY",

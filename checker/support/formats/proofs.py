@@ -132,6 +132,69 @@ MINIMAL = Format(
     },
 )
 
+_FAILURE_FIELDS: Fields = {
+    "property": (str, "the violated property; NoFailure for an error, and size if the rest of the header grows"),
+    "explanation": (str, "what goes wrong"),
+    "steps": (list[str], "the steps of the run; empty if there is none, or it is too long"),
+    "shortest": (bool, "whether no run with as many processes and sends, or within the bound, violates it sooner"),
+}
+_HEADER_SIZE_FIELDS: Fields = {"mean": (float, "the mean over the packets"), "most": (int, "the maximum")}
+
+MINIMAL_HEADER = Format(
+    "precede-minimal-header",
+    1,
+    {
+        "model": (str, "the model as it was named"),
+        "readings": (dict[str, str], "the letter of every reading of the model"),
+        "settings": (dict[str, str], "the parameters that were set, by name"),
+        **BOUNDS_FIELDS,
+        "verdict": (
+            Literal["holds", "violated", "incomplete"],
+            "holds if no part can go; violated if one can, or the model is wrong; or incomplete",
+        ),
+        "exit_code": (int, "that of `precede minimal`"),
+        "complete": (bool, "whether the analysis was finished and decided every part"),
+        "stopped": (str | None, "why not; or null"),
+        "evaluated": (int, "the sampled packets and signals from which the parts were inferred"),
+        "parts": (list, "first the parts that can go together, then the others"),
+        "parts[].path": (str, "where it stands in the header, such as control[j][j]"),
+        "parts[].name": (str | None, "for an item of a plain tuple, its name in the model's code; or null"),
+        "parts[].need": (
+            Literal["never needed", "not needed within the bound", "needed", "keeps the rest small", "undecided"],
+            "never needed (proved), not needed within the bound, needed, keeps the rest small, or undecided",
+        ),
+        "parts[].repeats": (str | None, "an expression that it equalled in all samples; or null"),
+        "parts[].once_gone": (list[str], "the paths of other parts that are missing too in its failure"),
+        "parts[].failure": (dict | None, "what goes wrong without it; null if it can go"),
+        **nest_fields("parts[].failure", _FAILURE_FIELDS),
+        "tested": (list[str], "the properties that hold within the bound without all parts that can go"),
+        "evidence": (list[str], "the runs beyond the bound in which they were tested too"),
+        "proved": (list[str], "the properties that are proved without the parts that are never needed"),
+        "hypotheses": (list[str], "what that proof assumes"),
+        "why_unproved": (str | None, "why the proof without all parts that can go has failed; or null"),
+        "distance": (dict | None, "the headers beside those of the optimal algorithm; null if not measured"),
+        "distance.packets": (int, "distinct pairs of a packet and its causal past"),
+        "distance.complete": (bool, "whether these are all within the bound"),
+        "distance.carried": (dict, "entries of a header: non-zero counters, members of collections, and single fields"),
+        **nest_fields("distance.carried", _HEADER_SIZE_FIELDS),
+        "distance.reduced": (dict, "the same without the parts that can go"),
+        **nest_fields("distance.reduced", _HEADER_SIZE_FIELDS),
+        "distance.required": (dict, "the facts that causal order requires on the packet"),
+        **nest_fields("distance.required", _HEADER_SIZE_FIELDS),
+        "distance.excess": (dict | None, "a packet with the most entries beyond its facts; null if none has any"),
+        "distance.excess.to": (int, "its receiver"),
+        "distance.excess.entries": (int, "its entries"),
+        "distance.excess.facts": (int, "its required facts"),
+        "distance.excess.steps": (list[str], "a shortest run that transmits it"),
+        "needless_wait": (dict | None, "a run in which a message waits longer than causal order requires; or null"),
+        **nest_fields("needless_wait", _FAILURE_FIELDS),
+        "delays_sends": (bool, "whether the model refuses a send in some state"),
+        "fault": (dict | None, "a run in which the model is wrong with its whole header; or null"),
+        **nest_fields("fault", _FAILURE_FIELDS),
+        "seconds": (float, "time of the whole command"),
+    },
+)
+
 THEOREM = Format(
     "precede-theorem",
     1,

@@ -1,0 +1,35 @@
+"""The property Minimality for a model that declares no facts: it is correct, and no part of its header can go."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from precede.checker.core.problem import Problem
+from precede.checker.core.result import PropertyResult, Result
+from precede.checker.support.stop_reason import StopReason, reason_of, time_is_up
+from precede.checker.support.verdicts import Verdict
+from .analysis import HeaderAnalysis, list_required_properties
+
+
+def add_required_properties(problem: Problem) -> Problem:
+    """Give a search for Minimality alone something to check: the properties that Minimality presupposes."""
+    if set(problem.properties) != {"Minimality"}:
+        return problem
+    return replace(problem, properties=(*list_required_properties(problem.calls.model), "Minimality"))
+
+
+def decide_minimality(problem: Problem, result: Result, on_text: Callable[[str], None]) -> Result:
+    """Return the result of a search, with a verdict on Minimality in place of "not applicable"."""
+    verdict = PropertyResult("Minimality", Verdict.INCOMPLETE)
+    if result.stop_reason in (None, StopReason.OTHER):
+        limit = problem.limits.seconds if problem.limits else None
+        found = HeaderAnalysis(problem, limit and limit - result.seconds, on_text).decide()
+        note = f"{found.summary}; `precede minimal` has the runs, and the distance from the optimum"
+        verdict = PropertyResult("Minimality", found.verdict, note=note, evaluated=found.evaluated)
+        result = replace(result, seconds=result.seconds + found.seconds)
+        if found.stopped:
+            is_late = reason_of(found.stopped) is StopReason.TIME_LIMIT
+            verdict = replace(verdict, note="")
+            result = replace(result, complete=False, stopped=time_is_up(limit) if limit and is_late else found.stopped)
+    return replace(result, properties=tuple(verdict if p.name == "Minimality" else p for p in result.properties))

@@ -1,0 +1,134 @@
+"""Random runs of a model with more processes and sends than an exhaustive search can cover.
+
+Some are the biased walks of the guided search, and the others follow a causal chain (`chains`). After each step, every
+packet that is too early is offered to its receiver in a copy of the run, whether or not the run would have tried it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from random import Random
+from typing import Any, NamedTuple
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.loading.user_code import calls_user_code
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import ReceiveEvent, Schedule
+from precede.checker.core.semantics import Run, StepTaken
+from precede.checker.core.semantics.local_steps import is_deliverable
+from precede.checker.core.semantics.monitor import Locals, Monitor
+from precede.checker.search.directed.intents import Script
+from precede.checker.search.directed.walks import Walk, draw_biases
+from precede.checker.support.errors import ModelError
+from precede.models import Message, Packet, Signal
+from .chains import draw_chain
+
+SIZES = ((3, 10), (4, 8), (5, 9), (4, 14), (6, 10))
+"""The numbers of processes and sends, used in turn."""
+WALK_INTERVAL = 4
+"""A seed that is a multiple of this gives a free walk, and any other a chain, which is shorter."""
+MAX_SEMANTIC_SENDS = 6
+"""Under semantic order, the time to hash a causal past grows exponentially with its length."""
+
+
+class RandomRun(NamedTuple):
+    """One run with all that it transmitted. `violations` has a schedule for each violated property."""
+
+    bounds: Bounds
+    schedule: Schedule
+    packets: list[Packet | Signal]
+    violations: dict[str, Schedule]
+    error: ModelError | None
+
+
+def choose_sizes(loaded: LoadedModel, bounds: Bounds) -> list[Bounds]:
+    """Return the bounds of the random runs, without the numbers of processes for which the model refuses to start."""
+    sizes = []
+    for processes, sends in SIZES:
+        most = MAX_SEMANTIC_SENDS if loaded.model.semantic else sends
+        if max(map(max, bounds.groups), default=0) <= processes:
+            size = replace(bounds, processes=processes, sends=most, sends_per_process=None)
+            try:
+                Run(ModelCalls(loaded, size), size)
+            except ModelError:
+                continue
+            sizes.append(size)
+    return sizes or [bounds]
+
+
+def list_walk_seeds(count: int) -> range:
+    """Return the seeds of so many free walks, whose headers are more varied than those of chains."""
+    return range(0, count * WALK_INTERVAL, WALK_INTERVAL)
+
+
+def take_random_runs(
+    loaded: LoadedModel, sizes: Sequence[Bounds], properties: tuple[str, ...], seeds: Sequence[int]
+) -> Iterator[RandomRun]:
+    """Yield one run for each seed. Two models that enable the same steps get the same runs."""
+    for seed in seeds:
+        bounds, rng = sizes[seed % len(sizes)], Random(seed)
+        biases = draw_biases(bounds, rng)._replace(sends=bounds.sends, members=tuple(range(1, bounds.processes + 1)))
+        script: Script = ()
+        if seed % WALK_INTERVAL:
+            script, biases = draw_chain(loaded.model, bounds, rng), biases._replace(sends=0)
+        monitor = _ProbingMonitor(properties)
+        walk, error = Walk(_SingleCalls(loaded, bounds), bounds, monitor, biases, rng), None
+        try:
+            walk.execute(script)
+        except ModelError as raised:
+            error = raised
+        schedule = tuple(walk.schedule)
+        violations = {name: schedule[:length] for name, length in walk.violations.items()}
+        if monitor.early_receipt:
+            length, receipt = monitor.early_receipt
+            violations["CausalOrder"] = (*schedule[:length], receipt)
+        yield RandomRun(bounds, schedule, monitor.packets, violations, error)
+
+
+class _SingleCalls(ModelCalls):
+    """Makes each call of one run once. Tests of determinism, which take most of the time, are left to the searches."""
+
+    def __init__(self, loaded: LoadedModel, bounds: Bounds) -> None:
+        super().__init__(loaded, bounds)
+        self._results: dict[tuple[object, ...], tuple[Any, tuple[Any, ...]]] = {}
+        """Results by method and addresses of the arguments. Holding these snapshots keeps their addresses taken."""
+
+    @calls_user_code
+    def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
+        key = method, *(argument if type(argument) is Message else id(argument) for argument in arguments)
+        if key not in self._results:
+            self._results[key] = validate(self._evaluate(method, arguments), *arguments), arguments
+        return self._results[key][0]
+
+
+class _ProbingMonitor(Monitor):
+    """Also collects the packets, and looks one receipt ahead for a violation of causal order."""
+
+    def __init__(self, properties: tuple[str, ...]) -> None:
+        super().__init__(properties)
+        self.packets: list[Packet | Signal] = []
+        self.early_receipt: tuple[int, ReceiveEvent] | None = None
+        """The first violating receipt that was enabled, after so many steps."""
+        self._steps = 0
+
+    def wrong_after(self, run: Run, before: Locals, taken: StepTaken) -> frozenset[str]:
+        self._steps += 1
+        self.packets += (transit.packet for transit in taken.transmitted)
+        if "CausalOrder" in self.names and self.early_receipt is None:
+            self.early_receipt = next(((self._steps, event) for event in _find_early_receipts(run, taken)), None)
+        return super().wrong_after(run, before, taken)
+
+
+def _find_early_receipts(run: Run, taken: StepTaken) -> Iterator[ReceiveEvent]:
+    """Yield the receipts that violate causal order, among those that the last step may have enabled."""
+    changed, new = dict(taken.states), {transit.number for transit in taken.transmitted}
+    for number, transit in run.in_transit.items():
+        to = transit.packet.to
+        if transit.sent is None or not (to in changed or number in new):
+            continue
+        if not is_deliverable(transit.sent, run.locals[to].past, to) and run.receivable(transit):
+            receipt = ReceiveEvent(to, transit.message, 0, transit.packet.sender, run.place_of(transit))
+            if "CausalOrder" in run.branch().take(receipt).wrong:
+                yield receipt

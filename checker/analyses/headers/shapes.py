@@ -1,0 +1,213 @@
+"""The structure of a header as a tree of shapes: which values are fields, which are indexed by processes, and so on.
+
+An *index* is a process that locates a value in the header, such as k and d in `control[k][d]`, or in an entry (k, t, d)
+of a set. Its *role* is its relation to the packet: the sender, the receiver, or some other process.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Container, Hashable, Iterator
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+SENDER, RECEIVER = "sender", "receiver"
+Roles = tuple[str, ...]
+"""The role of each index, the outermost first. Other processes are k, l, m, ... in the order of their occurrence."""
+
+
+def assign_roles(indices: tuple[int, ...], sender: int, receiver: int) -> Roles:
+    """Return the roles of these processes in a packet from `sender` to `receiver`."""
+    names = {receiver: RECEIVER, sender: SENDER}
+    others = dict.fromkeys(index for index in indices if index not in names)
+    names |= {process: chr(ord("k") + position) for position, process in enumerate(others)}
+    return tuple(names[index] for index in indices)
+
+
+class Selector(NamedTuple):
+    """Selects one field of a record: an attribute, or the item with a key."""
+
+    key: str | int
+    is_attribute: bool
+
+    def read(self, record: Any) -> Any:
+        """Return the field of this record."""
+        return getattr(record, str(self.key)) if self.is_attribute else record[self.key]
+
+    def __str__(self) -> str:
+        """Return the Python source that follows the record, such as `.hops` or `[0]`."""
+        return f".{self.key}" if self.is_attribute else f"[{self.key!r}]"
+
+
+class Index(NamedTuple):
+    """Where an entry or a key names a process. `offset` is 1 if it counts the processes from 0, and else 0."""
+
+    path: tuple[Selector, ...]
+    offset: int
+
+    def read(self, value: Any) -> int:
+        """Return the process, from 1."""
+        for selector in self.path:
+            value = selector.read(value)
+        return int(value) + self.offset
+
+
+@dataclass(eq=False, kw_only=True)
+class Shape:
+    """What all sampled values at one path of the header have in common."""
+
+    path: str = ""
+    """The path for people, with `<0>`, `<1>`, ... in place of the indices."""
+    roles: Counter[Roles] = field(default_factory=Counter)
+    """The number of sampled values for each combination of roles."""
+    is_removable: bool = True
+    """False if its removal would save nothing, or would leave its information in the surrounding structure."""
+    repeats: str | None = None
+    """An expression that the receiver could evaluate, and that had the same value in all samples."""
+
+    @property
+    def children(self) -> tuple[Shape, ...]:
+        """The shapes directly inside this one."""
+        return ()
+
+    def walk(self) -> Iterator[Shape]:
+        """Yield this shape and all inside it, in preorder."""
+        yield self
+        for child in self.children:
+            yield from child.walk()
+
+    def count_entries(self, value: Any, removed: Container[Shape] = ()) -> int:
+        """Count the entries of collections, the non-zero counters and the single fields, except in `removed` shapes."""
+        try:
+            return 0 if self in removed or value is None else self._count(value, removed)
+        except (AttributeError, LookupError, TypeError):  # no sample had this form
+            return 1
+
+    def _count(self, value: Any, removed: Container[Shape]) -> int:
+        return 1
+
+
+@dataclass(eq=False)
+class Scalar(Shape):
+    """A value that is not taken apart. Once it is removed, the receiver reads `default`: for numbers, the smallest."""
+
+    default: Any
+    is_indexed: bool = False
+    """Whether it stands in a vector or a collection, where a sparse encoding would omit the default."""
+    is_key: bool = False
+    """Whether it is the k of a pair (k, count) that is there for every k. The removal of that pair then keeps it."""
+
+    def _count(self, value: Any, removed: Container[Shape]) -> int:
+        return 0 if self.is_key else int(not self.is_indexed or self.default is None or value != self.default)
+
+
+@dataclass(eq=False)
+class Record(Shape):
+    """A fixed set of fields: an object, a named tuple, a sequence of constant length, or a dict with fixed strings."""
+
+    cls: type
+    fields: dict[Selector, Shape]
+    is_indexed: bool = False
+    """Whether it stands in a vector or a collection, and so is one entry, like a pair (sender, number)."""
+
+    @property
+    def children(self) -> tuple[Shape, ...]:
+        """The fields."""
+        return tuple(self.fields.values())
+
+    def _count(self, value: Any, removed: Container[Shape]) -> int:
+        counts = {shape: shape.count_entries(selector.read(value), removed) for selector, shape in self.fields.items()}
+        return max(counts.values(), default=0) if self.is_indexed else sum(counts.values())
+
+
+@dataclass(eq=False)
+class Vector(Shape):
+    """A sequence with an item for each process, which is its position plus `offset`; or a matrix stored row by row."""
+
+    cls: type
+    item: Shape
+    offset: int
+    is_flat_matrix: bool
+
+    @property
+    def children(self) -> tuple[Shape, ...]:
+        """The item."""
+        return (self.item,)
+
+    def _count(self, value: Any, removed: Container[Shape]) -> int:
+        return sum(self.item.count_entries(item, removed) for item in value)
+
+
+@dataclass(eq=False)
+class Entry(Shape):
+    """A member of a collection of varying size. To remove it is to leave it out."""
+
+    content: Shape
+    is_counter: bool = False
+    """Whether it is the value for a process in a dict, where the default says as little as a missing key."""
+
+    @property
+    def children(self) -> tuple[Shape, ...]:
+        """The member itself, or its value in a dict."""
+        return (self.content,)
+
+    def _count(self, value: Any, removed: Container[Shape]) -> int:
+        count = self.content.count_entries(value, removed)
+        return count if self.is_counter and not value else max(1, count)
+
+
+@dataclass(eq=False)
+class Collection(Shape):
+    """A set, a sequence or a dict, whose members or keys name processes at `indices`.
+
+    `item` is an `Entry`, unless the collection always has the same keys.
+    """
+
+    cls: type
+    item: Shape
+    indices: tuple[Index, ...]
+
+    @property
+    def children(self) -> tuple[Shape, ...]:
+        """The item."""
+        return (self.item,)
+
+    def _count(self, value: Any, removed: Container[Shape]) -> int:
+        return sum(self.item.count_entries(x, removed) for x in (value.values() if isinstance(value, dict) else value))
+
+
+class Form(NamedTuple):
+    """What sets a variant apart: its class, and perhaps the first item of a tuple or the keys of a dict."""
+
+    cls: type
+    tag: Hashable = None
+
+    def matches(self, value: Any) -> bool:
+        """Return whether a value has this form."""
+        if type(value) is not self.cls:
+            return False
+        return self.tag is None or self.tag == (frozenset(value) if isinstance(value, dict) else value[0])
+
+
+@dataclass(eq=False)
+class Variants(Shape):
+    """Values of several forms, such as None or a vector. Once it is removed, the receiver reads None."""
+
+    cases: dict[Form, Shape]
+
+    @property
+    def children(self) -> tuple[Shape, ...]:
+        """The shape of each form."""
+        return tuple(self.cases.values())
+
+    def _count(self, value: Any, removed: Container[Shape]) -> int:
+        return next(
+            (shape.count_entries(value, removed) for form, shape in self.cases.items() if form.matches(value)), 1
+        )
+
+
+class Headers(NamedTuple):
+    """The shapes of the headers of packets and of signals."""
+
+    packet: Shape
+    signal: Shape
