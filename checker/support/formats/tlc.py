@@ -147,6 +147,15 @@ WRITTEN_SPEC = Format(
     },
 )
 
+FINDING_FIELDS = {
+    "why[].depth": (int, "the indentation of the line: a deeper one explains the one before it"),
+    "why[].location": (str, "the file and line of a formula; may be empty"),
+    "why[].role": (str, "its role in the formula around it, such as conjunct 2 of 3; may be empty"),
+    "why[].expression": (str, "the formula or subexpression, abridged; empty for a remark"),
+    "why[].outcome": (str, "its value in the last state, and those of its quantified variables, in words"),
+    "why[].step": (int | None, "the step that last changed it, 0 if none did; null if it is no part of a variable"),
+}
+
 TLC_SPEC = Format(
     "precede-tlc-spec",
     1,
@@ -182,6 +191,8 @@ TLC_SPEC = Format(
             "for each formula, the states or steps on which it could have failed; empty unless TLC finished",
         ),
         **VIOLATION_FIELDS,
+        "why": (Added[list], "the lines that say why the invariant is false; empty for any other result"),
+        **FINDING_FIELDS,
         "trace_length": (int | None, "steps of the counterexample, or null"),
         "distinct_states": (int | None, "as TLC last reported them, or null"),
         "generated_states": (int | None, "states with repetitions, the initial ones included, or null"),
@@ -206,6 +217,8 @@ TLA_TRACE = Format(
         "module": (str, "the name of the specification"),
         "source": (str, "the tool that found the run"),
         **VIOLATION_FIELDS,
+        "why": (NotRequired[list], "the lines that say why the invariant is false"),
+        **FINDING_FIELDS,
         "messages": (dict, "where the messages are"),
         "messages.variable": (str | None, "as --messages gave it, or null to guess"),
         "messages.sender": (str | None, "as --sender gave it, or null to guess"),

@@ -152,19 +152,14 @@ class ProbeWriter:
         rewrite_nodes(workspace, edits)
         for name, module in workspace.modules.items():
             if name == workspace.root or "PrecedeEnter" in module.text:
-                _extend(module, "PrecedeCalls, PrecedeSteps" if name == workspace.root else "PrecedeCalls")
+                extend_module(module, "PrecedeCalls, PrecedeSteps" if name == workspace.root else "PrecedeCalls")
         constants: dict[str, str] = {}
         steps = STEPS_MODULE.replace("$MAX_WAYS", str(MAX_WAYS)).replace("$DATA", self._format_data(probes, constants))
         workspace.modules["PrecedeCalls"] = Module(Path("PrecedeCalls.tla"), CALLS_MODULE)
         workspace.modules["PrecedeSteps"] = Module(Path("PrecedeSteps.tla"), steps)
         for definition in self._list_root_definitions():
             workspace.define(definition, "the counterexample")
-        for keyword in set(KEYWORDS.values()) - {"CONSTANT"}:
-            config.replace(keyword)
-        for model_value, constant in constants.items():
-            config.assign(constant, f"= {model_value}")
-        config.replace("INIT", ["PrecedeInit"])
-        config.replace("NEXT", ["PrecedeNext"])
+        configure_probe(config, constants)
         return search
 
     def _list_root_definitions(self) -> list[str]:
@@ -230,7 +225,17 @@ def _name_kind(container: Container) -> str:
     return "p_set"
 
 
-def _extend(module: Module, names: str) -> None:
+def configure_probe(config: ConfigFile, constants: Mapping[str, str]) -> None:
+    """Let TLC explore PrecedeInit and PrecedeNext, and check nothing. `constants` has one for each model value."""
+    for keyword in set(KEYWORDS.values()) - {"CONSTANT"}:
+        config.replace(keyword)
+    for model_value, constant in constants.items():
+        config.assign(constant, f"= {model_value}")
+    config.replace("INIT", ["PrecedeInit"])
+    config.replace("NEXT", ["PrecedeNext"])
+
+
+def extend_module(module: Module, names: str) -> None:
     """Add modules to the end of a module's EXTENDS. TLC orders strings as it first meets them, so these come last."""
     header = HEADER.search(module.code)
     start = header.end() if header else 0

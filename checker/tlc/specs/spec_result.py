@@ -176,6 +176,7 @@ class SpecResult(JobResult):
             stopped=self.stopped,
             evaluated=dict(self.evaluated),
             violation=self.failure and self.failure._asdict(),
+            why=[finding._asdict() for finding in self.trace.why] if self.trace else [],
             trace_length=self.trace and len(self.trace.actions),
             loop=self.trace and self.trace.loop,
             distinct_states=self.distinct_states,

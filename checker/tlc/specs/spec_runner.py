@@ -33,10 +33,12 @@ from precede.checker.support.progress import Progress, ProgressLine, format_byte
 from ..common.config_file import ConfigFile
 from ..common.output import ASSUMPTION_FALSE, TlcOutput, sum_action_counts
 from ..common.process import PARSE_ERROR, OnProgress, TlcProcess, diagnose_incomplete, raise_crash_error
+from ..traces.findings import Finding
 from ..traces.messages import require_usable_hints
 from ..traces.tla_trace import NO_HINTS, SPAN, Failure, TlaTrace, locate_error, trace_from_output
 from . import pluscal, spec_errors
 from .checked_formulas import REDUCTIONS, CheckedFormulas
+from .explanation.runner import NoExplanation, explain_invariant
 from .known_defects import find_defects, repair_defects
 from .missing_constants import explain_missing_constants, list_missing_constants
 from .nondeterminism import explain_nondeterminism
@@ -407,13 +409,22 @@ class _Session:
                 "invariant fails later than shown; an old TLC does that if a variable changes its type"
             )
         trace = trace_from_output(output, self.workspace.root, failure, self._locate_briefly)
-        hinted = probe_steps(self.tools, self.search, replace(trace, hints=self.run.hints), self._locate_briefly)
+        trace = replace(trace, hints=self.run.hints, why=self._explain(trace) if failure.kind == "invariant" else ())
+        hinted = probe_steps(self.tools, self.search, lambda: self.formulas, trace, self._locate_briefly)
         try:
             require_usable_hints(hinted)
         except UsageError as error:  # the result of a long run must not get lost
             self.warnings.append(str(error))
             return replace(hinted, hints=NO_HINTS)
         return hinted
+
+    def _explain(self, trace: TlaTrace) -> tuple[Finding, ...]:
+        """Return why the invariant is false. If that cannot be computed, add a note."""
+        try:
+            return explain_invariant(self.tools, self.search, lambda: self.formulas, trace, self._locate_briefly)
+        except NoExplanation as reason:
+            self.warnings.append(f"there is no explanation of why the invariant is false: {reason}")
+            return ()
 
     def _locate_briefly(self, module: str, line: int) -> str:
         place = self.workspace.locate(module, line)

@@ -20,7 +20,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
@@ -32,9 +32,10 @@ from ..traces.message_containers import EACH, Container, find_containers
 from ..traces.messages import NO_MESSAGES
 from ..traces.tla_trace import Action, Locate, Member, StepDetails, TlaTrace
 from .action_calls import ActionDefinition, find_next_action
+from .checked_formulas import CheckedFormulas
 from .probe_module import ProbeWriter, StepProbe
 from .spec_tools import Search, Tools
-from .syntax_tree import parse_module, span_of
+from .syntax_tree import span_of
 
 MAX_STEPS = 300
 """Longer runs are not drawn as pictures, and so are not probed."""
@@ -50,6 +51,9 @@ PRINTED_ANSWER = re.compile(r'<<\s*"precede begins",(.*?),\s*"precede ends"\s*>>
 AS_COUNTER = r"(?:\|->|\+|==)\s*(?:Bag)?Cardinality\(\s*{0}\s*\)(?!\s*[<>=#\\*])|Cardinality\(\s*{0}\s*\)\s*\+"
 """Matches where the size of the variable {0} numbers new messages. A send then needs all old ones, but reads none."""
 INCOMPARABLE = re.compile(r"Attempted to (?:check equality|compare)")
+
+Parse = Callable[[], CheckedFormulas | None]
+"""Returns the parsed specification. Its first call may start Java."""
 
 
 class Call(NamedTuple):
@@ -69,24 +73,24 @@ class _Answer:
     is_complete: bool = False
 
 
-def probe_steps(tools: Tools, search: Search, trace: TlaTrace, locate: Locate) -> TlaTrace:
+def probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate: Locate) -> TlaTrace:
     """Return the trace with the details of its steps, and the names of their actions. Ctrl-C leaves it as it is."""
     with suppress(KeyboardInterrupt, EnvironmentProblem):
-        return _probe_steps(tools, search, trace, locate)
+        return _probe_steps(tools, search, parse, trace, locate)
     return trace
 
 
-def _probe_steps(tools: Tools, search: Search, trace: TlaTrace, locate: Locate) -> TlaTrace:
+def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate: Locate) -> TlaTrace:
     if tools.stopped or not 0 < len(trace.actions) <= MAX_STEPS or trace.hints.variable == NO_MESSAGES:
         return trace
     # Probing takes seconds, so do without it unless there are messages or unnamed steps.
     containers = [one for one in find_containers(trace) if _may_hold_messages(one, trace)]
     if not containers and not any(GENERIC_NAME.fullmatch(action.name) for action in trace.actions):
         return trace
-    tree = parse_module(tools, search.workspace, search.workspace.root)
-    if tree is None or set(tree.variables) != trace.states[0].keys():  # an ALIAS shows something else
+    formulas = parse()
+    if formulas is None or set(formulas.tree.variables) != trace.states[0].keys():  # an ALIAS shows something else
         return trace
-    action = find_next_action(tree, search.config, search.workspace)
+    action = find_next_action(formulas.tree, search.config, search.workspace)
     if action is None or not (containers or len(action.definitions) > 1):
         return trace
     # A queue shows by itself who takes a message. The candidates of a step are the members of the other containers.

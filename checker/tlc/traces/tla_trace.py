@@ -27,6 +27,7 @@ from precede.checker.support.hooks import html_renderers
 from precede.checker.support.progress import format_bytes
 from ..common.output import TlcOutput, applied_operator, source_span
 from ..common.values import TlaParseError, Value, format_value, is_same, parse_value, parse_variable
+from .findings import Finding, parse_findings
 
 MAX_STEPS = 65_536
 """TLC itself takes no longer runs."""
@@ -114,7 +115,7 @@ class TlaTrace:
 
     If `loop` is given, the steps after that many repeat for ever, and the last state equals `states[loop]`. If no step
     follows the first `loop`, the run stutters in its last state. `source` names the tool that found the run.
-    `details` has an entry for some steps, which count from 1.
+    `details` has an entry for some steps, which count from 1. `why` says why the invariant is false at the end.
     """
 
     module: str
@@ -125,6 +126,7 @@ class TlaTrace:
     loop: int | None = None
     hints: MessageHints = NO_HINTS
     details: Mapping[int, StepDetails] = field(default_factory=dict)
+    why: tuple[Finding, ...] = ()
 
     @property
     def stutters(self) -> bool:
@@ -191,6 +193,7 @@ class TlaTrace:
             messages=self.hints._asdict(),
             initial={name: format_value(value) for name, value in self.states[0].items()},
             steps=steps,
+            **({"why": [finding._asdict() for finding in self.why]} if self.why else {}),
         )
 
     def write(self, path: str | Path) -> None:
@@ -321,7 +324,7 @@ def _parse_document(top: JsonFields) -> TlaTrace:
     details = {
         n: _parse_details(step.object("details")) for n, step in enumerate(steps, 1) if "details" in step.names()
     }
-    return replace(trace, loop=loop, hints=hints, details=details)
+    return replace(trace, loop=loop, hints=hints, details=details, why=parse_findings(top, len(steps)))
 
 
 def _parse_details(fields: JsonFields) -> StepDetails:

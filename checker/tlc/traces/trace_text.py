@@ -18,11 +18,13 @@ from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import counted
 from ..common.values import format_value
 from .changes import list_changes
+from .findings import list_set_in
 from .messages import NO_MESSAGES, Messages, explain_no_diagram, find_messages
 from .tla_trace import State, TlaTrace
 
 MAX_STEPS = 40
 MAX_CHANGES = 12
+MAX_FINDINGS = 40
 MAX_CHARACTERS = 300
 
 
@@ -69,6 +71,7 @@ def counterexample_lines(trace: TlaTrace) -> list[Text]:
     messages = find_messages(trace)
     skipped = len(trace.actions) - MAX_STEPS if len(trace.actions) > MAX_ROWS else 0
     lines = _opening(trace, messages, MAX_ROWS) + _missing_diagram_lines(trace, messages)
+    lines += _finding_lines(trace, whole=False)
     if skipped:
         lines += fit_lines([f"{skipped:,} steps are not listed; --trace FILE and `precede trace show FILE` list all"])
     steps = range(skipped + 1, len(trace.states))
@@ -85,7 +88,7 @@ def trace_lines(
     messages, steps = find_messages(trace), list(range(1, len(trace.states)))
     lines = [Text(printable(verdict_of(trace)), style="bold red")] if trace.failure else []
     lines += _opening(trace, messages if process is None else None, None if verbose else 2 * MAX_ROWS)
-    lines += _missing_diagram_lines(trace, messages)
+    lines += _missing_diagram_lines(trace, messages) + _finding_lines(trace, whole=verbose)
     if process is not None:
         name = _select_process(messages, str(process))
         steps = [step for step in steps if messages and name in messages.actors[step - 1]]
@@ -127,6 +130,23 @@ def _missing_diagram_lines(trace: TlaTrace, messages: Messages | None) -> list[T
     return [*fit_lines([Text(_shorten(f"no diagram: {explain_no_diagram(trace)}", whole=False), style="dim")]), Text()]
 
 
+def _finding_lines(trace: TlaTrace, whole: bool) -> list[Text]:
+    """Return why the invariant is false. A location is given where it differs from the one before."""
+    if not trace.why:
+        return []
+    lines, previous = [Text("Why the invariant is false:", style="bold")], ""
+    shown = trace.why if whole else trace.why[:MAX_FINDINGS]
+    for finding in shown:
+        place = "" if finding.location in ("", previous) else f"{printable(finding.location)}: "
+        since = f" ({finding.since})" if finding.since else ""
+        indent = "  " * (finding.depth + 1)
+        lines.append(Text.assemble(indent, (place, "dim"), _shorten(finding.text, whole), (since, "yellow")))
+        previous = finding.location or previous
+    if hidden := len(trace.why) - len(shown):
+        lines.append(Text(f"  and {hidden} more; --trace FILE and `precede trace show FILE --verbose` list all", "dim"))
+    return [*fit_lines(lines, hang=4), Text()]
+
+
 def _run_lines(trace: TlaTrace, steps: list[int], initial: bool, whole: bool, states: bool = False) -> Iterator[Text]:
     """Yield the lines for these steps, and then the last state.
 
@@ -144,7 +164,9 @@ def _run_lines(trace: TlaTrace, steps: list[int], initial: bool, whole: bool, st
             yield Text("the loop begins", style="yellow")
         name = _shorten(action.name or "a step", whole)
         place = f"  {printable(action.location)}" if action.location else ""
-        yield Text.assemble((f"{step:>{width}}  {name}", "bold"), (place, "dim"))
+        expressions = ", ".join(list_set_in(trace.why, step))
+        mark = f"  <- sets {_shorten(expressions, whole)}" if expressions else ""
+        yield Text.assemble((f"{step:>{width}}  {name}", "bold"), (place, "dim"), (mark, "yellow"))
         if states:
             yield from _state_lines(trace.states[step], indent, whole)
         else:

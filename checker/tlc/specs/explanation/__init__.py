@@ -1,0 +1,13 @@
+"""Says why an invariant of a TLA+ specification is false in the last state of a counterexample.
+
+precede evaluates no TLA+ itself. From the syntax tree of the invariant it writes a *report*: a TLA+ formula that is
+always true, and prints the deciding parts of the invariant while TLC evaluates it. For a false `\\A p \\in S : P(p)`:
+
+    \\E p \\in S : IF P(p) THEN FALSE ELSE (print p) /\\ (the report on why P(p) is false)
+
+A report makes its tests in the order in which TLC made them, so it respects guards such as `q # <<>> => Head(q) > 0`.
+
+`formula_reports` writes the reports on Boolean formulas, and `value_reports` those on the values in them. `sites` has
+what they print, and `companions` puts them into a copy of the user's modules. `runner` starts TLC, and `reader` turns
+its output into the lines of the explanation.
+"""

@@ -1,0 +1,190 @@
+"""Quotes the user's TLA+, and adds reports to it in the scopes where their names have a meaning.
+
+The report on the body of a definition becomes its *companion*: a new definition with the same parameters, directly
+after it in its module or LET. The report on `I!Safe(p)` is then the call `I!PrecedeWhy7(0, p)`, to which TLC applies
+the substitutions of the instance. The user's own definitions stay as they are.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable
+from itertools import accumulate, count
+from typing import NamedTuple
+
+from ...common.config_file import blank
+from ...common.values import NAME
+from ..checked_formulas import CheckedFormulas
+from ..probe_module import extend_module
+from ..syntax_tree import DEFINITION, Node, body_of, name_of, operands_of, span_of
+from ..workspace import STRING, Workspace
+
+STRING_OR_LABEL = re.compile(rf"{STRING.pattern}|(?P<label>\b\w+\s*(?:\([\w\s,]*\)\s*)?::(?!=))")
+MAX_QUOTE = 110
+MAX_COMPANIONS = 500
+"""Beyond this number, calls are shown with their values only, so that the modules stay quick to parse."""
+
+
+class Callee(NamedTuple):
+    """The `definition` that a call leads to, the `prefix` of its instance, such as "I(1)!", and its `arguments`."""
+
+    definition: Node
+    prefix: str
+    arguments: list[Node]
+
+
+class Companions:
+    """Writes companions for the definitions of `formulas`. `insert_all` then adds them to the `workspace`."""
+
+    def __init__(self, formulas: CheckedFormulas, workspace: Workspace) -> None:
+        self.formulas, self.tree, self.workspace = formulas, formulas.tree, workspace
+        for module in workspace.modules.values():
+            module.text = module.text.expandtabs()
+        self._code = {name: _blank_labels(module.code) for name, module in workspace.modules.items()}
+        self._line_starts = {
+            name: [0, *accumulate(len(line) + 1 for line in code.split("\n"))] for name, code in self._code.items()
+        }
+        self._originals = {
+            span_of(body_of(symbol)): symbol for symbol in self.tree.iter_definitions() if self._is_original(symbol)
+        }
+        """The definitions that have a text, by the place of their bodies. An INSTANCE only imports such bodies."""
+        self._written: dict[Node, dict[Hashable, tuple[str, str]]] = defaultdict(dict)
+        """For a definition and a purpose, the name and the text of the companion."""
+        self._numbers = count()
+        self._total = 0
+
+    def quote(self, node: Node) -> str:
+        """Return an expression for TLC. It keeps its columns, on which the meaning of bulleted lists depends."""
+        text = self._read(node)
+        if "\n" in text:
+            text = "\n" + " " * (span_of(node).column - 1) + text
+        return text if node.tag == "OpArgNode" else f"({text})"
+
+    def abridge(self, node: Node) -> str:
+        """Return an expression on one short line, for a person."""
+        text = " ".join(self._flatten(node).split())
+        return text if len(text) <= MAX_QUOTE else f"{text[: MAX_QUOTE - 4]} ..."
+
+    def make_name(self) -> str:
+        """Return a new name for a bound variable."""
+        return f"precede_{next(self._numbers)}"
+
+    def list_parameters(self, definition: Node) -> list[Node]:
+        """Return the formal parameters of a definition."""
+        return self.tree.follow_all(definition, "params/leibnizparam/*[UID]")
+
+    def find_callee(self, node: Node) -> Callee | None:
+        """Return what a node calls; None if that is no definition, or can have no companion."""
+        symbol = self.tree.operator_of(node)
+        return None if symbol is None else self.resolve(symbol, operands_of(node))
+
+    def resolve(self, symbol: Node, operands: list[Node]) -> Callee | None:
+        """Like `find_callee`. A definition has no companion if it is overridden, recursive, or in a jar."""
+        if symbol.tag != DEFINITION or self._total >= MAX_COMPANIONS:
+            return None
+        body = body_of(symbol)
+        while body.tag == "SubstInNode":
+            body = body_of(body)
+        definition = self._originals.get(span_of(body))
+        if definition is None or {symbol, definition} & {*self.formulas.overrides, *self.formulas.values}:
+            return None
+        if self._is_recursive(definition):
+            return None
+        parameters = self.list_parameters(definition)
+        *instances, _ = name_of(symbol).split("!")
+        extra = len(operands) - len(parameters)  # the arguments of the instance, as in I(1)!Safe
+        if (extra and len(instances) != 1) or not all(NAME.fullmatch(name_of(one)) for one in parameters):
+            return None
+        if extra:
+            instances[0] += f"({', '.join(map(self.quote, operands[:extra]))})"
+        return Callee(definition, "".join(f"{name}!" for name in instances), operands[extra:])
+
+    def write_call(self, callee: Callee, purpose: Hashable, write: Callable[[Node, str], str], extra: str = "0") -> str:
+        """Return a call of the companion for a purpose. `write` gets the definition's body, and returns its report.
+
+        A companion has one more parameter, whose name `write` also gets, and whose value is `extra`. It is needed even
+        if it is unused: TLC evaluates a definition without parameters in advance, or only once.
+        """
+        definition = callee.definition
+        if purpose not in self._written[definition]:
+            self._total += 1
+            name, parameter = f"PrecedeWhy{next(self._numbers)}", self.make_name()
+            parameters = ", ".join([parameter, *map(_declare, self.list_parameters(definition))])
+            report = write(body_of(definition), parameter)
+            self._written[definition][purpose] = name, f"{name}({parameters}) == {report}"
+        name, _ = self._written[definition][purpose]
+        return f"{callee.prefix}{name}({', '.join([extra, *map(self.quote, callee.arguments)])})"
+
+    def write_let(self, node: Node, report: str) -> str:
+        """Return a LET with the definitions of `node` and their companions, around the report on its body."""
+        span = span_of(node)
+        code, (start, _), (body, _) = self._code[span.module], self._locate(node), self._locate(body_of(node))
+        head = self._insert(code[: code.rindex("IN", start, body)], self.tree.follow_all(node, "opDefs/*[UID]"))
+        return f"(\n{' ' * (span.column - 1)}{head[start:]}\nIN {report})"
+
+    def insert_all(self) -> None:
+        """Add the remaining companions, which are in no LET, to their modules."""
+        for name, module in self.workspace.modules.items():
+            if definitions := [one for one in self._written if span_of(one).module == name]:
+                module.text = self._insert(module.text, definitions)
+                extend_module(module, "PrecedePrinting")
+
+    def _insert(self, text: str, definitions: Iterable[Node]) -> str:
+        """Move the companions of these definitions into the text of their module, from its end to its start."""
+        for definition in sorted(self._written.keys() & definitions, key=span_of, reverse=True):
+            companions = [companion for _, companion in self._written.pop(definition).values()]
+            _, end = self._locate(definition)
+            text = "\n".join([text[:end], *companions, " " * span_of(definition).last_column + text[end:]])
+        return text
+
+    def _flatten(self, node: Node) -> str:
+        """Return the text of a node with infix operators for its bulleted lists, whose indentation will be lost."""
+        if connective := {"$ConjList": " /\\ ", "$DisjList": " \\/ "}.get(self.tree.builtin_of(node)):
+            items = map(self._flatten, operands_of(node))
+            return connective.join(f"({item})" if re.search(r"/\\|\\/|=>|:|ELSE", item) else item for item in items)
+        text, (offset, _) = self._read(node), self._locate(node)
+        for inner in sorted(self._list_bulleted(node), key=span_of, reverse=True):
+            start, end = self._locate(inner)
+            text = f"{text[: start - offset]}({self._flatten(inner)}){text[end - offset :]}"
+        return text
+
+    def _list_bulleted(self, node: Node) -> list[Node]:
+        """Return the outermost bulleted lists in the text of a node."""
+        if self.tree.builtin_of(node) in ("$ConjList", "$DisjList"):
+            return [node]
+        if self.tree.builtin_of(node) == "$Nop":  # a reference such as Inv!2, whose operand stands elsewhere
+            return []
+        return [found for child in node for found in self._list_bulleted(child)]
+
+    def _is_original(self, symbol: Node) -> bool:
+        if symbol.find("body/*") is None or body_of(symbol).tag == "SubstInNode":
+            return False
+        whole, body = span_of(symbol), span_of(body_of(symbol))
+        is_inside = whole.module == body.module and whole.line <= body.line <= whole.last_line
+        return is_inside and whole.module in self._code and "!" not in name_of(symbol)
+
+    def _is_recursive(self, definition: Node) -> bool:
+        """Return whether a definition is declared RECURSIVE, or has the form `f[x \\in S] == ...`."""
+        declaration = rf"\bRECURSIVE\s+(?:\w+\s*(?:\([\s_,]*\))?\s*,\s*)*{re.escape(name_of(definition))}\b"
+        is_function = self.tree.builtin_of(body_of(definition)).endswith("RecursiveFcnSpec")
+        return is_function or bool(re.search(declaration, self._code[span_of(definition).module]))
+
+    def _read(self, node: Node) -> str:
+        return self._code[span_of(node).module][slice(*self._locate(node))]
+
+    def _locate(self, node: Node) -> tuple[int, int]:
+        """Return the offsets at which a node starts and ends in its module."""
+        span = span_of(node)
+        starts = self._line_starts[span.module]
+        return starts[span.line - 1] + span.column - 1, starts[span.last_line - 1] + span.last_column
+
+
+def _declare(parameter: Node) -> str:
+    arity = int(parameter.findtext("arity", "0"))
+    return name_of(parameter) + (f"({', '.join('_' * arity)})" if arity else "")
+
+
+def _blank_labels(code: str) -> str:
+    """A label such as `P0::` may occur only once in a definition, but a report quotes a formula several times."""
+    return STRING_OR_LABEL.sub(lambda found: blank(found[0]) if found["label"] else found[0], code)

@@ -1,0 +1,184 @@
+"""Writes the report on why a Boolean formula has its value: the operands, cases and definitions that decide it."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from ...common.values import format_value
+from ...traces.tla_trace import Locate
+from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node, body_of, level_of, name_of, operands_of, span_of
+from .companions import Companions
+from .sites import Kind, Site, Sites, write_if, write_sequence
+from .value_reports import ValueReports
+
+QUANTIFIERS = {"$BoundedForall": False, "$BoundedExists": True}
+"""The value of each quantifier that a single case decides."""
+CONNECTIVES = (*CONJUNCTIONS, *DISJUNCTIONS, "\\lnot", "=>", "$IfThenElse", "$Case")
+MAX_CASES = 4
+"""How many cases are shown of a quantifier that all its cases decide. Each one inside it shows half as many."""
+
+
+class Goal(NamedTuple):
+    """The `value` that a formula is known to have, and the most `cases` that its report shows of a quantifier."""
+
+    value: bool
+    cases: int = MAX_CASES
+
+    def negate(self) -> Goal:
+        """Return the goal for the opposite value."""
+        return self._replace(value=not self.value)
+
+
+class FormulaReports:
+    """Writes reports on formulas, and collects their `sites`. `locate` turns a module and a line into file:line."""
+
+    def __init__(self, companions: Companions, locate: Locate) -> None:
+        self.companions, self.tree, self.locate = companions, companions.tree, locate
+        self.sites = Sites()
+        self.values = ValueReports(companions, self.sites)
+
+    def write_invariant(self, body: Node) -> str:
+        """Return the report on each false conjunct of an invariant, or of the `[]P` in a temporal property."""
+        companions, conjuncts = self.companions, self._list_operands(body, CONJUNCTIONS)
+        if body.tag == "LetInNode":
+            return companions.write_let(body, self.write_invariant(body_of(body)))
+        if level_of(body) is Level.TEMPORAL:
+            if callee := companions.find_callee(body):
+                return companions.write_call(callee, "invariant", lambda inner, _: self.write_invariant(inner))
+            if self.tree.builtin_of(body) == "[]":
+                return self.write_invariant(operands_of(body)[0])
+            temporal = [one for one in conjuncts if one is not body and level_of(one) is Level.TEMPORAL]
+            return write_sequence(*map(self.write_invariant, temporal))
+        if level_of(body) is Level.ACTION:
+            return "TRUE"
+        if len(conjuncts) == 1:
+            return write_if(companions.quote(body), "TRUE", self._write_formula(conjuncts[0], Goal(False)))
+        reports = [
+            write_if(
+                companions.quote(conjunct),
+                self.sites.write_print(Site(Kind.TRUE_CONJUNCT), str(number)),
+                self._write_formula(conjunct, Goal(False), f"conjunct {number} of {len(conjuncts)}"),
+            )
+            for number, conjunct in enumerate(conjuncts, 1)
+        ]
+        return write_if(companions.quote(body), "TRUE", write_sequence(*reports))
+
+    def _write_formula(self, node: Node, goal: Goal, role: str = "") -> str:
+        """Return the report that gives a formula a line, with its causes below it."""
+        span = span_of(node)
+        site = Site(Kind.FORMULA, self.companions.abridge(node), self.locate(span.module, span.line), role)
+        return self.sites.write_block(site, format_value(goal.value), self._write_causes(node, goal))
+
+    def _write_operand(self, node: Node, goal: Goal) -> str:
+        """Like `_write_formula`, but a connective gets no line, which would only repeat its operands."""
+        is_connective = node.tag in ("LetInNode", "LabelNode") or self.tree.builtin_of(node) in CONNECTIVES
+        return self._write_causes(node, goal) if is_connective else self._write_formula(node, goal)
+
+    def _write_causes(self, node: Node, goal: Goal) -> str:
+        companions, builtin, operands = self.companions, self.tree.builtin_of(node), operands_of(node)
+        if node.tag == "LetInNode":
+            return companions.write_let(node, self._write_operand(body_of(node), goal))
+        if node.tag == "LabelNode":
+            return self._write_operand(body_of(node), goal)
+        if builtin in (*CONJUNCTIONS, *DISJUNCTIONS):
+            return self._write_junction(node, goal)
+        if builtin in QUANTIFIERS:
+            return (self._write_deciding_case if goal.value is QUANTIFIERS[builtin] else self._write_cases)(node, goal)
+        if builtin == "\\lnot":
+            return self._write_operand(operands[0], goal.negate())
+        if builtin == "=>":
+            premise = self._write_formula(operands[0], goal.negate(), "the premise")
+            conclusion = self._write_operand(operands[1], goal)
+            if goal.value:
+                return write_if(companions.quote(operands[0]), conclusion, premise)
+            return write_sequence(conclusion, premise)
+        if builtin == "\\equiv":
+            return write_sequence(*(self._write_either(operand, goal) for operand in operands))
+        if builtin == "$IfThenElse":
+            branch = write_if(companions.quote(operands[0]), *(self._write_operand(one, goal) for one in operands[1:]))
+            return write_sequence(branch, self._write_either(operands[0], goal, "the condition"))
+        if builtin == "$Case":
+            return self._write_arms(operands, goal)
+        if callee := companions.find_callee(node):
+            # The arguments come last, since one that the definition does not use may be undefined.
+            call = companions.write_call(callee, goal, lambda body, _: self._write_operand(body, goal))
+            return write_sequence(call, self.values.write_arguments(callee))
+        if builtin in ("\\in", "\\subseteq") and not goal.value:
+            return write_sequence(self.values.write_parts(node), self.values.write_non_member(node))
+        return self.values.write_parts(node)
+
+    def _write_either(self, node: Node, goal: Goal, role: str = "") -> str:
+        """Return the report on a formula whose value is not known in advance."""
+        reports = (self._write_formula(node, goal._replace(value=value), role) for value in (True, False))
+        return write_if(self.companions.quote(node), *reports)
+
+    def _write_junction(self, node: Node, goal: Goal) -> str:
+        """The first false conjunct decides, or the first true disjunct. If there is none, all operands do."""
+        is_conjunction = self.tree.builtin_of(node) in CONJUNCTIONS
+        operands = self._list_operands(node, CONJUNCTIONS if is_conjunction else DISJUNCTIONS)
+        if len(operands) == 1 or (is_conjunction and goal.value):
+            return write_sequence(*(self._write_operand(operand, goal) for operand in operands))
+        noun = "conjunct" if is_conjunction else "disjunct"
+        reports = [self._write_formula(one, goal, f"{noun} {n} of {len(operands)}") for n, one in enumerate(operands, 1)]
+        if goal.value is is_conjunction:
+            return write_sequence(*reports)
+        attempts = (self._write_attempt(one, goal, report) for one, report in zip(operands, reports, strict=True))
+        return write_if(" \\/ ".join(attempts), "TRUE")
+
+    def _write_attempt(self, node: Node, goal: Goal, report: str) -> str:
+        """Return a formula that says whether `node` has the goal's value, and if so makes the report."""
+        return write_if(f"{self.companions.quote(node)} = {format_value(goal.value)}", report, "FALSE")
+
+    def _write_arms(self, arms: list[Node], goal: Goal) -> str:
+        """Report on the first arm of a CASE whose guard is true, which is the one that TLC takes."""
+        report = "TRUE"
+        for guard, result in map(operands_of, reversed(arms)):
+            chosen = self._write_operand(result, goal)
+            if guard.tag == "StringNode":  # OTHER
+                report = chosen
+            else:
+                condition = self._write_formula(guard, goal._replace(value=True), "the condition")
+                report = write_if(self.companions.quote(guard), write_sequence(chosen, condition), report)
+        return report
+
+    def _write_deciding_case(self, node: Node, goal: Goal) -> str:
+        """Report on the first counterexample to a `\\A`, or the first witness of an `\\E`."""
+        (body,), (bounds, bindings) = operands_of(node), self._write_bounds(node)
+        is_nested = self.tree.builtin_of(body) == self.tree.builtin_of(node)  # its variables join those on this line
+        report = write_sequence(bindings, (self._write_causes if is_nested else self._write_operand)(body, goal))
+        return write_if(f"\\E {bounds} : {self._write_attempt(body, goal, report)}", "TRUE")
+
+    def _write_cases(self, node: Node, goal: Goal) -> str:
+        """Report on the first few cases of a true `\\A` or a false `\\E`, and count all."""
+        (body,), (bounds, bindings) = operands_of(node), self._write_bounds(node)
+        if goal.cases < 2:
+            return self.values.write_variables(node)
+        report = self._write_operand(body, goal._replace(cases=goal.cases // 2))
+        case = self.sites.write_block(Site(Kind.CASE), "0", bindings, report)
+        sets = [bound[-1] for bound in node.iterfind("boundSymbols/bound")]
+        return write_sequence(
+            *(self.values.write_term(one) for one in sets if level_of(one) is Level.STATE),
+            f"PrecedeReset({goal.cases})",
+            f"(\\A {bounds} : {write_if(f'PrecedeAdmit({goal.cases})', case)})",
+            self.sites.write_print(Site(Kind.CASE_COUNT), f"PrecedeCount({goal.cases})"),
+        )
+
+    def _write_bounds(self, node: Node) -> tuple[str, str]:
+        """Return the `x \\in S, y \\in T` of a quantifier, and the report that prints its variables."""
+        bounds, reports = [], []
+        for bound in node.iterfind("boundSymbols/bound"):
+            names = [name_of(symbol) for symbol in self.tree.follow_all(bound, "FormalParamNodeRef")]
+            if bound.find("tuple") is not None:
+                names = [f"<<{', '.join(names)}>>"]
+            bounds.append(f"{', '.join(names)} \\in {self.companions.quote(bound[-1])}")
+            reports += [self.values.write_with_path(Site(Kind.BINDING, name), name, bound[-1]) for name in names]
+        return ", ".join(bounds), write_sequence(*reports)
+
+    def _list_operands(self, node: Node, operators: tuple[str, str]) -> list[Node]:
+        """Return the items of a bulleted list, or of a chain of its infix operator; else just the node."""
+        (infix, _), builtin = operators, self.tree.builtin_of(node)
+        if builtin not in operators:
+            return [node]
+        first, *others = operands_of(node)
+        is_chain = builtin == infix == self.tree.builtin_of(first)
+        return [*(self._list_operands(first, operators) if is_chain else [first]), *others]

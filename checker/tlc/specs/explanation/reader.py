@@ -1,0 +1,176 @@
+"""Turns what TLC has printed for a report into the lines of an explanation, and finds the steps that set its values."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from precede.checker.support.progress import counted, join_with_and
+from ...common.values import Symbol, TlaParseError, Value, format_value, is_same, list_pairs, parse_value
+from ...traces.changes import format_index
+from ...traces.findings import Finding
+from ...traces.tla_trace import State
+from .sites import AccessPath, Kind, Site
+
+PRINTED_VALUE = re.compile(r'<<\s*"precede begins",\s*(\d+),(.*?),\s*"precede ends"\s*>>', re.DOTALL)
+MAX_KEY = 24
+"""In `log[p]`, p is replaced by its value if that has at most this many characters."""
+
+
+class _Part(NamedTuple):
+    """A value with a `label` such as `log[1].term`. If it is a part of a `variable`, `keys` lead to it."""
+
+    label: str
+    variable: str = ""
+    keys: tuple[Value, ...] = ()
+
+
+@dataclass
+class _Block:
+    """A formula or a case, with its `bindings` such as "p = 1", and the `lines` below it."""
+
+    site: Site
+    value: Value = None
+    bindings: list[str] = field(default_factory=list)
+    lines: list[_Block | Finding] = field(default_factory=list)
+    cases: int | None = None
+
+
+def read_findings(printed: str, sites: Sequence[Site], states: Sequence[State]) -> list[Finding]:
+    """Return the explanation in TLC's output, which may end early. `states` are those of the counterexample."""
+    reader = _Reader(states)
+    for number, text in PRINTED_VALUE.findall(printed):
+        try:
+            value = parse_value(text)
+        except TlaParseError:  # a set that TLC does not enumerate
+            value = Symbol(" ".join(text.split()))
+        reader.read(sites[int(number)], value)
+    findings = list(_iter_findings(reader.blocks[0], 0))
+    if findings and (numbers := reader.true_conjuncts):
+        form = "conjuncts {} are true" if numbers[1:] else "conjunct {} is true"
+        findings.append(Finding(outcome=form.format(join_with_and(numbers))))
+    return findings
+
+
+class _Reader:
+    """Builds the tree of blocks. `blocks` are those that have not ended, the outermost first."""
+
+    def __init__(self, states: Sequence[State]) -> None:
+        self.states = states
+        self.blocks = [_Block(Site(Kind.FORMULA))]
+        self.true_conjuncts: list[str] = []
+        self._keys: Value = ()
+        self._mistyped = _Part("")
+        """The part of a value that is not in its set, as far as it has been narrowed down."""
+        self._is_reported = True
+        """Whether a line says so already."""
+
+    def read(self, site: Site, value: Value) -> None:
+        """Take in one printed value."""
+        block, part = self.blocks[-1], self._resolve(site.path) if site.path else _Part(site.text)
+        match site.kind:
+            case Kind.FORMULA | Kind.CASE:
+                self.blocks.append(_Block(site, value))
+                block.lines.append(self.blocks[-1])
+            case Kind.CALL:
+                self.blocks.append(_Block(site, lines=block.lines))
+            case Kind.END:
+                self.blocks.pop()
+            case Kind.CASE_COUNT:
+                block.cases = value
+            case Kind.TRUE_CONJUNCT:
+                self.true_conjuncts.append(str(value))
+            case Kind.KEYS:
+                self._keys = value
+            case Kind.BINDING | Kind.ARGUMENT:
+                block.bindings.append(f"{site.text} = {format_value(value)}")
+                if part.variable and block.site.kind is Kind.FORMULA:
+                    self._add(site.text, f"is in `{part.label}`", self._find_addition(part, value))
+            case Kind.VARIABLE:
+                self._add_value(_Part(site.text, site.text), self.states[-1][site.text])
+            case Kind.TERM:
+                if part.variable or block.site.kind is not Kind.CALL:
+                    self._add_value(part, value)
+            case Kind.TYPED:
+                self._mistyped, self._is_reported = part, True
+            case _:
+                self._read_mismatch(site, value)
+
+    def _read_mismatch(self, site: Site, value: Value) -> None:
+        part, text = self._mistyped, format_value(value)
+        match site.kind:
+            case Kind.INDEX | Kind.FIELD:
+                label = part.label + format_index(value, site.kind is Kind.FIELD)
+                self._mistyped = _Part(label, part.variable, (*part.keys, value))
+            case Kind.STRAY_MEMBER:
+                self._add(part.label, f"contains {text}, which is not in `{site.text}`", self._find_addition(part, value))
+                self._mistyped = _Part("(that member)")
+            case Kind.DOMAIN:
+                self._add(f"DOMAIN {part.label}", f"is {text}, and not `{site.text}`", None)
+            case Kind.NON_MEMBER if not self._is_reported:
+                self._add(part.label, f"is {text}, which is not in `{site.text}`", self._find_change(part, value))
+        self._is_reported = site.kind not in (Kind.INDEX, Kind.FIELD)
+
+    def _add_value(self, part: _Part, value: Value) -> None:
+        text = format_value(value)
+        if text != part.label and re.search("[A-Za-z]", part.label):  # a model value, or `0..3`, speaks for itself
+            self._add(part.label, f"is {text}", self._find_change(part, value))
+
+    def _add(self, expression: str, outcome: str, step: int | None) -> None:
+        finding, lines = Finding(expression=expression, outcome=outcome, step=step), self.blocks[-1].lines
+        if finding not in lines:
+            lines.append(finding)
+
+    def _resolve(self, path: AccessPath) -> _Part:
+        """Fill in the keys that were printed last."""
+        if not isinstance(self._keys, tuple):
+            return _Part(path.base + "".join(path.selectors))
+        label, is_in_call = path.base, self.blocks[-1].site.kind is Kind.CALL
+        for selector, key in zip(path.selectors, self._keys, strict=True):
+            is_replaced = selector.startswith("[") and (is_in_call or len(format_value(key)) <= MAX_KEY)
+            label += format_index(key, is_field=False) if is_replaced else selector
+        return _Part(label, path.variable, self._keys)
+
+    def _find_change(self, part: _Part, value: Value) -> int | None:
+        """Return the step since which a part of a variable has had this value; None for any other expression."""
+        return _find_last_rise([is_same(_select(state, part), value) for state in self.states])
+
+    def _find_addition(self, part: _Part, member: Value) -> int | None:
+        """Return the step since which a set in a variable has had this member; None for any other set."""
+        sets = (_select(state, part) for state in self.states)
+        return _find_last_rise([isinstance(one, frozenset) and member in one for one in sets])
+
+
+def _find_last_rise(flags: list[bool]) -> int | None:
+    """Return the index from which all flags are true; None if the last is false."""
+    return max((index + 1 for index, flag in enumerate(flags) if not flag), default=0) if flags[-1] else None
+
+
+def _select(state: State, part: _Part) -> Value | None:
+    value = state.get(part.variable)
+    for key in part.keys:
+        value = dict(list_pairs(value)).get(key)
+    return value
+
+
+def _iter_findings(parent: _Block, depth: int) -> Iterator[Finding]:
+    for line in parent.lines:
+        if isinstance(line, Finding):
+            yield line._replace(depth=depth)
+        else:
+            yield Finding(depth, line.site.location, line.site.role, line.site.text, _describe_outcome(line))
+            yield from _iter_findings(line, depth + 1)
+
+
+def _describe_outcome(block: _Block) -> str:
+    words = [f"is {'true' if block.value else 'false'}"] if block.site.kind is Kind.FORMULA else []
+    if block.bindings:
+        words.append(f"for {', '.join(block.bindings)}")
+    if block.cases == 0:
+        words.append("because its set is empty")
+    elif block.cases:
+        shown = sum(isinstance(line, _Block) for line in block.lines)
+        words.append(f"({counted(block.cases, 'case')}{f', of which {shown} follow' if shown < block.cases else ''})")
+    return " ".join(words)

@@ -1,0 +1,95 @@
+"""The print statements of a report. Each prints a value and the number of its `Site`, which says what that means."""
+
+from __future__ import annotations
+
+from enum import Enum, auto
+from typing import NamedTuple
+
+PRINTING_MODULE = r"""---- MODULE PrecedePrinting ----
+LOCAL INSTANCE TLC
+LOCAL INSTANCE Naturals
+PrecedePrint(p_site, p_value) == PrintT(<<"precede begins", p_site, p_value, "precede ends">>)
+\* Counters of the cases of a quantifier. Nested ones have different limits, so the limit selects the register.
+PrecedeCount(p_limit) == TLCGet(90 + p_limit)
+PrecedeReset(p_limit) == TLCSet(90 + p_limit, 0)
+PrecedeAdmit(p_limit) == TLCSet(90 + p_limit, PrecedeCount(p_limit) + 1) /\ PrecedeCount(p_limit) <= p_limit
+===="""
+
+
+class Kind(Enum):
+    """What a printed value is."""
+
+    FORMULA = auto()
+    """The Boolean value of a formula. Its causes follow, up to the matching END."""
+    CASE = auto()
+    """None: one of the many cases of a quantifier follows, up to the matching END."""
+    CALL = auto()
+    """None: values from the body of an operator with parameters follow, up to the matching END."""
+    END = auto()
+    CASE_COUNT = auto()
+    TRUE_CONJUNCT = auto()
+    """The number of a conjunct of the invariant that is true."""
+    KEYS = auto()
+    """The indices and fields in the `path` of the next site."""
+    BINDING = auto()
+    """The value of a quantified variable. The site's `path` is that of the set from which it comes."""
+    ARGUMENT = auto()
+    """The value of a parameter."""
+    TERM = auto()
+    """The value of a subexpression."""
+    VARIABLE = auto()
+    """None: the formula reads this variable, whose value is in the state."""
+    TYPED = auto()
+    """None: the value at `path` is not in its set. The kinds below lead to the part of it that is wrong."""
+    INDEX = auto()
+    FIELD = auto()
+    STRAY_MEMBER = auto()
+    """A member of that part that is not in the set `text`."""
+    NON_MEMBER = auto()
+    """The value of that part, which is not in the set `text`."""
+    DOMAIN = auto()
+    """The domain of that part, which is not the set `text`."""
+
+
+class AccessPath(NamedTuple):
+    """An expression such as `log[p].term`: its `base`, and the source text of the `selectors` `[p]` and `.term`.
+
+    `variable` is the variable of the state for which the base stands, or "".
+    """
+
+    base: str
+    selectors: tuple[str, ...] = ()
+    variable: str = ""
+
+
+class Site(NamedTuple):
+    """A print statement about the expression `text`, at `location`. A `role` is, for example, "conjunct 2 of 3"."""
+
+    kind: Kind
+    text: str = ""
+    location: str = ""
+    role: str = ""
+    path: AccessPath | None = None
+
+
+class Sites(list[Site]):
+    """The print statements that have been written, by their numbers."""
+
+    def write_print(self, site: Site, value: str = "0") -> str:
+        """Return a true formula that prints the TLA+ expression `value`."""
+        self.append(site)
+        return f"PrecedePrint({len(self) - 1}, {value})"
+
+    def write_block(self, site: Site, value: str, *reports: str) -> str:
+        """Return a report that prints a FORMULA, a CASE or a CALL, with other reports below it."""
+        return write_sequence(self.write_print(site, value), *reports, self.write_print(Site(Kind.END)))
+
+
+def write_sequence(*reports: str) -> str:
+    """Return a report that makes these in order."""
+    return "(" + (" /\\ ".join(report for report in reports if report != "TRUE") or "TRUE") + ")"
+
+
+def write_if(test: str, then: str, otherwise: str = "TRUE") -> str:
+    """Return a conditional expression."""
+    return f"(IF {test} THEN {then} ELSE {otherwise})"

@@ -1,0 +1,189 @@
+"""Writes the reports that print the values in a comparison, and the part of a value that has the wrong type."""
+
+from __future__ import annotations
+
+from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node, body_of, is_variable, level_of, name_of, operands_of
+from .companions import Callee, Companions
+from .sites import AccessPath, Kind, Site, Sites, write_if, write_sequence
+
+SELECTIONS = ("$FcnApply", "$RcdSelect")
+ENUMERATIONS = ("$SetEnumerate", "$Tuple", "$RcdConstructor", "$Pair")
+LAZY_OPERATORS = (*CONJUNCTIONS, *DISJUNCTIONS, "=>", "$Case", "$Except", "$Nop", "ENABLED")
+"""Their operands may be undefined, or may have no meaning on their own."""
+TYPES = ("$SetOfFcns", "$SetOfRcds", "$CartesianProd", "SUBSET", "Seq", "Nat", "Int", "Real", "STRING", "BOOLEAN")
+"""These sets are not printed: their text says more, and they may be too large to enumerate."""
+SET_OPERATORS = ("\\union", "\\", "UNION", "$SetEnumerate", "$SetOfAll")
+MAX_UNFOLDINGS = 2
+"""Through how many definitions a value is followed."""
+
+
+class ValueReports:
+    """Writes reports on expressions that are not taken apart as Boolean formulas."""
+
+    def __init__(self, companions: Companions, sites: Sites) -> None:
+        self.companions, self.sites = companions, sites
+        self.formulas, self.tree = companions.formulas, companions.tree
+
+    def write_term(self, node: Node, unfoldings: int = MAX_UNFOLDINGS) -> str:
+        """Return the report that prints the value of an expression, and then those from which it was computed."""
+        symbol, builtin = self.tree.operator_of(node), self.tree.builtin_of(node)
+        is_literal = (symbol is None and node.tag != "LetInNode") or builtin in ("TRUE", "FALSE")
+        is_bound = symbol is not None and symbol.tag == "FormalParamNode" and not operands_of(node)
+        if is_literal or is_bound or self._is_type(node):
+            return "TRUE"
+        parts = self.write_parts(node, unfoldings)
+        if builtin in ENUMERATIONS or self._is_selection(node):
+            return parts
+        site = Site(Kind.TERM, self.companions.abridge(node))
+        return write_sequence(self.sites.write_print(site, self.companions.quote(node)), parts)
+
+    def write_parts(self, node: Node, unfoldings: int = MAX_UNFOLDINGS) -> str:
+        """Return the report on the values from which an expression is computed. A part of a variable is its own."""
+        companions, builtin, operands = self.companions, self.tree.builtin_of(node), operands_of(node)
+        if self._is_selection(node):
+            return self._write_selection(node, unfoldings)
+        if node.tag == "LetInNode":
+            return companions.write_let(node, self.write_parts(body_of(node), unfoldings))
+        if builtin == "$IfThenElse":
+            test, then, otherwise = (self.write_term(operand, unfoldings) for operand in operands)
+            return write_sequence(test, write_if(companions.quote(operands[0]), then, otherwise))
+        if builtin in LAZY_OPERATORS or node.find("boundSymbols") is not None:
+            return self.write_variables(node)
+        reports = [self.write_term(operand, unfoldings) for operand in operands]
+        symbol, callee = self.formulas.symbol_of(node), companions.find_callee(node)
+        if callee and unfoldings and level_of(body_of(callee.definition)) is Level.STATE:
+            left = unfoldings - 1
+            reports.append(companions.write_call(callee, left, lambda body, _: self._write_body(callee, body, left)))
+        elif symbol is not None:
+            reports += map(self.write_variables, self.formulas.meanings(symbol))
+        return write_sequence(*reports)
+
+    def write_variables(self, node: Node) -> str:
+        """Return the report that names the variables which an expression may read."""
+        symbols = {self.formulas.symbol_of(one) for one in self.formulas.walk([node])}
+        names = [name for name in self.tree.variables if self.tree.symbols[name] in symbols]
+        return write_sequence(*(self.sites.write_print(Site(Kind.VARIABLE, name)) for name in names))
+
+    def write_arguments(self, callee: Callee) -> str:
+        """Return the report on the parameters of a call, except those that just pass on a bound variable's name."""
+        reports = []
+        for parameter, argument in zip(self.companions.list_parameters(callee.definition), callee.arguments, strict=True):
+            is_renamed = self.companions.abridge(argument) != name_of(parameter)
+            if is_renamed and argument.tag != "OpArgNode" and not self._is_type(argument):
+                site = Site(Kind.ARGUMENT, name_of(parameter))
+                reports.append(self.sites.write_print(site, self.companions.quote(argument)))
+            if level_of(argument) is Level.STATE:
+                reports.append(self.write_parts(argument))
+        return write_sequence(*reports)
+
+    def write_with_path(self, site: Site, value: str, node: Node) -> str:
+        """Return the report that prints a value at a site whose access path is the expression `node`."""
+        base, selections = self._split_path(node)
+        keys, selectors = [], []
+        for selection in selections:
+            if self.tree.builtin_of(selection) == "$RcdSelect":
+                name = operands_of(selection)[1].findtext("StringValue")
+                keys.append(f'"{name}"')
+                selectors.append(f".{name}")
+                continue
+            key = operands_of(selection)[1]
+            is_tuple = self.tree.builtin_of(key) == "$Tuple"  # that of f[a, b] has no text of its own
+            form, parts = ("<<{}>>", operands_of(key)) if is_tuple else ("{}", [key])
+            keys.append(form.format(", ".join(map(self.companions.quote, parts))))
+            selectors.append(f"[{form.format(', '.join(map(self.companions.abridge, parts)))}]")
+        path = AccessPath(self.companions.abridge(base), tuple(selectors), self._find_variable(base))
+        return write_sequence(
+            self.sites.write_print(Site(Kind.KEYS), f"<<{', '.join(keys)}>>"),
+            self.sites.write_print(site._replace(path=path), value),
+        )
+
+    def write_non_member(self, node: Node) -> str:
+        """Return the report on the part of x that is to blame for a false `x \\in S` or `x \\subseteq S`."""
+        left, right = operands_of(node)
+        write = self._write_stray_member if self.tree.builtin_of(node) == "\\subseteq" else self._write_mismatch
+        value = self.companions.quote(left)
+        return write_sequence(self.write_with_path(Site(Kind.TYPED), "0", left), write(right, value))
+
+    def _write_mismatch(self, expected: Node, value: str) -> str:
+        """Follow a value that is not in the set `expected` into its first entry, field or member that is wrong."""
+        companions, operands = self.companions, operands_of(expected)
+        whole = self.sites.write_print(Site(Kind.NON_MEMBER, companions.abridge(expected)), value)
+        if self._is_type(expected) and (callee := companions.find_callee(expected)):
+            return write_sequence(whole, companions.write_call(callee, "type", self._write_mismatch, value))
+        operator, key = self._name_operator(expected), companions.make_name()
+        if operator == "SUBSET":
+            return self._write_stray_member(operands[0], value)
+        if operator in ("$SetOfFcns", "Seq"):
+            search = f"\\E {key} \\in DOMAIN {value} : {self._write_entry(operands[-1], value, key, Kind.INDEX)}"
+            if operator == "Seq":
+                return write_if(search, "TRUE", whole)
+            domain = self.sites.write_print(Site(Kind.DOMAIN, companions.abridge(operands[0])), f"DOMAIN {value}")
+            return write_if(f"DOMAIN {value} = {companions.quote(operands[0])}", write_if(search, "TRUE"), domain)
+        if operator == "$SetOfRcds":
+            fields = {f'"{name.findtext("StringValue")}"': part for name, part in map(operands_of, operands)}
+            search = " \\/ ".join(self._write_entry(part, value, name, Kind.FIELD) for name, part in fields.items())
+            return write_if(f"DOMAIN {value} = {{{', '.join(fields)}}} /\\ ({search})", "TRUE", whole)
+        return write_sequence(whole, self.write_term(expected))
+
+    def _write_entry(self, expected: Node, value: str, key: str, kind: Kind) -> str:
+        """Return a formula that says whether `value[key]` is wrong, and if so reports on it."""
+        entry = f"{value}[{key}]"
+        report = write_sequence(self.sites.write_print(Site(kind), key), self._write_mismatch(expected, entry))
+        return write_if(f"{entry} \\in {self.companions.quote(expected)}", "FALSE", report)
+
+    def _write_stray_member(self, expected: Node, value: str) -> str:
+        member = self.companions.make_name()
+        found = self.sites.write_print(Site(Kind.STRAY_MEMBER, self.companions.abridge(expected)), member)
+        report = write_sequence(found, self._write_mismatch(expected, member))
+        test = f"{member} \\in {self.companions.quote(expected)}"
+        return write_if(f"\\E {member} \\in {value} : {write_if(test, 'FALSE', report)}", "TRUE")
+
+    def _write_body(self, callee: Callee, body: Node, unfoldings: int) -> str:
+        """Report on a definition's body. Its parameters are not shown, so no label may depend on their names."""
+        report = self.write_parts(body, unfoldings)
+        return self.sites.write_block(Site(Kind.CALL), "0", report) if callee.arguments else report
+
+    def _write_selection(self, node: Node, unfoldings: int) -> str:
+        base, selections = self._split_path(node)
+        reports = [self.write_with_path(Site(Kind.TERM), self.companions.quote(node), node)]
+        reports += [self.write_term(operands_of(selection)[1], unfoldings) for selection in selections]
+        if not self._find_variable(base):
+            reports.append(self.write_parts(base, unfoldings))
+        return write_sequence(*reports)
+
+    def _is_selection(self, node: Node) -> bool:
+        return self.tree.builtin_of(node) in SELECTIONS or bool(self._find_variable(node))
+
+    def _split_path(self, node: Node) -> tuple[Node, list[Node]]:
+        """Return `x`, and the nodes `x[p]` and `x[p].f`, for `x[p].f`."""
+        selections: list[Node] = []
+        while self.tree.builtin_of(node) in SELECTIONS:
+            selections.insert(0, node)
+            node = operands_of(node)[0]
+        return node, selections
+
+    def _find_variable(self, node: Node, seen: frozenset[Node] = frozenset()) -> str:
+        """Return the variable of the state that a node names, in every instance of its module; or ""."""
+        symbol = self.tree.operator_of(node)
+        if symbol is None or not is_variable(symbol):
+            return ""
+        names = {name_of(symbol)} if self.tree.symbols.get(name_of(symbol)) is symbol else set()
+        if symbol not in seen:
+            names |= {self._find_variable(value, seen | {symbol}) for value in self.formulas.meanings(symbol)}
+        return names.pop() if len(names) == 1 else ""
+
+    def _name_operator(self, node: Node) -> str:
+        symbol = self.tree.operator_of(node)
+        return "" if symbol is None else name_of(symbol)
+
+    def _is_type(self, node: Node) -> bool:
+        """Return whether an expression is one of `TYPES`, or is made of them."""
+        operator = self._name_operator(node)
+        if operator in SET_OPERATORS:
+            return any(map(self._is_type, operands_of(node)))
+        if operator == "$SubsetOf" and level_of(node) is Level.CONSTANT:
+            return self._is_type(node.findall("boundSymbols/bound/*")[-1])
+        if node.tag == "LetInNode":
+            return self._is_type(body_of(node))
+        callee = self.companions.find_callee(node)
+        return operator in TYPES or (callee is not None and self._is_type(body_of(callee.definition)))

@@ -1,0 +1,72 @@
+"""The lines that say why an invariant is false, as a trace stores them. `specs.explanation` computes them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from precede.checker.core.trace.fields import JsonFields
+
+MAX_FINDINGS = 400
+MAX_DEPTH = 100
+MAX_TEXT = 1000
+
+
+class Finding(NamedTuple):
+    """An `expression` of the specification and its `outcome` in the last state, such as "is false for p = 1".
+
+    A finding of a greater `depth` explains the one before it. A formula has its `location` as file:line, and may have a
+    `role`, such as "conjunct 2 of 3". A part of a variable has the `step` that last changed it, or 0 if none did.
+    """
+
+    depth: int = 0
+    location: str = ""
+    role: str = ""
+    expression: str = ""
+    outcome: str = ""
+    step: int | None = None
+
+    @property
+    def text(self) -> str:
+        """The finding without its location and step."""
+        subject = f"{self.role}, `{self.expression}`," if self.role else f"`{self.expression}`"
+        return f"{subject} {self.outcome}" if self.expression else self.outcome
+
+    @property
+    def since(self) -> str:
+        """The step in words; "" if there is none."""
+        if self.step is None:
+            return ""
+        return f"since step {self.step}" if self.step else "from the start"
+
+
+def limit_findings(findings: Sequence[Finding]) -> tuple[Finding, ...]:
+    """Return as much of an explanation as a trace file may hold."""
+    kept = [one for one in findings if one.depth <= MAX_DEPTH][: MAX_FINDINGS - 1]
+    if len(kept) < len(findings):
+        kept.append(Finding(outcome=f"and {len(findings) - len(kept):,} more lines"))
+    return tuple(one._replace(expression=_clip(one.expression), outcome=_clip(one.outcome)) for one in kept)
+
+
+def list_set_in(findings: Sequence[Finding], step: int) -> list[str]:
+    """Return the expressions of an explanation that got their last values in a step."""
+    return list(dict.fromkeys(one.expression for one in findings if one.step == step))
+
+
+def parse_findings(top: JsonFields, steps: int) -> tuple[Finding, ...]:
+    """Return the findings in the file of a trace with so many steps. Raises TraceFormatError."""
+    return tuple(
+        Finding(
+            one.integer("depth", 0, MAX_DEPTH),
+            one.string("location"),
+            one.string("role"),
+            one.string("expression"),
+            one.string("outcome"),
+            one.optional_integer("step", 0, steps),
+        )
+        for one in (top.objects("why", MAX_FINDINGS) if "why" in top.names() else ())
+    )
+
+
+def _clip(text: str) -> str:
+    return text if len(text) <= MAX_TEXT else f"{text[: MAX_TEXT - 3]}..."
