@@ -93,7 +93,9 @@ def _is_miss_in_buffer(evaluation: Evaluation, message: MessageId) -> bool:
 
 def _is_missed_lookup(evaluation: Evaluation) -> bool:
     """Return whether `buffer[key]`, `get` or `pop` gives nothing, or raises, although the dict holds messages."""
-    is_lookup = isinstance(evaluation.site.node, ast.Subscript) or _called_name(evaluation) in LOOKUPS
+    node = evaluation.site.node
+    is_search = isinstance(node, ast.Subscript) and not isinstance(node.slice, ast.Constant)  # unlike state["count"]
+    is_lookup = is_search or _called_name(evaluation) in LOOKUPS
     is_missed = evaluation.value is None or evaluation.truth is False
     return is_lookup and is_missed and bool(evaluation.operands) and any(evaluation.operands[0].held)
 

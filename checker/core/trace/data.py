@@ -202,11 +202,24 @@ class Condition(NamedTuple):
     depth: int
 
 
+class MissedDelivery(NamedTuple):
+    """A buffered message passes its `tests` in the final state, and has done so since `method` ran in step `step`.
+
+    `places` are where that call last looked at the message or, if it never did, where it returned.
+    """
+
+    step: int
+    method: str
+    places: tuple[Condition, ...]
+    tests: tuple[Condition, ...]
+
+
 class Reason(NamedTuple):
     """The tests with which `method`, in or after step `step` (from 1), decided about a message at a process.
 
     The message was "refused" in the last state, "passed over" in a buffer, or "admitted" for delivery. If it is
     "untested", the conditions are the last test that the process made. `since` has what the process delivered later.
+    `missed` is given if the conditions are out of date, and the message could be delivered now.
     """
 
     kind: str
@@ -216,6 +229,7 @@ class Reason(NamedTuple):
     method: str
     conditions: tuple[Condition, ...]
     since: tuple[MessageId, ...] = ()
+    missed: MissedDelivery | None = None
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ from ..causal_past import MessageId
 from ..external import Recording
 from ..result import FaultEvent, ReceiveEvent
 from ..semantics.event_text import DisplayNames, format_message_id
-from .data import Reason, Trace, TracePacket, TraceStep, Violation
+from .data import Condition, Reason, Trace, TracePacket, TraceStep, Violation
 from .fields import TraceFormatError
 from .parser import parse_trace
 
@@ -70,11 +70,19 @@ def _violation_to_json(violation: Violation) -> dict[str, Any]:
 
 
 def _reason_to_json(reason: Reason) -> dict[str, Any]:
-    return reason._asdict() | {
+    fields = reason._asdict() | {
         "message": format_message_id(reason.message),
-        "conditions": [one._asdict() | {"values": list(one.values)} for one in reason.conditions],
+        "conditions": _conditions_to_json(reason.conditions),
         "since": list(map(format_message_id, reason.since)),
     }
+    if missed := fields.pop("missed"):
+        places, tests = _conditions_to_json(missed.places), _conditions_to_json(missed.tests)
+        fields["missed"] = missed._asdict() | {"places": places, "tests": tests}
+    return fields
+
+
+def _conditions_to_json(conditions: tuple[Condition, ...]) -> list[dict[str, Any]]:
+    return [one._asdict() | {"values": list(one.values)} for one in conditions]
 
 
 def _step_to_json(number: int, step: TraceStep) -> dict[str, Any]:

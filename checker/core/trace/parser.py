@@ -29,6 +29,7 @@ from .data import (
     Condition,
     Delivery,
     FailingStep,
+    MissedDelivery,
     Reason,
     Trace,
     TracePacket,
@@ -211,8 +212,14 @@ def _parse_reasons(top: JsonFields, bounds: Bounds, steps: int) -> tuple[Reason,
             raise TraceFormatError(f"{one.where}.kind: must be one of {', '.join(REASON_KINDS)}")
         where = one.message("message", n), one.integer("process", 1, n), one.integer("step", 1, steps)
         conditions = tuple(map(_parse_condition, one.objects("conditions", MAX_CONDITIONS)))
-        reasons.append(Reason(kind, *where, one.string("method"), conditions, one.messages("since", n)))
+        missed = _parse_missed_delivery(one.object("missed"), steps) if "missed" in one.names() else None
+        reasons.append(Reason(kind, *where, one.string("method"), conditions, one.messages("since", n), missed))
     return tuple(reasons)
+
+
+def _parse_missed_delivery(fields: JsonFields, steps: int) -> MissedDelivery:
+    places, tests = (tuple(map(_parse_condition, fields.objects(name, MAX_CONDITIONS))) for name in ("places", "tests"))
+    return MissedDelivery(fields.integer("step", 1, steps), fields.string("method"), places, tests)
 
 
 def _parse_condition(fields: JsonFields) -> Condition:

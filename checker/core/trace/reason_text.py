@@ -100,6 +100,13 @@ def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason
     buffer = () if is_refused else _fields_holding(state, message)
     sentence = f"Why {name} waits at {trace.names.place(process)}: {_describe_wait(trace, reason, is_refused)}"
     remarks = list(_index_remark(trace, reason)) if reason else []
+    conditions = reason.conditions if reason else ()
+    if reason and reason.missed:
+        tests = (one if one.depth else one._replace(outcome=f"{one.outcome} now") for one in reason.missed.tests)
+        conditions = (*reason.missed.places, *tests)
+        if reason.kind == "passed over" and reason.conditions:
+            last = reason.conditions[0]
+            remarks.append(f"Its last test was in step {reason.step}, at {last.file}:{last.line}.")
     if reason and reason.since:
         since = join_with_and([trace.names.message(one) for one in reason.since])
         remarks.append(f"After that test, {trace.names.process(process)} delivered {since}.")
@@ -109,11 +116,16 @@ def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason
     fields = [(field, text) for field, text in fields if field.rpartition(".")[2] != CLASS]
     holding = tuple(field for field in fields if field[0] in buffer)
     others = tuple(field for field in fields if field not in holding)
-    return Explanation(message, process, sentence, reason.conditions if reason else (), tuple(remarks), holding, others)
+    return Explanation(message, process, sentence, conditions, tuple(remarks), holding, others)
 
 
 def _describe_wait(trace: Trace, reason: Reason | None, is_refused: bool) -> str:
     """Return the end of the sentence "Why ... waits at ...:". `is_refused`: the message's packet is in transit."""
+    if reason and (missed := reason.missed):
+        return (
+            "it could be delivered now, but the model never looks at it again. "
+            f"In step {missed.step}, {missed.method} made it deliverable, and should then have looked:"
+        )
     if reason is None or not reason.conditions:
         who, excuse = ("program", NO_SOURCE_OF_PROGRAM) if trace.program else ("model", NO_SOURCE_OF_MODEL)
         return f"the {who} {'refuses it' if is_refused else 'holds it back'}. {excuse}"

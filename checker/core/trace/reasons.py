@@ -9,6 +9,9 @@ the log. The result is a `Reason`, of one of four kinds:
 - "passed over": the message is in the model's own buffer, and this test last left it there.
 - "untested": no call has looked at the buffered message, so the last test of the process is all there is to show.
 
+The last test of a buffered message may be out of date. So its packet is offered to a copy of the final state, where the
+model's own code tests it again. If that delivers it, the reason also has a `MissedDelivery`.
+
 In a `StepTaken` of the run, `taken` is the packet received, `met` has the numbers of the packets that were received in
 the step that sent them, and `waiting` has the packets that their receivers refuse afterwards.
 """
@@ -16,6 +19,7 @@ the step that sent them, and `waiting` has the packets that their receivers refu
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import takewhile
 from typing import Any, NamedTuple
 
 from precede.models import Model, Packet, Signal, State, Step
@@ -23,11 +27,12 @@ from ..causal_past import MessageId
 from ..protocols import is_crash_notice
 from ..semantics import StepTaken
 from .causes import describe_conditions, find_admission, find_last_test, find_passing_over, find_refusal
-from .data import MAX_REASONS, Delivery, Reason, Trace
+from .data import MAX_REASONS, Condition, Delivery, MissedDelivery, Reason, Trace
 from .evaluations import DECISIONS, Log
 from .lifetimes import find_stuck_messages
+from .missed_calls import describe_last_look, describe_return
 from .probed_calls import call_with_probes
-from .values import encode, is_same_value
+from .values import encode, holds_message, is_same_value
 
 MAX_CALLS = 40
 """How many of the last steps of a process are searched for a test of a buffered message."""
@@ -54,7 +59,8 @@ def find_reasons(
     if (delivery := trace.wrong_delivery) is not None:
         found = [finder.explain_delivery(*delivery)]
     else:
-        found = [finder.explain_wait(*stuck) for stuck in find_stuck_messages(trace)[:MAX_REASONS]]
+        waits = (finder.explain_wait(*stuck) for stuck in find_stuck_messages(trace)[:MAX_REASONS])
+        found = [wait._replace(missed=finder.find_missed_delivery(wait)) for wait in waits if wait]
     return tuple(reason for reason in found if reason is not None)
 
 
@@ -101,6 +107,38 @@ class _ReasonFinder:
         if signals := [transit.packet for transit in refused if transit.message is None]:
             return self._explain_refusal(message, _receipt(end, state, signals[0], None)) or fallback
         return fallback
+
+    def find_missed_delivery(self, wait: Reason) -> MissedDelivery | None:
+        """Return the call that made a buffered message deliverable, if no test of the message has followed that."""
+        message, final = self._own_id(wait.message), self._state_after(len(self.steps), wait.process)
+        calls = list(self._calls_at(wait.process))[:MAX_CALLS]
+        receipts = (call for call in calls if call.method == "receive" and call.arguments[-1].message[:2] == message)
+        arrival = next(receipts, None)
+        if wait.kind == "refused" or arrival is None or not holds_message(encode(final), message):
+            return None
+        packet = arrival.arguments[-1]
+        if not (tests := self._offer(final, packet)):
+            return None
+        # If a second copy gets through right after the first, as where copies are counted, the offer shows nothing.
+        later = calls[: [call.step for call in calls].index(arrival.step)]
+        enabling = next((call for call in later if self._offer(call.arguments[0], packet) is None), None)
+        if enabling is None or (log := self._repeat(enabling)) is None:
+            return None
+        if wait.kind == "untested" or wait.step < enabling.step:
+            return MissedDelivery(enabling.step, enabling.method, describe_return(log), tests)
+        # A test that saw the present state, and still failed, is itself to blame.
+        looks = find_passing_over(log, message) if (wait.step, wait.method) == (enabling.step, enabling.method) else []
+        if looks and wait.conditions and (wait.since or _has_changed_outcome(wait.conditions[-1], tests)):
+            return MissedDelivery(enabling.step, enabling.method, describe_last_look(looks[0]), tests)
+        return None
+
+    def _offer(self, state: State, packet: Packet) -> tuple[Condition, ...] | None:
+        """Return the tests that a packet passes if it arrives in this state; None if its message is not delivered."""
+        log, result = call_with_probes(self.model, "receive", (state, packet)) or (None, None)
+        outcomes = [result] if isinstance(result, Step) else list(result or ())
+        if log is None or not any(packet.message in step.delivered for step in outcomes):
+            return None
+        return describe_conditions(find_admission(log, packet.message[:2], is_received=True))
 
     def _explain_refusal(self, message: MessageId, call: _Call) -> Reason | None:
         """Return the tests because of which `call` gives no step, as the reason why `message` waits."""
@@ -152,6 +190,16 @@ class _ReasonFinder:
         in_call = [] if call.after is None else [copy for copy in self._deliveries(call.step) if copy[0] in tested]
         later = [copy for number in range(call.step + 1, len(self.steps) + 1) for copy in self._deliveries(number)]
         return tuple(message for message, at in (*in_call, *later) if at == call.process)
+
+
+def _has_changed_outcome(old: Condition, tests: Sequence[Condition]) -> bool:
+    """Return whether the same expression is part of the first of `tests`, and never has its old outcome there.
+
+    Later tests do not count, since they may see the effect of the delivery itself.
+    """
+    first = (tests[0], *takewhile(lambda one: one.depth > 0, tests[1:]))
+    outcomes = {new.outcome for new in first if (new.file, new.line, new.test) == (old.file, old.line, old.test)}
+    return bool(outcomes) and old.outcome not in outcomes
 
 
 def _receipt(number: int, before: State, packet: Packet | Signal, after: State | None) -> _Call:

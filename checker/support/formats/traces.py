@@ -16,8 +16,20 @@ from __future__ import annotations
 
 from typing import Any, Literal, NotRequired
 
-from .common import BOUNDS_FIELDS, REPLICA_BOUNDS_FIELDS, Format
+from .common import BOUNDS_FIELDS, REPLICA_BOUNDS_FIELDS, Fields, Format
 from .json_schema import Added
+
+
+def _condition_fields(path: str) -> Fields:
+    return {
+        f"{path}[].file": (str, "the name of its source file, without the folder"),
+        f"{path}[].line": (int, "its line"),
+        f"{path}[].test": (str, "its source"),
+        f"{path}[].outcome": (str, 'such as "is false"'),
+        f"{path}[].values": (list[str], "the values of its operands, for each time it had this outcome"),
+        f"{path}[].depth": (int, "from 0; a deeper test explains the one before it"),
+    }
+
 
 TRACE = Format(
     "precede-trace",
@@ -109,13 +121,18 @@ TRACE = Format(
         "reasons[].step": (int, "the step in which, or after which, it did"),
         "reasons[].method": (str, 'the method of the model that was called, such as "receive"'),
         "reasons[].conditions": (list, "the tests, each followed by those that explain it"),
-        "reasons[].conditions[].file": (str, "the name of its source file, without the folder"),
-        "reasons[].conditions[].line": (int, "its line"),
-        "reasons[].conditions[].test": (str, "its source"),
-        "reasons[].conditions[].outcome": (str, 'such as "is false"'),
-        "reasons[].conditions[].values": (list[str], "the values of its operands, for each time it had this outcome"),
-        "reasons[].conditions[].depth": (int, "from 0; a deeper test explains the one before it"),
+        **_condition_fields("reasons[].conditions"),
         "reasons[].since": (list[str], "the messages that the process delivered after it passed this one over"),
+        "reasons[].missed": (
+            NotRequired[dict],
+            "present if the buffered message could be delivered in the final state",
+        ),
+        "reasons[].missed.step": (int, "the step since which it could"),
+        "reasons[].missed.method": (str, "the method that was called in that step, and should have delivered it"),
+        "reasons[].missed.places": (list, "where that call last looked at the message, or else where it returned"),
+        **_condition_fields("reasons[].missed.places"),
+        "reasons[].missed.tests": (list, "the tests that the message passes in the final state"),
+        **_condition_fields("reasons[].missed.tests"),
         "initial": (list, "the initial state of every process"),
         "initial[].process": (int, "the process"),
         "initial[].state": (Any, "its state, encoded as `checker.core.trace.values` says"),

@@ -36,13 +36,21 @@ def source_line(condition):
 def test_a_buffer_that_is_not_rescanned_shows_the_test_the_buffer_and_the_state():
     assert explanation_lines(checked("b03_no_rescan.py:M").trace) == [
         "",
-        "Why 2.1 waits at 1: in step 6, receive last passed it over here:",
-        "  b03_no_rescan.py:67: `s.vt.classify(p.control, p.sender)` is EARLY",
+        "Why 2.1 waits at 1: it could be delivered now, but the model never looks at it again. "
+        "In step 6, receive made it deliverable, and should then have looked:",
+        "  b03_no_rescan.py:65: `while skipped < len(s.holdback)` is not repeated",
+        "  b03_no_rescan.py:67: `s.vt.classify(p.control, p.sender)` is READY now",
         "    p.sender = 2",
-        "    b03_no_rescan.py:38: `pid != sender` is true",
-        "      pid = 3, sender = 2",
-        "    `t > self[pid]` is true",
-        "      t = stamp.ticks[2] = 1, self[3] = 0",
+        "    b03_no_rescan.py:33: `stamp[sender] <= self[sender]` is false",
+        "      stamp[2] = 1, self[2] = 0",
+        "    b03_no_rescan.py:35: `stamp[sender] > self[sender] + 1` is false",
+        "      stamp[2] = 1, self[2] = 0",
+        "    b03_no_rescan.py:38: `t > self[pid]` is false",
+        "      t = stamp.ticks[0] = 0, self[1] = 0",
+        "      t = stamp.ticks[2] = 1, self[3] = 1",
+        "    `pid != sender` is false",
+        "      pid = 2, sender = 2",
+        "  Its last test was in step 6, at b03_no_rescan.py:67.",
         "  After that test, process 1 delivered 3.1.",
         "  buffer of process 1:",
         "    holdback = deque[(sender=2, to=1, message=2.1, control=VectorClock(ticks=[0,1,1]))]",
@@ -50,7 +58,25 @@ def test_a_buffer_that_is_not_rescanned_shows_the_test_the_buffer_and_the_state(
         "    pid = 1",
         "    vt.ticks = [0,0,1]",
     ]
-    assert checked("b03_no_rescan.py:M").exit_code == 11 and "last passed it over" in checked("b03_no_rescan.py:M")
+    assert checked("b03_no_rescan.py:M").exit_code == 11 and "could be delivered now" in checked("b03_no_rescan.py:M")
+
+
+def test_a_test_that_is_true_now_points_at_the_call_that_is_not_repeated():
+    (explanation,) = explain_messages(checked("why_wrong_line.py:M").trace)
+    first, *_, last = explanation.conditions
+    assert explanation.sentence.startswith("Why 2.1 waits at 1: it could be delivered now")
+    assert (first.line, first.outcome) == (24, "is not repeated")
+    assert (last.line, last.outcome, last.values[-1]) == (18, "is true", "t = 1, state['seen'][3] = 1")
+
+
+@pytest.mark.parametrize(
+    ("style", "line", "outcome"),
+    [("NeverDrained", 23, "is returned without a test of the message"), ("WrongDrain", 33, "is false")],
+)
+def test_a_missing_test_is_told_from_a_wrong_one(style, line, outcome):
+    result = check(f"{CASES}/missed_deliveries.py:{style}", processes=2, sends=2, property="Delivery", engine="states")
+    first = explain_messages(result.trace)[0].conditions[0]
+    assert (first.line, first.outcome) == (line, outcome)
 
 
 def test_a_list_of_a_users_model_is_indexed_from_0():
@@ -171,7 +197,7 @@ def test_a_stored_trace_explains_itself_without_the_model(tmp_path, capsys):
     write_trace(trace, tmp_path / "t.json")
     assert read_trace(tmp_path / "t.json").reasons == trace.reasons != ()
     assert (
-        run(["trace", "show", str(tmp_path / "t.json")]) == 0 and "`t > self[pid]` is true" in capsys.readouterr().out
+        run(["trace", "show", str(tmp_path / "t.json")]) == 0 and "`t > self[pid]` is false" in capsys.readouterr().out
     )
 
 
