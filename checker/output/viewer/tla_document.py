@@ -15,6 +15,7 @@ from typing import Any
 from precede.checker.support.progress import counted
 from precede.checker.tlc.common.values import Function, Value, format_members, format_value, is_record, list_pairs
 from precede.checker.tlc.traces.changes import format_index, list_changes
+from precede.checker.tlc.traces.findings import list_set_in
 from precede.checker.tlc.traces.messages import Messages, explain_no_diagram, find_messages
 from precede.checker.tlc.traces.tla_trace import TlaTrace, changed_variables
 from precede.checker.tlc.traces.trace_text import summarize, verdict_of
@@ -42,6 +43,7 @@ def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
             "processes": [numbers[name] for name in messages.actors[number - 1]] if messages else [],
             "unread": _list_unread(messages, number, numbers) if messages else [],
             "changes": [[text and _clip(text) for text in change] for change in changes[:MAX_CHANGES]],
+            "sets": list_set_in(trace.why, number),
             "unlisted": max(0, len(changes) - MAX_CHANGES),
             "changed": [[name, pool.intern(_encode(after[name]))] for name in changed_variables(before, after)],
         })  # fmt: skip
@@ -53,7 +55,12 @@ def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
         "called": called or trace.module,
         "about": about,
         "verdict": trace.failure and verdict_of(trace),
-        "explanation": summarize(trace, messages),
+        "explanation": _omit_name(summarize(trace, messages), trace),
+        "why": [
+            {"depth": one.depth, "location": one.location, "text": one.text, "step": one.step, "since": one.since}
+            for one in trace.why
+        ],
+        "guess": messages.guess if messages else "",
         "loop": trace.loop,
         "processes": len(numbers),
         "processNames": list(numbers),
@@ -62,6 +69,12 @@ def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
         **(_message_fields(messages, numbers) if messages else {"copies": [], "overtaking": None}),
         "values": pool.values,
     }
+
+
+def _omit_name(sentence: str, trace: TlaTrace) -> str:
+    """The sentence follows the verdict on one line, which has named the formula already."""
+    kind, name, _ = trace.failure or ("", "", "")
+    return sentence.removeprefix(f"{name} ") if kind in ("invariant", "step") else sentence
 
 
 def _list_unread(messages: Messages, step: int, numbers: dict[str, int]) -> list[tuple[int, str]]:

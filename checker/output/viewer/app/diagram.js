@@ -195,6 +195,7 @@ export class Diagram {
       const squares = happening.delivered.slice(0, MOST_SQUARES).map((message, k) => square(x + SQUARES * (k + (isDelivery ? 0 : 1)), y, run.ink(message)));
       const name = this.names && this.names.marks[i];
       const stamp = this.names && this.names.stamps[i];
+      const caption = this.names && this.names.captions[i];
       const step = run.steps[happening.step - 1];
       const label = `step ${happening.step}: ${plain(aboutStep(run, step))}`;
       const element = svg("g",
@@ -205,7 +206,7 @@ export class Diagram {
         svg("title", {}, label), svg("circle", { cx: x, cy: y, r: 13, class: "hit" }), shape(happening.shape, x, y, happening.ink), squares,
         name && svg("text", { x: name.x, y: name.y, class: `name ink-${happening.ink}` }, happening.text),
         stamp && svg("text", { x: stamp.x, y: stamp.y, class: "name stamp" }, stamp.text),
-        happening.caption && !this.tight && svg("text", { x, y: y - 17 - (happening.text ? 15 : 0), "text-anchor": "middle", class: "caption" }, shortened(happening.caption, layout.column)),
+        caption && svg("text", { x: caption.x, y: caption.y, "text-anchor": "middle", class: "caption" }, caption.text),
         step.kind === "duplicate" && this.twice(step),
       );
       if (!this.events.has(event)) this.events.set(event, []);
@@ -268,7 +269,10 @@ export class Diagram {
       const stacked = Math.min(Math.max(y, free), y + 2 * ENVELOPE);
       const clear = layout.offLines(stacked, packet);
       put(token, x, clear);
-      free = clear + ENVELOPE;
+      // The address gives way to the long names of a TLA+ run. The title of the arrow has it too.
+      const address = run.tla && token.querySelector("text");
+      if (address) address.style.setProperty("display", clear >= free && this.names.isFree(address.textContent, x + 10, clear - 3) ? "" : "none");
+      free = Math.max(free, clear + ENVELOPE);
     }
   }
 
@@ -305,9 +309,4 @@ function mark(element, seen) {
   list.toggle("in-past-open", Boolean(seen && !seen.self && seen.open));
   list.toggle("in-future", Boolean(seen && !seen.self && seen.future));
   list.toggle("dim", Boolean(seen && !seen.self && !seen.past && !seen.open && !seen.future));
-}
-
-function shortened(text, column) {
-  const most = Math.max(4, Math.floor(column / 6.8));
-  return text.length <= most ? text : `${text.slice(0, most >> 1)}…${text.slice(-((most - 1) >> 1))}`;
 }

@@ -3,10 +3,17 @@
 import { LABEL, NARROWEST, isLeft } from "./layout.js";
 import { shortName } from "./parts.js";
 
+const SMALL = 10.5; // the font size of a caption, and of the address on an envelope
+const CAPTION_GAP = 4;
+let ruler = null;
+
 // Names are placed one after another, each avoiding those before it. A spot is a possible place: { x, y, width }.
 export function placeNames(run, layout) {
   const shown = (process) => !layout.hidden.has(process);
-  const fits = (spot, i, all) => (spot.x >= 0 && spot.x + spot.width <= layout.width) || (i === all.length - 1 && layout.column >= NARROWEST);
+  const fits = (spot) => spot.x >= 0 && spot.x + spot.width <= layout.width;
+  // A name that fits on neither side of its mark moves along the line until it is inside the picture.
+  const inside = (spots) => (spots.some(fits) || layout.column < NARROWEST ? spots.filter(fits)
+    : spots.map((spot) => ({ ...spot, x: Math.max(0, Math.min(spot.x, layout.width - spot.width)) })));
   const near = new Near(Math.max(120, 2 * layout.column));
   for (const packet of run.packets) {
     if (shown(packet.to) && shown(packet.sender)) near.add("arrows", [...layout.start(packet), ...layout.landing(packet)]);
@@ -17,13 +24,25 @@ export function placeNames(run, layout) {
   }
   const { ring } = run.violation ?? {};
   if (ring) near.add("bars", [layout.x(ring[0]) - 14, layout.y(ring[1]) - 14, layout.x(ring[0]) + 14, layout.y(ring[1]) + 14]);
+  // Captions, and the question marks of messages that are gone, have fixed places, which the names avoid.
+  const captions = run.happenings.map(({ caption, text, step, process }) => {
+    if (!caption || !shown(process) || layout.column < NARROWEST) return null;
+    const [short, x, y] = [shorten(caption, layout.column - CAPTION_GAP), layout.x(step), layout.y(process) - (text ? 32 : 17)];
+    const half = widthOf(short, SMALL, 400) / 2;
+    if (!text) near.add("names", [x - half, y - SMALL, x + half, y + 3]);
+    return { text: short, x, y };
+  });
+  for (const packet of run.packets.filter(({ lost, inferred }) => lost && inferred)) {
+    const [x, y] = layout.landing(packet);
+    near.add("names", [x, y - 7, x + 8, y + 7]);
+  }
   const place = (happening) => {
     if (!happening.text || !shown(happening.process)) return null;
     const away = ring && ring[0] === happening.step && ring[1] === happening.process ? 15 : 7;
     const spots = around(happening.text, layout.x(happening.step) + (happening.shift ?? 0), layout.y(happening.process), away, happening.isNamedLeft ?? happening.shape === "send");
     // Of two marks in one step, each keeps its name on its own side.
     const allowed = happening.isNamedLeft === undefined ? spots : spots.slice(0, 2);
-    return best(happening.caption ? spots.slice(0, 1) : allowed.filter(fits), near);
+    return best(happening.caption ? spots.slice(0, 1) : inside(allowed), near);
   };
   // Sends are named first: where there is no room for all names, an arrow still has one at its start.
   const sends = run.happenings.map((happening) => happening.shape === "send" && place(happening));
@@ -33,16 +52,36 @@ export function placeNames(run, layout) {
     if ((packet.message || packet.kind) && shown(packet.to) && isLeft(packet)) {
       const { failure } = run.violation ?? {};
       const away = failure?.message === packet.message && failure?.process === packet.to ? 15 : 6;
-      inTransit.set(packet.number, best(around(shortName(run, packet.message, packet.kind), ...layout.landing(packet), away, false).filter(fits), near));
+      inTransit.set(packet.number, best(inside(around(shortName(run, packet.message, packet.kind), ...layout.landing(packet), away, false)), near));
     }
   }
   const stamps = run.happenings.map(({ step, process }) => {
     const state = run.stamp && shown(process) && run.at(step).states.find(([at]) => at === process);
     const text = state && run.stamp.ofState(run.values[state[1]]);
-    const spot = text && best(around(text, layout.x(step), layout.y(process), 7, false).filter(fits), near, true);
+    const spot = text && best(inside(around(text, layout.x(step), layout.y(process), 7, false)), near, true);
     return spot && { text, ...spot };
   });
-  return { marks, inTransit, stamps };
+  // Whether a small text at this place is inside the picture, and covers no name.
+  const isFree = (text, x, y) => {
+    const width = widthOf(text, SMALL, 650);
+    return fits({ x, width }) && !near.count("names", [x, y - SMALL, x + width, y + 3], overlap);
+  };
+  return { marks, inTransit, stamps, captions, isFree };
+}
+
+function widthOf(text, size, weight) {
+  ruler ??= { context: document.createElement("canvas").getContext("2d"), family: getComputedStyle(document.body).fontFamily };
+  ruler.context.font = `${weight} ${size}px ${ruler.family}`;
+  return ruler.context.measureText(text).width;
+}
+
+// A caption without as much of its middle as it takes to fit. The title of its mark has the whole text.
+function shorten(text, room) {
+  let short = text;
+  for (let kept = Math.min(text.length - 1, Math.floor(room / 4)); kept > 1 && widthOf(short, SMALL, 400) > room; kept -= 1) {
+    short = `${text.slice(0, (kept + 1) >> 1)}…${text.slice(-(kept >> 1))}`;
+  }
+  return short;
 }
 
 // Arrows and bars, [x1, y1, x2, y2], found by the part of the picture, from left to right, that they cross.
@@ -71,7 +110,7 @@ class Near {
 }
 
 function around(text, x, y, away, toTheLeft) {
-  const width = 0.66 * LABEL * text.length;
+  const width = widthOf(text, LABEL, 700) + 2;
   const sides = toTheLeft ? [x - away - width, x + away] : [x + away, x - away - width];
   return sides.flatMap((side) => [y - away - 2, y + away + LABEL - 3].map((height) => ({ x: side, y: height, width })));
 }

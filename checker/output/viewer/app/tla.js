@@ -23,6 +23,8 @@ class TlaPage extends TlaRun {
         (this.verdict || this.explanation) && html("p", { class: "verdict" }, this.verdict && chip("bad", this.verdict), " ", this.explanation),
         fold("about", "About this run", this.about.map((line) => note(line))),
       ],
+      banner: this.guess && note(`Note: ${this.guess}.`),
+      story: this.why.length > 0 && [html("h2", {}, "Why the invariant is false in the last state"), html("div", { class: "findings", tabindex: "0" }, this.why.map(finding))],
       narration: html("p", { class: "lead" }, step ? this.at(step).sentence : "The initial state", step === this.steps.length && this.ending()),
       selection: packet && [html("h2", {}, "Selected ", link("clear", () => goTo({ selected: null }), "clear")),
         html("p", { class: "lead" }, aboutPacket(this, packet, step)), html("code", {}, packet.content)],
@@ -38,9 +40,9 @@ class TlaPage extends TlaRun {
 
   table(current) {
     const [first, last] = [Math.max(0, current - NEARBY), Math.min(this.steps.length, current + NEARBY)];
-    const rows = this.steps.slice(first, last).map(({ number, action, location, changes, unlisted }) =>
+    const rows = this.steps.slice(first, last).map(({ number, action, location, changes, unlisted, sets }) =>
       html("tr", { class: classes(number === current && "current", this.loop !== null && number > this.loop && "looping") },
-        html("th", { scope: "row" }, link(`${number} ${action || "a step"}`, () => goTo({ step: number })), note(location)),
+        html("th", { scope: "row" }, link(`${number} ${action || "a step"}`, () => goTo({ step: number })), note(location), sets.length > 0 && chip("bad", `sets ${sets.join(", ")}`)),
         html("td", { class: "value" }, changes.map(change), !changes.length && note("no change"), unlisted > 0 && note(`and ${unlisted} more`))));
     return [
       first > 0 && html("p", {}, link(`${first} earlier steps`, () => goTo({ step: first }))),
@@ -77,6 +79,13 @@ class TlaPage extends TlaRun {
       isOver && violation?.ring && [svg("g", {}, rings(22, 10)[0]), "the last step"],
     ].filter(Boolean).map(entry);
   }
+}
+
+// A line of the explanation. The parts of its text between backquotes are TLA+.
+function finding({ depth, location, text, step, since }) {
+  return html("div", { place: { "margin-left": `${1.1 * depth}em` } },
+    text.split("`").map((part, i) => (i % 2 ? html("code", {}, part) : part)), " ",
+    since && link(since, () => goTo({ step })), location && html("span", { class: "muted" }, location));
 }
 
 function change([path, removed, added]) {
