@@ -5,18 +5,17 @@ The expected events are read off the specifications in tests/cases/tla. TLA2TOOL
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 import precede
 from precede.checker.cli import run
 from precede.checker.output.interchange import export
 from precede.checker.tlc.traces.messages import find_messages
+from precede.checker.tlc.traces.tla_trace import MessageHints
+from tests.common.support.tla_cases import CASES, find_counterexample
 from tests.common.support.tla_runs import needs_java
 from tests.common.support.tla_traces import describe_steps
 
-CASES = Path(__file__).parents[1] / "cases" / "tla"
 pytestmark = [needs_java, pytest.mark.external]
 
 RUNS = {
@@ -53,8 +52,9 @@ RUNS = {
 
 @pytest.mark.parametrize("module", RUNS)
 def test_each_step_has_its_action_and_its_messages(module, tmp_path):
-    constants = {"constant": ["Workers={w}"]} if module == "Commit" else {}
-    trace = precede.tlc(CASES / f"{module}.tla", invariant="Inv", deadlock=False, workers=1, **constants).trace
+    trace = find_counterexample(module)
+    if module == "Numbered":  # nobody reads its messages, so they are drawn only on request
+        trace = trace.with_hints(MessageHints("msgs"))
     assert dict(zip((action.name for action in trace.actions), describe_steps(trace), strict=True)) == RUNS[module]
     assert find_messages(trace).overtaking is None
     trace.write(tmp_path / "t.json")

@@ -219,6 +219,10 @@ TLA_TRACE = Format(
         **VIOLATION_FIELDS,
         "why": (NotRequired[list], "the lines that say why the invariant is false"),
         **FINDING_FIELDS,
+        "action_variables": (
+            NotRequired[dict[str, list[str]]],
+            "for some actions, the variables that they read or change; the diagram tells parties apart by them",
+        ),
         "messages": (dict, "where the messages are"),
         "messages.variable": (str | None, "as --messages gave it, or null to guess"),
         "messages.sender": (str | None, "as --sender gave it, or null to guess"),

@@ -428,4 +428,5 @@ class _Session:
 
     def _locate_briefly(self, module: str, line: int) -> str:
         place = self.workspace.locate(module, line)
-        return "" if "(in the translation" in place else os.path.basename(place)
+        is_generated = "(in the translation" in place or place.startswith("--")  # or it was given with an option
+        return "" if is_generated else os.path.basename(place)

@@ -35,7 +35,7 @@ from .action_calls import ActionDefinition, find_next_action
 from .checked_formulas import CheckedFormulas
 from .probe_module import ProbeWriter, StepProbe
 from .spec_tools import Search, Tools
-from .syntax_tree import span_of
+from .syntax_tree import Node, span_of
 
 MAX_STEPS = 300
 """Longer runs are not drawn as pictures, and so are not probed."""
@@ -76,8 +76,25 @@ class _Answer:
 def probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate: Locate) -> TlaTrace:
     """Return the trace with the details of its steps, and the names of their actions. Ctrl-C leaves it as it is."""
     with suppress(KeyboardInterrupt, EnvironmentProblem):
-        return _probe_steps(tools, search, parse, trace, locate)
+        trace = _probe_steps(tools, search, parse, trace, locate)
+        # Two parties with a channel each way are told apart by the variables that their actions use.
+        shared = [one for one in find_containers(trace) if one.is_consumed and EACH not in one.path]
+        if len(shared) > 1 and not tools.stopped and (formulas := parse()):
+            trace = replace(trace, action_variables=_list_action_variables(formulas, trace))
     return trace
+
+
+def _list_action_variables(formulas: CheckedFormulas, trace: TlaTrace) -> dict[str, list[str]]:
+    """Return the variables that the definition of each action of a run mentions outside UNCHANGED."""
+    tree, used = formulas.tree, {}
+
+    def expand(node: Node) -> list[Node]:
+        return [] if tree.builtin_of(node) == "UNCHANGED" else formulas.expand(node)
+
+    for name in sorted({action.name.partition("(")[0] for action in trace.actions} & tree.definitions.keys()):
+        symbols = set(map(formulas.symbol_of, formulas.walk(formulas.meanings(tree.definitions[name]), expand)))
+        used[name] = [variable for variable in tree.variables if tree.symbols[variable] in symbols]
+    return used
 
 
 def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate: Locate) -> TlaTrace:

@@ -49,23 +49,24 @@ def list_effects(trace: TlaTrace, step: int) -> set[Effect]:
 
 def is_response(trace: TlaTrace, step: int) -> bool:
     """Return whether a step's name says that it acts on a message."""
-    return list_effects(trace, step) == {Effect.RECEIPT} or bool(REPLY_NAME.search(_name_action(trace, step)))
+    return list_effects(trace, step) == {Effect.RECEIPT} or bool(REPLY_NAME.search(name_action(trace, step)))
 
 
 def find_role(trace: TlaTrace, step: int) -> str:
     """Return the role with which the name of a step's action begins, such as TM in TMCommit; or ""."""
-    role = ROLE_NAME.match(_name_action(trace, step))
+    role = ROLE_NAME.match(name_action(trace, step))
     return role[1] if role else ""
 
 
-def _name_action(trace: TlaTrace, step: int) -> str:
+def name_action(trace: TlaTrace, step: int) -> str:
+    """Return the name of a step's action, without its arguments."""
     return trace.actions[step - 1].name.partition("(")[0]
 
 
 def _list_alternatives(trace: TlaTrace, step: int) -> tuple[tuple[str, ...], ...]:
     """Return, for each action that can have taken a step, the names of the definitions that lead to it."""
     details = trace.details.get(step)
-    return details.actions if details and details.actions else ((_name_action(trace, step),),)
+    return details.actions if details and details.actions else ((name_action(trace, step),),)
 
 
 def _find_effect(names: tuple[str, ...]) -> Effect:

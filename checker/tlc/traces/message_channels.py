@@ -26,10 +26,11 @@ from typing import NamedTuple
 
 from ..common.values import Value, is_record, list_pairs
 from .action_names import Effect, list_effects
+from .channel_ends import ChannelEnds, Ends
 from .message_addresses import Addressed, Indexing, address_hop, address_message, name_of
 from .message_containers import EACH, INBOX_NAME, MESSAGE_NAME, Container, find_containers
 from .message_labels import split_kind
-from .message_transit import ANYONE, Channel, Copy, Transit
+from .message_transit import ANYONE, Channel, Copy, Fate, Transit
 from .step_actors import OTHERS, Actors
 from .tla_trace import TlaTrace
 
@@ -48,10 +49,15 @@ class Signs(NamedTuple):
 
 
 class Candidate(NamedTuple):
-    """A container as a channel, with the copies that it has when it is followed alone."""
+    """A container as a channel, with the copies that it has when it is followed alone.
+
+    `is_supported` says that the run shows a transfer: one step adds a message, and a later one that is not the sender's
+    removes or reads it.
+    """
 
     channel: Channel
     copies: list[Copy]
+    is_supported: bool
 
     @property
     def signs(self) -> Signs:
@@ -83,8 +89,14 @@ class ChannelSearch:
         """The containers that the user or their own names declare to be channels."""
         self._actors: dict[frozenset[tuple[str, ...]], Actors] = {}
         """The cache of `_find_actors`."""
+        layout = ChannelEnds(trace, usable, self._find_actors)
+        self._ends = layout.ends
+        usable = [one for one in usable if one.path not in layout.buffers]
         followed = (self._follow(container) for container in usable if self._may_be_channel(container))
-        self.candidates = [one for one in followed if one and (wanted or self._is_plausible(one))]
+        plausible = [one for one in followed if one and (wanted or self._is_plausible(one))]
+        self.candidates = [one for one in plausible if not self._lacks_support(one)]
+        self.unsupported = [one.channel.container for one in plausible if self._lacks_support(one)]
+        """The containers whose members look like messages, but may as well be entries of a log."""
 
     def follow_likely_channels(self) -> Transit | None:
         """Follow the messages of the likeliest channel, and of the others that carry different messages, as with
@@ -105,12 +117,23 @@ class ChannelSearch:
             # A channel that nobody has read yet counts, unless it only holds parts of known messages, such as payloads.
             is_unread &= not all(copy.content in carried for copy in candidate.copies)
             is_likely = (candidate.connects and candidate.signs.count(True) >= 2) or is_unread
+            is_likely |= candidate.channel.container.path in self._ends
             is_further = self.is_named_by_user or (is_likely and not contents & seen)
             if (is_further and not overlaps) if chosen else candidate.connects:
                 chosen.append(candidate.channel)
                 seen |= contents
                 carried |= {part for copy in candidate.copies for part in _iter_parts(copy.content)}
         return Transit(self.trace, chosen, self._find_actors([one.container for one in chosen])) if chosen else None
+
+    def _lacks_support(self, candidate: Candidate) -> bool:
+        """Return whether a container would get arrows although neither the run nor the user says that it is a channel.
+
+        If TLC has not repeated the steps, as for an imported run, reading is invisible, and the name has to suffice.
+        """
+        if candidate.is_supported or not candidate.connects or self.is_named_by_user:
+            return False
+        is_declared = bool(self.trace.hints.sender or self.trace.hints.receiver) and candidate.signs.has_fields
+        return not is_declared and (bool(self.trace.details) or not candidate.signs.is_named)
 
     def _list_addresses(self, container: Container) -> set[str]:
         """Return the processes that the fields of a container's members name."""
@@ -134,13 +157,16 @@ class ChannelSearch:
 
     def _may_be_channel(self, container: Container) -> bool:
         is_inbox = EACH in container.path and container.is_consumed
-        return self.is_named_by_user or container.is_named or container.has_compound_members or is_inbox
+        is_known = self.is_named_by_user or container.path in self._ends
+        return is_known or container.is_named or container.has_compound_members or is_inbox
 
     def _follow(self, container: Container) -> Candidate | None:
         """Address the members of a container, and follow them through the run. Return None if it is no channel."""
         actors = self._find_actors([container])
         indexing, channel = self._find_indexing(container, actors), Channel(container)
         has_hops = self._has_hops(container, indexing, actors)
+        ends = self._ends.get(container.path, Ends())
+        channel.has_parties = all(ends)
         addressed: Addressed | None
         for step, member, indices, change in container.differences:
             if has_hops:
@@ -151,22 +177,25 @@ class ChannelSearch:
                 channel.unaddressed += max(change, 0)
                 continue
             channel.has_fields &= addressed.names_sender and addressed.names_receiver
-            channel.envelopes[member] = addressed.envelopes
-            for envelope in addressed.envelopes:
+            channel.envelopes[member] = tuple(dict.fromkeys(map(ends.apply, addressed.envelopes)))
+            for envelope in channel.envelopes[member]:
                 channel.changes.setdefault(step, Counter())[envelope] += change
                 if passed := container.passed.get((step, member)):
                     channel.passed[step, envelope] = passed
         if sum((+counts).total() for counts in channel.changes.values()) > MAX_COPIES:
             self.too_large.append(container)
             return None
-        copies = Transit(self.trace, [channel], actors).copies
+        transit = Transit(self.trace, [channel], actors)
+        copies = transit.copies
+        if copies and any(ends):
+            return Candidate(channel, copies, is_supported=True)
         # If receivers add the messages themselves, the container is a record of their receipts.
         adders = [(copy, actors.by_state(copy.sent)) for copy in copies if copy.sender != copy.receiver]
         by_receiver = [copy for copy, adder in adders if adder and adder == copy.receiver]
         is_record_of_receipts = container.is_store or not container.is_named
         if by_receiver and len(by_receiver) == len(adders) and is_record_of_receipts and not self.is_named_by_user:
             return None
-        return Candidate(channel, copies) if copies else None
+        return Candidate(channel, copies, _shows_transfer(transit, container)) if copies else None
 
     def _find_indexing(self, container: Container, actors: Actors) -> Indexing:
         """Decide what a container's indices mean, by the processes that add and take its members."""
@@ -244,6 +273,8 @@ class ChannelSearch:
         """Return whether a container is a channel rather than, say, a log, a table or the queue of a lock."""
         container = candidate.channel.container
         is_named, is_taken, has_fields = candidate.signs
+        if container.path in self._ends:
+            return True
         # The less the members say about their ends, the more other evidence is needed: first both ends are fields, then
         # only the receiver is known, then not even that.
         if has_fields:
@@ -258,6 +289,19 @@ class ChannelSearch:
             return bool(MESSAGE_NAME.search(container.name)) or not is_lock
         has_kinds = all(is_record(content) and split_kind(content)[0] for content in contents)
         return EACH not in container.path and (has_kinds or bool(self._addresses[container.path]))
+
+
+def _shows_transfer(transit: Transit, container: Container) -> bool:
+    """Return whether a message to another process leaves a container, or is read, in a step that is not its sender's.
+
+    A log can be cut short too, so a member that is merely gone counts only in a container that is named like a channel.
+    """
+    return any(
+        copy.ended
+        and copy.sender not in (copy.receiver, transit.step_actors[copy.ended])
+        and (copy.fate is not Fate.GONE or (container.is_named and not container.is_store))
+        for copy in transit.copies
+    )
 
 
 def _vote(indices: Sequence[str], actor: str, is_added: bool) -> Indexing:

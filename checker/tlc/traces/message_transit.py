@@ -85,12 +85,14 @@ class Copy:
 class Channel:
     """A container whose members have addresses. `changes` says by how much each step changes the number of each
     envelope. `has_fields` says that the messages name both ends themselves, and `unaddressed` counts those without.
-    `passed` counts the equal messages in front of one that a step takes from the middle of a queue."""
+    `passed` counts the equal messages in front of one that a step takes from the middle of a queue. `has_parties`
+    says that all messages go from the one party that adds them to the one that takes them."""
 
     container: Container
     envelopes: dict[Member, tuple[Envelope, ...]] = field(default_factory=dict)
     changes: dict[int, Counter[Envelope]] = field(default_factory=dict)
     has_fields: bool = True
+    has_parties: bool = False
     unaddressed: int = 0
     passed: dict[tuple[int, Envelope], int] = field(default_factory=dict)
 
@@ -207,12 +209,25 @@ class Transit:
         if sender and actors.changes_process(step, sender):
             return sender
         by_state = actors.by_state(step)
+        if receiver and self._notes_sender(step, receiver, removed):
+            return receiver
         addressees = {posted.envelope.receiver for posted in added}
         if sender and by_state in addressees and not removed:  # the sender counts what it sends to that process
             return sender
         if actor := by_state or self._find_forwarder(step, sender, added) or sender or receiver:
             return actor
         return self._guess_actor(step, removed, read, added)
+
+    def _notes_sender(self, step: int, receiver: str, removed: list[_Posted]) -> bool:
+        """Return whether a step is the receiver's although it changes the sender's entry, as in `heardFrom[src]`."""
+        is_channel = self.trace.hints.receiver or all(one.channel.container.is_named for one in removed)
+        return (
+            bool(is_channel)
+            and not any(one.channel.container.indices for one in removed)  # a sender may clear its own outbox
+            and {one.envelope.sender for one in removed} == {self.actors.by_state(step)}
+            and receiver in self.actors.iter_process_arguments(step)
+            and list_effects(self.trace, step) == {Effect.RECEIPT}
+        )
 
     def _find_forwarder(self, step: int, sender: str, added: list[_Posted]) -> str:
         """Return the argument of an action that passes on, under the name of `sender`, what it has from that one.
@@ -241,6 +256,10 @@ class Transit:
         actors, taken = self.actors, removed + read
         origins = {self._waiting[posted][0].sender for posted in taken if self._waiting[posted]}
         argument = actors.by_argument(step)
+        if len(set(actors.iter_process_arguments(step)) - origins) > 1 and not any(
+            posted.envelope.receiver for posted in taken + added
+        ):
+            return ""  # nothing says whether Send(p, q) is a step of p or of q
         # An action that notes a message from its argument, or writes to it, is another party's.
         is_object = origins == {argument} and actors.changes_state(step)
         is_object |= bool(added) and all(posted.envelope.receiver == argument for posted in added)
@@ -323,6 +342,8 @@ class Transit:
             sender = original.sender
         elif may_forward and actor and actor != envelope.receiver and actor in self.actors.processes:
             sender = actor  # a forwarded message still names its first sender
+        elif self._contradicts_step(sender, step, actor):
+            sender = ""
         if not sender:
             self.skipped[channel.container.name] += 1
             return
@@ -330,6 +351,11 @@ class Transit:
         waiting.append(Copy(sender, receiver, envelope.content, step, name, original=original))
         waiting[-1].may_be_resent = bool(original) and list_effects(self.trace, step) != {Effect.DUPLICATION}
         self.copies.append(waiting[-1])
+
+    def _contradicts_step(self, sender: str, step: int, actor: str) -> bool:
+        """Return whether a message names a sender, although another process evidently takes the step that adds it."""
+        is_other = actor != sender and actor == self.actors.by_state(step) and actor in self.actors.addresses
+        return is_other and self.actors.has_variables(sender) and not self.trace.hints.sender
 
     def _find_original(self, posted: _Posted, step: int) -> Copy | None:
         """Return the message that a step duplicates. Two equal messages can also be two sends, so the step must be

@@ -24,6 +24,7 @@ from typing import NamedTuple
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import counted, join_with_and
 from ..common.values import Value, is_record, list_pairs, natural_order
+from .action_names import name_action
 from .message_addresses import name_of
 from .message_channels import MAX_COPIES, ChannelSearch
 from .message_containers import MESSAGE_NAME
@@ -63,6 +64,8 @@ class Messages:
     actors: list[list[str]] = field(default_factory=list)
     overtaking: Overtaking | None = None
     notes: list[str] = field(default_factory=list)
+    guess: str = ""
+    """The note that says whose direction is a guess, if any is."""
     sent_in: dict[int, list[Copy]] = field(default_factory=lambda: defaultdict(list))
     ended_in: dict[int | None, list[Copy]] = field(default_factory=lambda: defaultdict(list))
     _remarks: dict[int | None, list[str]] = field(default_factory=lambda: defaultdict(list))
@@ -121,7 +124,8 @@ def find_messages(trace: TlaTrace) -> Messages | None:
     unread = [copy for copy in everything if copy.receiver == ANYONE and (copy.message not in read or copy.original)]
     messages = Messages([channel.container.name for channel in transit.channels], processes, copies, unread)
     messages.actors = [_list_actors(messages, step, transit) for step in range(1, len(trace.states))]
-    messages.notes = _list_notes(transit, messages)
+    messages.guess = _describe_guess(transit, messages)
+    messages.notes = [*_list_notes(transit, messages), *filter(None, [messages.guess])]
     messages.overtaking = _find_overtaking(messages, transit)
     return messages
 
@@ -138,6 +142,12 @@ def explain_no_diagram(trace: TlaTrace) -> str:
     transit = search.follow_likely_channels()
     if transit and len(_list_processes(transit)) > MAX_PROCESSES:
         return f"the messages name over {MAX_PROCESSES} processes; --sender and --receiver name other fields"
+    if search.unsupported:
+        name = search.unsupported[0].name
+        return (
+            f"no other process removes or reads a member of {name} in this run, so it may be a log; "
+            f"if it holds messages, give --messages {name}"
+        )
     advice = "--sender FIELD and --receiver FIELD name their ends"
     for candidate in search.candidates:
         name = candidate.channel.container.name
@@ -213,6 +223,18 @@ def _list_processes(transit: Transit) -> list[str]:
     return sorted(names, key=natural_order)
 
 
+def _describe_guess(transit: Transit, messages: Messages) -> str:
+    """Return a warning for the channels whose messages do not name both their ends, with the options that help."""
+    hints, drawn = transit.trace.hints, {copy.channel for copy in messages.copies}
+    guessed = [one.container for one in transit.channels if not one.has_fields and not one.has_parties]
+    guessed = [container for container in guessed if container.name in drawn]
+    if not guessed or (hints.sender and hints.receiver):
+        return ""
+    form = "a field, a position, index1 or index2" if any(one.indices for one in guessed) else "a field or a position"
+    names = join_with_and([container.name for container in guessed])
+    return f"the direction of the messages in {names} is a guess: --sender and --receiver ({form}) correct it"
+
+
 def _list_notes(transit: Transit, messages: Messages) -> list[str]:
     """Return the remarks on how to read the diagram, and on what it cannot show."""
     notes, fates = [], {copy.fate for copy in messages.copies + messages.unread}
@@ -228,6 +250,9 @@ def _list_notes(transit: Transit, messages: Messages) -> list[str]:
         notes.append("a message that names no receiver has an arrow only to the processes that read it")
     if OTHERS in messages.processes:
         notes.append(f"{OTHERS} has the steps of no particular process")
+    actions = {f"({name_action(transit.trace, step)})" for step in range(1, len(transit.trace.states))}
+    if actions.intersection(messages.processes):
+        notes.append("a party in parentheses is named after its first action")
     notes += [
         f"no message leaves {container.name} in this run, so receipts may be missing"
         for container in containers

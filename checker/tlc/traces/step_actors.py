@@ -89,17 +89,21 @@ class Actors:
 
     def by_argument(self, step: int) -> str:
         """Return the first argument of a step's action that is a process; or ""."""
+        return next(self.iter_process_arguments(step), "")
+
+    def iter_process_arguments(self, step: int) -> Iterator[str]:
+        """Yield the arguments of a step's action that are processes, and may take the step."""
         if not step or find_role(self.trace, step) in self._global_roles:  # as in TMRcvPrepared(rm)
-            return ""
+            return
         for parameter, value in self._arguments[step]:
             # A number is a process only by the name of its parameter, since ballots and rounds are numbers too.
             is_process = parameter in self._process_parameters or PROCESS_PARAMETER.fullmatch(parameter)
             if name_of(value) in self.processes and (is_process or not isinstance(value, int)):
-                return name_of(value)
+                yield name_of(value)
+                continue
             is_name = isinstance(value, Symbol | Process | str)
             if BALLOT_PARAMETER.fullmatch(parameter) or (is_name and PARTY_PARAMETER.fullmatch(parameter)):
                 break  # a party without variables, which `name_outsider` names
-        return ""
 
     def name_outsider(self, step: int, excluded: str = "") -> str:
         """Return the name of the party that takes a step which changes no process; "" if it may be some process's step.

@@ -116,6 +116,7 @@ class TlaTrace:
     If `loop` is given, the steps after that many repeat for ever, and the last state equals `states[loop]`. If no step
     follows the first `loop`, the run stutters in its last state. `source` names the tool that found the run.
     `details` has an entry for some steps, which count from 1. `why` says why the invariant is false at the end.
+    `action_variables` has, for the names of some actions, the variables that their definitions read or change.
     """
 
     module: str
@@ -127,6 +128,7 @@ class TlaTrace:
     hints: MessageHints = NO_HINTS
     details: Mapping[int, StepDetails] = field(default_factory=dict)
     why: tuple[Finding, ...] = ()
+    action_variables: Mapping[str, list[str]] = field(default_factory=dict)
 
     @property
     def stutters(self) -> bool:
@@ -194,6 +196,7 @@ class TlaTrace:
             initial={name: format_value(value) for name, value in self.states[0].items()},
             steps=steps,
             **({"why": [finding._asdict() for finding in self.why]} if self.why else {}),
+            **({"action_variables": dict(self.action_variables)} if self.action_variables else {}),
         )
 
     def write(self, path: str | Path) -> None:
@@ -324,6 +327,9 @@ def _parse_document(top: JsonFields) -> TlaTrace:
     details = {
         n: _parse_details(step.object("details")) for n, step in enumerate(steps, 1) if "details" in step.names()
     }
+    if "action_variables" in top.names():
+        used = top.object("action_variables")
+        trace = replace(trace, action_variables={name: used.strings(name, MAX_CELLS) for name in used.names()})
     return replace(trace, loop=loop, hints=hints, details=details, why=parse_findings(top, len(steps)))
 
 

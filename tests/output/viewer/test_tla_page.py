@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
+
+import pytest
 
 from precede import read_tla_trace
 from precede.checker.output.viewer.tla_document import build_tla_document
 from precede.checker.tlc.common.values import parse_state
+from precede.checker.tlc.traces.findings import Finding
 from precede.checker.tlc.traces.tla_trace import Action, Failure, build_trace
+from tests.common.support.tla_cases import INVARIANTS, find_counterexample
+from tests.common.support.tla_runs import needs_java
+from tests.common.support.tla_traces import make_trace
 
 CHAT = Path(__file__).parents[2] / "released" / "tla-trace.json"
 
@@ -38,3 +45,66 @@ def test_a_run_without_messages_shows_its_states_as_text_and_no_diagram(opened, 
         .find_element("css selector", ".scroll")
         .is_displayed()
     )
+
+
+FIND_LABEL_FAULTS = """
+const picture = document.querySelector(".canvas svg"), slider = document.querySelector("input[type=range]");
+const faults = new Set();
+if (document.documentElement.scrollWidth > innerWidth) faults.add("the page is wider than its window");
+for (let step = Number(slider.max); step >= 0; step -= 1) {
+  slider.value = step;
+  slider.dispatchEvent(new Event("input"));
+  document.getAnimations().forEach((animation) => animation.cancel());
+  const frame = picture.getBoundingClientRect();
+  const labels = [...picture.querySelectorAll(".name, .caption")].filter((label) => !label.closest(".later, .away"))
+    .map((label) => [label, label.getBoundingClientRect()]).filter(([, box]) => box.width);
+  labels.forEach(([label, a], i) => {
+    const text = label.textContent, title = label.parentNode.querySelector("title")?.textContent ?? "";
+    if (a.left < frame.left - 1 || a.right > frame.right + 1) faults.add(`${text} leaves the picture`);
+    if (text.includes("…") && !text.split(/,?…/).every((part) => title.includes(part))) faults.add(`${text} is cut`);
+    for (const [other, b] of labels.slice(0, i)) {
+      const across = Math.min(a.right, b.right) - Math.max(a.left, b.left);
+      const down = Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top);
+      // The box of a text has about 3 pixels of space above and below its letters.
+      if (across > 1 && down > 3) faults.add(`${text} overlaps ${other.textContent}`);
+    }
+  });
+}
+return [...faults];
+"""
+"""A script that goes through all steps, and lists the labels that overlap, or are cut and have no title."""
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.parametrize("module", INVARIANTS)
+def test_no_label_overlaps_or_is_cut_and_the_headline_names_the_invariant_once(opened, module):
+    trace = find_counterexample(module)
+    browser = opened(build_tla_document(trace))
+    headline = f"violated: invariant {INVARIANTS[module]} is false after step {len(trace.actions)}"
+    assert " ".join(texts(browser, ".verdict")[0].split()) == headline
+    assert browser.execute_script(FIND_LABEL_FAULTS) == []
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("rounds", [1, 4])
+def test_long_labels_in_wide_letters_do_not_overlap(opened, rounds):
+    states = ["net = {}; n = (a :> 0 @@ b :> 0)"]
+    for k in range(1, rounds + 1):
+        sent = f"net = {{[from |-> a, to |-> b, typ |-> WOMBAT_WANTS_MORE_MEMORY_{k}]}}"
+        counts = [(2 * k - 1, 2 * k - 2), (2 * k, 2 * k - 2), (2 * k, 2 * k - 1), (2 * k, 2 * k)]
+        nets = ["net = {}", sent, "net = {}", "net = {}"]
+        states += [f"{net}; n = (a :> {a} @@ b :> {b})" for net, (a, b) in zip(nets, counts, strict=True)]
+    actions = "WARM_UP_THE_WHOLE_MACHINE_NOW Send Receive MAKE_ROOM_FOR_MANY_MORE_WOMBATS " * rounds
+    browser = opened(build_tla_document(make_trace(*states, actions=actions)))
+    assert texts(browser, ".event .name")[:2] == ["WOMBAT_W…MEMORY_1"] * 2
+    assert browser.execute_script(FIND_LABEL_FAULTS) == []
+
+
+@pytest.mark.external
+def test_a_value_of_the_explanation_leads_to_the_step_that_set_it(opened):
+    why = (Finding(expression="x", outcome='is "<b>"', step=1),)
+    browser = opened(build_tla_document(replace(make_trace("x = 0; y = 0", 'x = "<b>"', "y = 1"), why=why)))
+    assert texts(browser, ".findings div") == ['x is "<b>" since step 1']
+    browser.find_element("css selector", ".findings button").click()
+    assert texts(browser, ".changes .current .chip") == ["sets x"]

@@ -27,11 +27,15 @@ MAX_COMPANIONS = 500
 
 
 class Callee(NamedTuple):
-    """The `definition` that a call leads to, the `prefix` of its instance, such as "I(1)!", and its `arguments`."""
+    """The `definition` that a call leads to, the `prefix` of its instance, such as "I(1)!", and its `arguments`.
+
+    `body` is that of the definition; for a reference such as `Inv!2`, it is the selected part of that.
+    """
 
     definition: Node
     prefix: str
     arguments: list[Node]
+    body: Node
 
 
 class Companions:
@@ -76,6 +80,8 @@ class Companions:
 
     def find_callee(self, node: Node) -> Callee | None:
         """Return what a node calls; None if that is no definition, or can have no companion."""
+        if self.tree.builtin_of(node) == "$Nop":
+            return self._resolve_reference(node)
         symbol = self.tree.operator_of(node)
         return None if symbol is None else self.resolve(symbol, operands_of(node))
 
@@ -83,10 +89,7 @@ class Companions:
         """Like `find_callee`. A definition has no companion if it is overridden, recursive, or in a jar."""
         if symbol.tag != DEFINITION or self._total >= MAX_COMPANIONS:
             return None
-        body = body_of(symbol)
-        while body.tag == "SubstInNode":
-            body = body_of(body)
-        definition = self._originals.get(span_of(body))
+        definition = self._originals.get(span_of(_skip_instances(body_of(symbol))))
         if definition is None or {symbol, definition} & {*self.formulas.overrides, *self.formulas.values}:
             return None
         if self._is_recursive(definition):
@@ -98,7 +101,7 @@ class Companions:
             return None
         if extra:
             instances[0] += f"({', '.join(map(self.quote, operands[:extra]))})"
-        return Callee(definition, "".join(f"{name}!" for name in instances), operands[extra:])
+        return Callee(definition, "".join(f"{name}!" for name in instances), operands[extra:], body_of(definition))
 
     def write_call(self, callee: Callee, purpose: Hashable, write: Callable[[Node, str], str], extra: str = "0") -> str:
         """Return a call of the companion for a purpose. `write` gets the definition's body, and returns its report.
@@ -106,12 +109,12 @@ class Companions:
         A companion has one more parameter, whose name `write` also gets, and whose value is `extra`. It is needed even
         if it is unused: TLC evaluates a definition without parameters in advance, or only once.
         """
-        definition = callee.definition
+        definition, purpose = callee.definition, (callee.body, purpose)
         if purpose not in self._written[definition]:
             self._total += 1
             name, parameter = f"PrecedeWhy{next(self._numbers)}", self.make_name()
             parameters = ", ".join([parameter, *map(_declare, self.list_parameters(definition))])
-            report = write(body_of(definition), parameter)
+            report = write(callee.body, parameter)
             self._written[definition][purpose] = name, f"{name}({parameters}) == {report}"
         name, _ = self._written[definition][purpose]
         return f"{callee.prefix}{name}({', '.join([extra, *map(self.quote, callee.arguments)])})"
@@ -130,6 +133,22 @@ class Companions:
                 module.text = self._insert(module.text, definitions)
                 extend_module(module, "PrecedePrinting")
 
+    def _resolve_reference(self, node: Node) -> Callee | None:
+        """Follow a reference such as `Inv!2`, unless it leads into a LET or a quantifier, whose names it would need."""
+        name, target = "".join(self._read(node).split()), span_of(_skip_instances(operands_of(node)[0]))
+        while name and name not in self.tree.definitions:
+            name = name.rpartition("!")[0]
+        callee = self.resolve(self.tree.definitions[name], []) if name else None
+        if callee is None:
+            return None
+        pending = [callee.body]
+        for part in pending:
+            if span_of(part) == target:
+                return callee._replace(body=part)
+            if part.find("boundSymbols") is None:
+                pending += [body_of(part)] if part.tag == "LabelNode" else operands_of(part)
+        return None
+
     def _insert(self, text: str, definitions: Iterable[Node]) -> str:
         """Move the companions of these definitions into the text of their module, from its end to its start."""
         for definition in sorted(self._written.keys() & definitions, key=span_of, reverse=True):
@@ -141,7 +160,7 @@ class Companions:
     def _flatten(self, node: Node) -> str:
         """Return the text of a node with infix operators for its bulleted lists, whose indentation will be lost."""
         if connective := {"$ConjList": " /\\ ", "$DisjList": " \\/ "}.get(self.tree.builtin_of(node)):
-            items = map(self._flatten, operands_of(node))
+            items = (self._flatten(item).strip() for item in operands_of(node))
             return connective.join(f"({item})" if re.search(r"/\\|\\/|=>|:|ELSE", item) else item for item in items)
         text, (offset, _) = self._read(node), self._locate(node)
         for inner in sorted(self._list_bulleted(node), key=span_of, reverse=True):
@@ -178,6 +197,12 @@ class Companions:
         span = span_of(node)
         starts = self._line_starts[span.module]
         return starts[span.line - 1] + span.column - 1, starts[span.last_line - 1] + span.last_column
+
+
+def _skip_instances(node: Node) -> Node:
+    while node.tag == "SubstInNode":
+        node = body_of(node)
+    return node
 
 
 def _declare(parameter: Node) -> str:

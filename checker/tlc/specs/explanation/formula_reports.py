@@ -71,7 +71,9 @@ class FormulaReports:
 
     def _write_operand(self, node: Node, goal: Goal) -> str:
         """Like `_write_formula`, but a connective gets no line, which would only repeat its operands."""
-        is_connective = node.tag in ("LetInNode", "LabelNode") or self.tree.builtin_of(node) in CONNECTIVES
+        if node.tag == "LabelNode":
+            node = body_of(node)
+        is_connective = node.tag == "LetInNode" or self.tree.builtin_of(node) in CONNECTIVES
         return self._write_causes(node, goal) if is_connective else self._write_formula(node, goal)
 
     def _write_causes(self, node: Node, goal: Goal) -> str:
@@ -79,7 +81,7 @@ class FormulaReports:
         if node.tag == "LetInNode":
             return companions.write_let(node, self._write_operand(body_of(node), goal))
         if node.tag == "LabelNode":
-            return self._write_operand(body_of(node), goal)
+            return self._write_causes(body_of(node), goal)
         if builtin in (*CONJUNCTIONS, *DISJUNCTIONS):
             return self._write_junction(node, goal)
         if builtin in QUANTIFIERS:
@@ -119,7 +121,9 @@ class FormulaReports:
         if len(operands) == 1 or (is_conjunction and goal.value):
             return write_sequence(*(self._write_operand(operand, goal) for operand in operands))
         noun = "conjunct" if is_conjunction else "disjunct"
-        reports = [self._write_formula(one, goal, f"{noun} {n} of {len(operands)}") for n, one in enumerate(operands, 1)]
+        reports = [
+            self._write_formula(one, goal, f"{noun} {n} of {len(operands)}") for n, one in enumerate(operands, 1)
+        ]
         if goal.value is is_conjunction:
             return write_sequence(*reports)
         attempts = (self._write_attempt(one, goal, report) for one, report in zip(operands, reports, strict=True))

@@ -87,7 +87,7 @@ class _Reader:
             case Kind.BINDING | Kind.ARGUMENT:
                 block.bindings.append(f"{site.text} = {format_value(value)}")
                 if part.variable and block.site.kind is Kind.FORMULA:
-                    self._add(site.text, f"is in `{part.label}`", self._find_addition(part, value))
+                    self._add(part.label, f"contains {site.text}", self._find_addition(part, value))
             case Kind.VARIABLE:
                 self._add_value(_Part(site.text, site.text), self.states[-1][site.text])
             case Kind.TERM:
@@ -105,7 +105,9 @@ class _Reader:
                 label = part.label + format_index(value, site.kind is Kind.FIELD)
                 self._mistyped = _Part(label, part.variable, (*part.keys, value))
             case Kind.STRAY_MEMBER:
-                self._add(part.label, f"contains {text}, which is not in `{site.text}`", self._find_addition(part, value))
+                self._add(
+                    part.label, f"contains {text}, which is not in `{site.text}`", self._find_addition(part, value)
+                )
                 self._mistyped = _Part("(that member)")
             case Kind.DOMAIN:
                 self._add(f"DOMAIN {part.label}", f"is {text}, and not `{site.text}`", None)

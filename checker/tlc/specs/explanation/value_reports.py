@@ -29,8 +29,10 @@ class ValueReports:
         symbol, builtin = self.tree.operator_of(node), self.tree.builtin_of(node)
         is_literal = (symbol is None and node.tag != "LetInNode") or builtin in ("TRUE", "FALSE")
         is_bound = symbol is not None and symbol.tag == "FormalParamNode" and not operands_of(node)
-        if is_literal or is_bound or self._is_type(node):
+        if is_literal or is_bound:
             return "TRUE"
+        if self._is_type(node):
+            return self.write_variables(node)
         parts = self.write_parts(node, unfoldings)
         if builtin in ENUMERATIONS or self._is_selection(node):
             return parts
@@ -51,7 +53,7 @@ class ValueReports:
             return self.write_variables(node)
         reports = [self.write_term(operand, unfoldings) for operand in operands]
         symbol, callee = self.formulas.symbol_of(node), companions.find_callee(node)
-        if callee and unfoldings and level_of(body_of(callee.definition)) is Level.STATE:
+        if callee and unfoldings and level_of(callee.body) is Level.STATE:
             left = unfoldings - 1
             reports.append(companions.write_call(callee, left, lambda body, _: self._write_body(callee, body, left)))
         elif symbol is not None:
@@ -67,7 +69,9 @@ class ValueReports:
     def write_arguments(self, callee: Callee) -> str:
         """Return the report on the parameters of a call, except those that just pass on a bound variable's name."""
         reports = []
-        for parameter, argument in zip(self.companions.list_parameters(callee.definition), callee.arguments, strict=True):
+        for parameter, argument in zip(
+            self.companions.list_parameters(callee.definition), callee.arguments, strict=True
+        ):
             is_renamed = self.companions.abridge(argument) != name_of(parameter)
             if is_renamed and argument.tag != "OpArgNode" and not self._is_type(argument):
                 site = Site(Kind.ARGUMENT, name_of(parameter))
@@ -122,7 +126,8 @@ class ValueReports:
         if operator == "$SetOfRcds":
             fields = {f'"{name.findtext("StringValue")}"': part for name, part in map(operands_of, operands)}
             search = " \\/ ".join(self._write_entry(part, value, name, Kind.FIELD) for name, part in fields.items())
-            return write_if(f"DOMAIN {value} = {{{', '.join(fields)}}} /\\ ({search})", "TRUE", whole)
+            has_fields = f"DOMAIN {value} = {{{', '.join(fields)}}}"
+            return write_sequence(whole, write_if(f"{has_fields} /\\ ({search})", "TRUE"))
         return write_sequence(whole, self.write_term(expected))
 
     def _write_entry(self, expected: Node, value: str, key: str, kind: Kind) -> str:
@@ -186,4 +191,4 @@ class ValueReports:
         if node.tag == "LetInNode":
             return self._is_type(body_of(node))
         callee = self.companions.find_callee(node)
-        return operator in TYPES or (callee is not None and self._is_type(body_of(callee.definition)))
+        return operator in TYPES or (callee is not None and self._is_type(callee.body))

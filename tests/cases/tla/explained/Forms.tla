@@ -1,6 +1,6 @@
 ---- MODULE Forms ----
 \* Each conjunct of Broken is false after step 3, and uses another part of the language.
-EXTENDS Naturals, Sequences, FiniteSets
+EXTENDS Naturals, Sequences, TLC
 CONSTANT Nodes
 VARIABLES got, pairs, clock
 Q(p) == INSTANCE Queue WITH items <- got[p]
@@ -30,5 +30,6 @@ Broken ==
   /\ CASE Early -> TRUE [] OTHER -> (Size(First) = 2 <=> ENABLED Tick)
   /\ Early \/ All(LAMBDA p : got[p] = <<>>)
 Guarded == Early /\ <<1, 2, 3>>[clock + 1] > 0
-Always == []Early
+Always == [](Guarded!1)
+Shallow == TLCGet("level") < 3 \/ clock = 0
 ====
