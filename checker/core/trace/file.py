@@ -70,12 +70,13 @@ def _violation_to_json(violation: Violation) -> dict[str, Any]:
 
 
 def _reason_to_json(reason: Reason) -> dict[str, Any]:
-    fields = reason._asdict() | {
+    fields: dict[str, Any] = reason._asdict() | {
         "message": format_message_id(reason.message),
         "conditions": _conditions_to_json(reason.conditions),
         "since": list(map(format_message_id, reason.since)),
     }
-    if missed := fields.pop("missed"):
+    del fields["missed"]
+    if missed := reason.missed:
         places, tests = _conditions_to_json(missed.places), _conditions_to_json(missed.tests)
         fields["missed"] = missed._asdict() | {"places": places, "tests": tests}
     return fields

@@ -1,12 +1,22 @@
-"""Finds the lines at which a call of a model should have looked at a buffered message again, for `reasons`."""
+"""Describes a missed delivery: the tests that a message passes now, and the lines that did not repeat them."""
 
 from __future__ import annotations
 
 import ast
 
-from .causes import MAX_CONDITIONS, MAX_TEXT_LENGTH
+from ..causal_past import MessageId
+from .causes import MAX_CONDITIONS, MAX_TEXT_LENGTH, describe_conditions, find_admission
 from .data import Condition
 from .evaluations import Evaluation, Log
+
+
+def describe_first_admission(log: Log, message: MessageId) -> tuple[Condition, ...]:
+    """Return the tests that let a message through, in a call that has both its buffered copy and an offered one.
+
+    Of equal tests the earliest is taken, since that of the second copy may see the delivery of the first.
+    """
+    earliest = {_identify(evaluation): evaluation for evaluation in reversed(log.evaluations)}
+    return describe_conditions([earliest[_identify(test)] for test in find_admission(log, message, is_received=True)])
 
 
 def describe_last_look(test: Evaluation) -> tuple[Condition, ...]:
@@ -33,6 +43,10 @@ def describe_return(log: Log) -> tuple[Condition, ...]:
     if (result := log.calls[0].result) is None:
         return ()
     return (Condition(*_locate(result), "is returned without a test of the message", (), 0),)
+
+
+def _identify(test: Evaluation) -> tuple[object, ...]:
+    return test.site, test.shown, test.subject and test.subject.message
 
 
 def _locate(evaluation: Evaluation) -> tuple[str, int, str]:

@@ -105,8 +105,8 @@ def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason
         tests = (one if one.depth else one._replace(outcome=f"{one.outcome} now") for one in reason.missed.tests)
         conditions = (*reason.missed.places, *tests)
         if reason.kind == "passed over" and reason.conditions:
-            last = reason.conditions[0]
-            remarks.append(f"Its last test was in step {reason.step}, at {last.file}:{last.line}.")
+            outdated = reason.conditions[0]
+            remarks.append(f"Its last test was in step {reason.step}, at {outdated.file}:{outdated.line}.")
     if reason and reason.since:
         since = join_with_and([trace.names.message(one) for one in reason.since])
         remarks.append(f"After that test, {trace.names.process(process)} delivered {since}.")

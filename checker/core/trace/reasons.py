@@ -30,7 +30,7 @@ from .causes import describe_conditions, find_admission, find_last_test, find_pa
 from .data import MAX_REASONS, Condition, Delivery, MissedDelivery, Reason, Trace
 from .evaluations import DECISIONS, Log
 from .lifetimes import find_stuck_messages
-from .missed_calls import describe_last_look, describe_return
+from .missed_calls import describe_first_admission, describe_last_look, describe_return
 from .probed_calls import call_with_probes
 from .values import encode, holds_message, is_same_value
 
@@ -138,7 +138,7 @@ class _ReasonFinder:
         outcomes = [result] if isinstance(result, Step) else list(result or ())
         if log is None or not any(packet.message in step.delivered for step in outcomes):
             return None
-        return describe_conditions(find_admission(log, packet.message[:2], is_received=True))
+        return describe_first_admission(log, packet.message[:2])
 
     def _explain_refusal(self, message: MessageId, call: _Call) -> Reason | None:
         """Return the tests because of which `call` gives no step, as the reason why `message` waits."""
