@@ -206,13 +206,13 @@ class RuntimeBenchmark(BenchReport):
             self._measure_durability(show)
 
     def _measure_durability(self, show: Callable[[str], object]) -> None:
-        """Keep the fastest round of each setup. They take turns, because a machine's speed drifts."""
+        """Keep the fastest run of each setup. They take turns, because a machine's speed drifts."""
         setups = list(durability.NODE_SETUPS)
         if missing := redis_streams.find_missing():
             self.skipped.append(f"Redis Streams was skipped: it needs {missing}")
         else:
             setups.append(durability.REDIS_SETUP)
-        for setup in setups * self.rounds:
+        for setup in setups * self.rounds * durability.RUNS_PER_ROUND:
             show(f"durability: {setup.name}")
             cost = durability.measure_cost(setup)
             self.costs[setup.name] = min(cost, self.costs.get(setup.name, cost), key=lambda each: each.cpu_seconds)

@@ -23,6 +23,7 @@ class Inbox:
 
     def __init__(self, limit: int, journal: Journal | None) -> None:
         self._limit, self._journal = limit, journal
+        self._pack = msgpack.Packer(default=sorted, buf_size=1024).pack
         self.count = 0
         self._weights: deque[int] = deque()
         """The weight of each unconfirmed delivery. `weight` is their sum."""
@@ -48,8 +49,7 @@ class Inbox:
         self.weight += weight
         self._new.append(delivery)
         if self._journal:
-            record = delivery._replace(to=sorted(delivery.to))  # type: ignore[arg-type]
-            self._journal.add(f"delivery:{self.count}", msgpack.packb(record, buf_size=1024))
+            self._journal.add(f"delivery:{self.count}", self._pack(delivery))
 
     def take_new(self) -> list[Delivery]:
         """Return the deliveries that have not been returned since the node started."""

@@ -18,12 +18,16 @@ from zlib import crc32
 
 from .journal import Changes
 
-PAGE_BYTES = 4096
+PAGE_BYTES = 2048
+"""A compromise: each appended entry writes a whole page, and a large payload takes system calls for each page."""
 TAIL_BYTES = 960
-"""The tail fits into one page."""
+"""The tail fits into one page. Its size is part of the format."""
 _LOG_KEY = "log"
-_TAIL = struct.Struct(f">IH{TAIL_BYTES}s")
-"""The checksum, the number of bytes in use, and these bytes."""
+_TAIL_HEADER = struct.Struct(">IH")
+"""The checksum, and how many of the following bytes are in use."""
+_TAIL_START = _TAIL_HEADER.size
+_BATCH_ROWS = (64, 8, 1)
+"""The numbers of rows in one statement. There are few, so that all statements stay compiled."""
 _LENGTH_BYTES = 4
 """Each entry of the redo log starts with its length."""
 _WRITE_TAIL = "UPDATE main.precede_tail SET value = ? WHERE id = 1"
@@ -41,8 +45,9 @@ class Tables:
         self._row_ids: dict[str, int] = {}
         self._last_row_id = 0
         self._log_record = b""
-        self._checksum = 0
-        self._tail = b""
+        self._tail = bytearray()
+        """The value in `precede_tail`. `_checksum` and `_length` are its header."""
+        self._checksum = self._length = 0
         self._has_chunks = False
 
     def create(self) -> None:
@@ -51,7 +56,8 @@ class Tables:
         execute("CREATE TABLE precede_records (id INTEGER PRIMARY KEY, key TEXT NOT NULL, value BLOB NOT NULL)")
         execute("CREATE TABLE precede_redo (id INTEGER PRIMARY KEY, value BLOB NOT NULL)")
         execute("CREATE TABLE precede_tail (id INTEGER PRIMARY KEY, value BLOB NOT NULL)")
-        execute("INSERT INTO precede_tail VALUES (1, ?)", (_TAIL.pack(self._sum_records(), 0, b""),))
+        execute("INSERT INTO precede_tail VALUES (1, x'')")
+        self._clear_tail(self._sum_records())
 
     def load(self) -> list[bytes]:
         """Check the tables, and return the entries of the redo log. Raises DamagedTables."""
@@ -63,12 +69,12 @@ class Tables:
         self._last_row_id = max(self._row_ids.values(), default=0)
         self._log_record = self._read_values("precede_records WHERE id = ?", self._row_ids.get(_LOG_KEY))
         chunks = self._read_values("precede_redo ORDER BY id")
-        tail_row = self._read_values("precede_tail WHERE id = 1")
-        if len(tail_row) != _TAIL.size:
+        self._tail = bytearray(self._read_values("precede_tail WHERE id = 1"))
+        if len(self._tail) != _TAIL_START + TAIL_BYTES:
             raise DamagedTables("its checksum is missing")
-        self._checksum, length, tail = _TAIL.unpack(tail_row)
-        self._tail, self._has_chunks = tail[:length], bool(chunks)
-        redo_log = chunks + self._tail
+        self._checksum, self._length = _TAIL_HEADER.unpack_from(self._tail)
+        self._has_chunks = bool(chunks)
+        redo_log = chunks + self._read_tail()
         if crc32(redo_log, self._sum_records()) != self._checksum:
             raise DamagedTables("its contents do not match their checksum")
         return _split_entries(redo_log)
@@ -85,41 +91,59 @@ class Tables:
     def write(self, changes: Changes) -> None:
         """Change the records, and clear the redo log."""
         row_ids, last_row_id = self._row_ids, self._last_row_id
-        deleted, written = [], []
+        deleted: list[object] = []
+        written: list[object] = []
         for key, value in changes.items():
-            if value is None:
-                if key in row_ids:
-                    deleted.append((row_ids.pop(key),))
-            elif key in row_ids:
-                written.append((row_ids[key], key, value))
-            else:
+            if key in row_ids:
+                deleted.append(row_ids.pop(key))
+            if value is not None:
                 row_ids[key] = last_row_id = last_row_id + 1
-                written.append((last_row_id, key, value))
+                written += last_row_id, key, bytearray(value)  # sqlite3 would search for an adapter for `bytes`
         self._last_row_id = last_row_id
-        self._cursor.executemany("DELETE FROM main.precede_records WHERE id = ?", deleted)
-        self._cursor.executemany("INSERT OR REPLACE INTO main.precede_records VALUES (?, ?, ?)", written)
+        self._execute_in_batches("DELETE FROM main.precede_records WHERE id IN ({})", "?", deleted)
+        # With OR FAIL, SQLite keeps no journal for undoing the single statement.
+        self._execute_in_batches("INSERT OR FAIL INTO main.precede_records VALUES {}", "(?, ?, ?)", written)
         if self._has_chunks:
             self._cursor.execute("DELETE FROM main.precede_redo")
         self._log_record = changes.get(_LOG_KEY, self._log_record) or b""
-        self._checksum, self._tail, self._has_chunks = self._sum_records(), b"", False
-        self._cursor.execute(_WRITE_TAIL, (_TAIL.pack(self._checksum, 0, b""),))
+        self._has_chunks = False
+        self._clear_tail(self._sum_records())
+
+    def _execute_in_batches(self, statement: str, row: str, values: list[object]) -> None:
+        """Run a statement whose `{}` stands for a list of rows. This is faster than `executemany`."""
+        start, width = 0, row.count("?")
+        for rows in _BATCH_ROWS:
+            while (end := start + rows * width) <= len(values):
+                self._cursor.execute(statement.format(",".join([row] * rows)), values[start:end])
+                start = end
 
     def append_to_tail(self, entry: bytes) -> bool:
         """Append an entry if the tail has room, and return whether it had. This needs no explicit transaction."""
-        if len(self._tail) + _LENGTH_BYTES + len(entry) > TAIL_BYTES:
+        length = self._length + _LENGTH_BYTES + len(entry)
+        if length > TAIL_BYTES:
             return False
         data = len(entry).to_bytes(_LENGTH_BYTES) + entry
-        checksum, tail = crc32(data, self._checksum), self._tail + data
-        self._cursor.execute(_WRITE_TAIL, (_TAIL.pack(checksum, len(tail), tail),))
-        self._checksum, self._tail = checksum, tail
+        checksum, tail = crc32(data, self._checksum), self._tail
+        tail[_TAIL_START + self._length : _TAIL_START + length] = data
+        _TAIL_HEADER.pack_into(tail, 0, checksum, length)
+        self._cursor.execute(_WRITE_TAIL, (tail,))
+        self._checksum, self._length = checksum, length
         return True
 
     def append_chunk(self, entry: bytes) -> None:
         """Append an entry of any size, and make room in the tail."""
         data = len(entry).to_bytes(_LENGTH_BYTES) + entry
-        self._cursor.execute("INSERT INTO main.precede_redo (value) VALUES (?)", (self._tail + data,))
-        self._checksum, self._tail, self._has_chunks = crc32(data, self._checksum), b"", True
-        self._cursor.execute(_WRITE_TAIL, (_TAIL.pack(self._checksum, 0, b""),))
+        self._cursor.execute("INSERT INTO main.precede_redo (value) VALUES (?)", (self._read_tail() + data,))
+        self._has_chunks = True
+        self._clear_tail(crc32(data, self._checksum))
+
+    def _read_tail(self) -> bytearray:
+        return self._tail[_TAIL_START : _TAIL_START + self._length]
+
+    def _clear_tail(self, checksum: int) -> None:
+        self._checksum, self._length = checksum, 0
+        self._tail = bytearray(_TAIL_HEADER.pack(checksum, 0) + bytes(TAIL_BYTES))
+        self._cursor.execute(_WRITE_TAIL, (self._tail,))
 
 
 def read_records(database: sqlite3.Connection, table: str) -> dict[str, bytes]:

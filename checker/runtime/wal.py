@@ -21,7 +21,7 @@ from pathlib import Path
 APPLICATION_ID = int.from_bytes(b"prc2")
 """Marks an SQLite file as that of a node. The version of the records is in the record `node`."""
 NEEDS_WAL = int.from_bytes(b"prcw")
-CHECKPOINT_BYTES = 8 << 20
+CHECKPOINT_BYTES = 4 << 20
 """The size of the WAL at which it is merged into the main file. Each such checkpoint waits for the disk."""
 
 _APPLICATION_ID_OFFSET = 68

@@ -3,7 +3,7 @@
 import pytest
 
 from precede.checker.analyses.benchmark_reports import RuntimeBenchmark
-from precede.checker.analyses.live import benchmark, redis_streams
+from precede.checker.analyses.live import benchmark, durability, redis_streams
 from precede.checker.runtime.storage import Storage
 
 PLAN = {1: [frozenset({2, 3}), frozenset({2})], 2: [frozenset({1})], 3: []}
@@ -13,6 +13,8 @@ def measure(monkeypatch):
     monkeypatch.setattr(benchmark, "PROCESSES", (3,))
     monkeypatch.setattr(benchmark, "DELIVERIES", {3: 180})
     monkeypatch.setattr(benchmark, "BACKLOGS", (5, 50))
+    for name, value in {"DELIVERIES": 180, "SYNCED_DELIVERIES": 18, "RUNS_PER_ROUND": 1}.items():
+        monkeypatch.setattr(durability, name, value)
     report = RuntimeBenchmark(["ks"], 1)
     report.measure()
     return report

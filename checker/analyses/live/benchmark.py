@@ -75,7 +75,7 @@ def measure_throughput(name: str, processes: int, rounds: int) -> Throughput:
 
     The model's share is timed in runs of their own, so that the stopwatch does not slow down the measured ones.
     """
-    plan = plan_multicasts(load_model(name), processes)
+    plan = plan_multicasts(load_model(name), processes, DELIVERIES[processes])
     totals, shares = [], []
     for _ in range(rounds):
         started = time.process_time()
@@ -89,11 +89,11 @@ def measure_throughput(name: str, processes: int, rounds: int) -> Throughput:
     return Throughput(name, processes, deliveries, min(totals), min(totals) * median(shares), packet_bytes)
 
 
-def plan_multicasts(model: Model, processes: int) -> Plan:
+def plan_multicasts(model: Model, processes: int, deliveries: int) -> Plan:
     """Return for each sender the destinations of its messages, in order. A message has about processes / 2 of them."""
     draw, members = random.Random(1), range(1, processes + 1)
     # The sends of one process. A model's `load` may restrict it to unicasts or to broadcasts.
-    sends = DELIVERIES[processes] * 2 // processes**2
+    sends = deliveries * 2 // processes**2
 
     def choose(sender: int) -> frozenset[int]:
         sizes = {"unicast": 1, "broadcast": processes - 1}

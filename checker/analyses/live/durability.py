@@ -24,8 +24,10 @@ from . import redis_streams
 from .benchmark import PAYLOAD, Plan, Times, count_deliveries, plan_multicasts
 
 MODEL, PROCESSES = "ks", 3
-SYNCED_DIVISOR = 10
-"""Setups that wait for the disk send so many times fewer messages, since each can take milliseconds."""
+DELIVERIES, SYNCED_DELIVERIES = 18_000, 1_800
+"""About so many deliveries make a run. There are fewer where each waits for the disk, which can take milliseconds."""
+RUNS_PER_ROUND = 3
+"""The speed of a shared machine changes within seconds, so single runs would give arbitrary ratios."""
 
 
 @dataclass(frozen=True)
@@ -78,9 +80,7 @@ REDIS_SETUP = Setup(
 
 def measure_cost(setup: Setup) -> DurabilityCost:
     """Run a setup once. Starting and stopping it are not timed."""
-    plan = plan_multicasts(load_model(MODEL), PROCESSES)
-    if setup.waits_for_disk:
-        plan = {sender: sends[: len(sends) // SYNCED_DIVISOR] for sender, sends in plan.items()}
+    plan = plan_multicasts(load_model(MODEL), PROCESSES, SYNCED_DELIVERIES if setup.waits_for_disk else DELIVERIES)
     with TemporaryDirectory(prefix="precede-bench-") as folder:
         times = setup.run(plan, Path(folder))
     return DurabilityCost(setup.name, setup.guarantee, count_deliveries(plan).total(), *times)
