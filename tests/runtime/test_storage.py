@@ -287,6 +287,12 @@ def test_the_application_can_manage_its_schema_but_not_the_file(store):
     assert store.read() == RECORDS
 
 
+def test_a_statement_is_refused_even_if_the_node_has_just_compiled_it(store):
+    store.commit({})
+    with pytest.raises(sqlite3.ProgrammingError, match="belong to the node"):
+        store.execute("DELETE FROM main.precede_redo")
+
+
 def test_a_transaction_that_sqlite_has_rolled_back_cannot_go_on(store):
     store.execute("CREATE TABLE a (x NOT NULL)")
     with pytest.raises(sqlite3.IntegrityError):
