@@ -8,9 +8,8 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from .core import PREVIOUS, Core, Dependency
-from .errors import Deadlock, NodeError
+from .errors import Deadlock, NodeError, log
 from .events import Sent
-from .peers import log
 
 
 class Route(NamedTuple):

@@ -18,12 +18,12 @@ from .algorithms import AnyModel
 from .blocked_sends import BlockedSends
 from .core import Core, Dependency
 from .endpoints import Endpoints
-from .errors import NodeClosed, SetupError, StorageError
+from .errors import NodeClosed, SetupError, StorageError, log
 from .event_log import EventLog, LogFields
 from .events import Delivery, Sent
 from .journal import Changes
 from .network import Network
-from .peers import CHECKS_PER_TIMEOUT, log
+from .peers import CHECKS_PER_TIMEOUT
 from .redo_log import RedoEncoder, redo
 from .roster import join_numbers
 from .storage import Storage

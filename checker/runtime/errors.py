@@ -1,8 +1,12 @@
-"""The errors of the runtime. The text of each is one line that says what is wrong, and if possible what to do."""
+"""The errors of the runtime, and its logger. Each text is one line: what is wrong, and if possible what to do."""
 
 from __future__ import annotations
 
+import logging
+
 from precede.models.errors import PrecedeError
+
+log = logging.getLogger("precede.runtime")
 
 
 class NodeError(PrecedeError):

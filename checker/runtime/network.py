@@ -24,8 +24,8 @@ from .connection import Connection, Hello
 from .core import Core
 from .endpoints import Endpoints
 from .envelopes import decode_envelope
-from .errors import FrameError, PeerRefused, SetupError
-from .peers import Peer, log
+from .errors import FrameError, PeerRefused, SetupError, log
+from .peers import Peer
 
 HANDSHAKE_SECONDS = 10.0
 MIN_REDIAL_SECONDS, MAX_REDIAL_SECONDS = 0.02, 1.0

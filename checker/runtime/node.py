@@ -19,10 +19,10 @@ from .blocked_sends import Route
 from .core import DEFAULT_LIMIT, PREVIOUS, Core, Dependency, Statistics
 from .driver import BACKUP_KEY, AnyPath, Driver, Settings
 from .endpoints import AnyAddress, AnyTls, Endpoints, build_endpoints
-from .errors import ChangeConflict, NodeClosed, PeerRefused, SetupError
+from .errors import ChangeConflict, NodeClosed, PeerRefused, SetupError, log
 from .event_log import LogFields
 from .events import Delivery, Sent, Status, Undeliverable, Waiting
-from .peers import CHECKS_PER_TIMEOUT, log
+from .peers import CHECKS_PER_TIMEOUT
 from .roster import join_numbers, require_numbers
 from .transactions import Transaction, Transactions
 
@@ -321,6 +321,8 @@ class Node:
         """
         self._require_usable()
         storage = self._driver.require_storage("backup")
+        if self._settings.log is not None and os.path.realpath(target) == os.path.realpath(self._settings.log):
+            raise SetupError("the backup and the log must be different files")
         await self._driver.wait_until(lambda: not storage.in_transaction)
         self._driver.flush()
         self._driver.require_running()

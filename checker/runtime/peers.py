@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import time
 
 from .connection import Connection
 from .endpoints import Address
 from .errors import PeerRefused
 from .events import PeerStatus
-
-log = logging.getLogger("precede.runtime")
 
 CHECKS_PER_TIMEOUT = 4
 """Silence is counted in checks, not in seconds, so that a node whose own event loop was blocked blames no peer."""

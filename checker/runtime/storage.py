@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from .application_sql import ApplicationSql, Parameters
-from .errors import StorageError
+from .errors import StorageError, log
 from .journal import Changes
 from .tables import PAGE_BYTES, DamagedTables, Tables, read_records
 from .wal import APPLICATION_ID, NEEDS_WAL, Checkpointer, is_damaged, locate_wal
@@ -39,6 +39,9 @@ class Storage:
         self._is_ready = False
         """Whether the last write has succeeded, so that the file is migrated and `_tables` agrees with it."""
         with _translate_errors(self._name), ExitStack() as on_failure:
+            if _is_placeholder(self._path):
+                log.warning("%s is empty, so it starts a new node; if it has had a state, that is lost", self._name)
+                self._path.unlink()
             if not self._path.exists():
                 _create_store(self._path)
             self._check_files()
@@ -58,7 +61,7 @@ class Storage:
         Never open the main file here: closing it would release the lock of another node in this process.
         """
         if self._path.stat().st_size == 0:
-            raise StorageError(f"{self._name} is empty, which a node's file never is: to start a new node, delete it")
+            raise StorageError(f"{self._name} is damaged, or no regular file: it is empty")
         if is_damaged(wal := locate_wal(self._path)):
             raise StorageError(f"{wal} is damaged: some of its transactions cannot be read")
 
@@ -207,6 +210,11 @@ def _connect(path: Path) -> sqlite3.Connection:
     database = sqlite3.connect(path, timeout=0, isolation_level=None)
     database.execute("PRAGMA locking_mode = EXCLUSIVE")
     return database
+
+
+def _is_placeholder(path: Path) -> bool:
+    """Return whether this is an empty file, as `tempfile` makes one, with no sign of an earlier node."""
+    return path.is_file() and not path.stat().st_size and not locate_wal(path).exists()
 
 
 def _create_store(path: Path) -> None:

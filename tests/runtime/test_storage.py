@@ -166,10 +166,19 @@ def test_edited_tables_are_refused(store, path, sql):
         read(path)
 
 
+def test_an_empty_file_starts_a_new_node_with_a_warning_unless_it_has_a_wal(tmp_path, caplog):
+    for name in ("new.db", "old.db", "old.db-wal"):
+        (tmp_path / name).touch()
+    with closing(Storage(tmp_path / "new.db", fsync=False)) as new:
+        assert new.read() == {} and "new.db is empty, so it starts a new node" in caplog.text
+    with pytest.raises(StorageError, match="it is empty"):
+        Storage(tmp_path / "old.db", fsync=False)
+
+
 def test_a_truncated_file_is_refused(store, path):
     store.close()
     main = path.read_bytes()
-    for length in (0, 1, 50, 100, 4096, len(main) // 2, len(main) - 4096, len(main) - 1):
+    for length in (1, 50, 100, 4096, len(main) // 2, len(main) - 4096, len(main) - 1):
         with pytest.raises(StorageError):
             read(write_copy(path, main[:length]))
 

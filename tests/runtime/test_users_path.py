@@ -27,7 +27,7 @@ FILES = extract_files(GUIDE)
 
 
 def test_the_examples_are_short():
-    assert {name: len(text.splitlines()) < 60 for name, text in FILES.items()} == {"chat.py": True, "store.py": True}
+    assert [name for name, text in FILES.items() if len(text.splitlines()) < 60] == ["chat.py", "bank.py", "store.py"]
 
 
 @pytest.mark.parametrize("page", ["guide", "README"])
