@@ -90,6 +90,11 @@ class ProveOptions:
     smt2: str | Path | None = option(
         None, "Write each verification condition into this folder, as an SMT-LIB file.", metavar="DIR"
     )
+    formulas: bool = option(
+        False,
+        "Also print the invariant as formulas. For a model: in its own names, reduced to what the proof needs, as text "
+        "and as LaTeX. For claims: with the goals, as Z3 gets them.",
+    )
 
     def __post_init__(self) -> None:
         validate(self)
@@ -106,6 +111,7 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
         settings=options.settings, readings=options.readings, properties=options.properties, crashes=options.crashes,
         partial_sends=options.partial_sends,
     )  # fmt: skip
+    from precede.checker.prover.invariants.explanation.driver import explain_outcome
     from precede.checker.prover.invariants.theorem import load_hints, prove_model
     from precede.checker.prover.smtlib import prepare_folder
     from precede.checker.prover.solver_lock import exclusive_solver
@@ -114,10 +120,22 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
     if options.smt2 is not None:
         prepare_folder(options.smt2)
     with exclusive_solver():
-        return prove_model(
+        outcome = prove_model(
             problem, hints, seeds=options.seeds, effort=options.effort, seconds=options.time_limit,
-            on_text=text_callback(progress), may_lower_sends=options.sends is None,
+            on_text=text_callback(progress), may_lower_sends=options.sends is None, keep_induction=True,
         )  # fmt: skip
+        explain_outcome(outcome, hints, _list_model_flags(options), formulas=options.formulas)
+    return outcome
+
+
+def _list_model_flags(options: ProveOptions) -> list[str]:
+    """Return the flags that give `precede check` the same model, channels and faults."""
+    values: list[tuple[str, object]]
+    values = [("--dests", options.dests), ("--channel", options.channel), ("--crash", options.crashes)]
+    values += [("--reading", reading) for reading in options.readings]
+    values += [("--set", setting) for setting in options.settings]
+    flags = [word for flag, value in values if value for word in (flag, str(value))]
+    return [*flags, "--partial-sends"] if options.partial_sends else flags
 
 
 def save_conditions(outcome: Outcome, folder: str | Path) -> int:
@@ -138,6 +156,12 @@ class Theorem(Checked):
     result: Outcome
     invariant: list[dict[str, str]]
     """The conjuncts of the inductive invariant, each with its `text` and what it is `about`."""
+    formulas: dict[str, Any] | None
+    """With `formulas=True`, the reduced invariant: its `conjuncts`, their `definitions`, and all of it as `latex`."""
+    failure: dict[str, Any] | None
+    """If an induction fails: its `step`, `file` and `line`, and the description of a small `state` that breaks it."""
+    remedy: dict[str, Any] | None
+    """If the verdict is `open`: the `kind` and `text` of what to do next, with a `command` or the `code` of hints."""
     hypotheses: list[str]
     """What the theorem assumes about a run, besides its load and its channels."""
     conditions: int
@@ -170,6 +194,7 @@ def prove(
     smt2: str | Path | None = None,
     crash: int = 0,
     partial_sends: bool = False,
+    formulas: bool = False,
 ) -> Theorem:
     """Prove a model for any number of processes and messages, or say why not.
 
@@ -177,6 +202,7 @@ def prove(
     prove`, with the same names; `property` and `hint` may be functions, `time_limit` is in seconds, and `trace` names a
     file for a counterexample. `smt2` names a folder for the verification conditions, one SMT-LIB file each.
     With `crash=1` (or True), the theorem covers any number of crashes; `partial_sends` lets them cut a send short.
+    `formulas` reduces the invariant to what the proof needs, and adds it to the result as text and as LaTeX.
     A mistake raises a `PrecedeError`.
     """
     if isinstance(model, str) and model.upper().startswith("C-") and ":" not in model:

@@ -110,6 +110,11 @@ class Past(NamedTuple):
         """Return the ids of the messages in this past that are addressed to `destination`."""
         return frozenset(s.id for s in self.sent if destination in s.message.dests)
 
+    def count_from(self, sender: int, destination: int | None = None, /) -> int:
+        """Return the number of messages of `sender` in this past; with a `destination`, of those addressed to it."""
+        messages = (send.message for send in self.sent if send.message.sender == sender)
+        return sum(destination is None or destination in message.dests for message in messages)
+
     def delivered_at(self, destination: int) -> frozenset[MessageId]:
         """Return the ids of the messages whose delivery at `destination` lies in this past."""
         return frozenset(m for m, d in self.delivered if d == destination)

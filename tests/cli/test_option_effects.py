@@ -81,6 +81,7 @@ OBSERVED = {
         path.read_text() for path in sorted(folder.iterdir()) if path.suffix in (".tla", ".cfg")
     ],
     "precede.checker.tlc.specs.spec_runner:run_specification": lambda run, *_: run.hints,
+    "precede.checker.prover.invariants.explanation.driver:explain_outcome": lambda *_, formulas: formulas,
     "precede.checker.prover.claim_proofs:ClaimProofs.__init__": lambda self, *arguments: arguments,
     "precede.checker.papers.claim_check:Session": lambda *_, **named: named["quick"],
 }

@@ -181,7 +181,7 @@ def test_a_property_that_is_true_of_short_runs_only_is_not_proved(prove):
     assert [one["verdict"] for one in found.values()] == ["proved", "violated"]
 
 
-@pytest.mark.parametrize("words", ["rst ks", "rst --formulas", "C-KS-T4 --effort=2", "rst --hint=Delivery", "rts"])
+@pytest.mark.parametrize("words", ["rst ks", "rst --traces=x", "C-KS-T4 --effort=2", "rst --hint=Delivery", "rts"])
 def test_a_usage_error_is_one_line(capsys, words):
     assert run(["prove", *words.split()]) == 2 and len(capsys.readouterr().err.splitlines()) == 1
 

@@ -31,7 +31,7 @@ prove_options = apply_options(
     declared_option(ProveOptions, "crashes", is_flag=False, flag_value=1, show_default=False),
     declared_option(ProveOptions, "partial_sends"),
     run_options,
-    declared_options(ClaimProofOptions, "condition_limit", "traces", "formulas"),
+    declared_options(ClaimProofOptions, "condition_limit", "traces"),
     json_option,
 )
 
@@ -60,8 +60,8 @@ def prove(
         return _prove_claims(claims, json_target)
     if len(ids) > 1:
         raise UsageError(f"{' '.join(ids)}: name one model, or any number of claims")
-    reject_options("claims of the papers, such as C-KS-T4", "condition_limit", "traces", "formulas")
-    options = ProveOptions(ids[0], seeds=seeds, smt2=smt2, **model_values)
+    reject_options("claims of the papers, such as C-KS-T4", "condition_limit", "traces")
+    options = ProveOptions(ids[0], seeds=seeds, smt2=smt2, formulas=formulas, **model_values)
     outcome = run_job(run_proof, options, trace_target, json_target)
     try:
         exit_code = report(outcome, trace_target, json_target)

@@ -9,4 +9,6 @@ those with Z3. Each has a package or module, named after its theory in `trusted/
 - `network`: models with buffers, relays or control messages.
 - `ghost_counters`: models whose control messages carry counters or a token.
 - `order_free`: a user's properties of a model that does not keep causal order.
+
+`explanation` turns the `induction` of a finished attempt into formulas for a reader, or into advice.
 """

@@ -52,6 +52,9 @@ class Outcome(ProofRecord, JobResult):
             },
             # A conjunct's holder is its subject: a process, a packet or the whole system.
             invariant=[{"about": conjunct.holder, "text": conjunct.text} for conjunct in self.invariant],
+            formulas=self.formulas and self.formulas.as_json(),
+            failure=self.failure and self.failure.as_json(),
+            remedy=self.remedy and self.remedy.as_json(),
             lost=[  # the candidates for the invariant that some step does not preserve
                 {"text": conjunct.text, "step": failed.step, **_location_json(failed.place)}
                 for conjunct, failed in self.lost.items()

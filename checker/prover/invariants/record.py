@@ -39,6 +39,9 @@ from ..trusted.assumptions import (
 from ..trusted.symexec.errors import Unsupported
 from ..trusted.theories.theory import LIVENESS, Condition, Conjunct
 from ..trusted.verdict import decide_verdict
+from .explanation.diagnosis import Failure, Remedy
+from .explanation.listing import Listing
+from .induction import Induction
 
 NEEDS_CAUSAL_ORDER = "its proof needs CausalOrder"
 
@@ -84,6 +87,10 @@ class ProofRecord:
     hit_limit: bool = False  # whether a proof failed at a limit that `--effort` raises
     only_for_copies: list[str] = field(default_factory=list)  # proved properties that cannot be applied to signals
     has_causal_order_lemma: bool = False  # whether CausalOrder is none of the properties, but was proved for their sake
+    induction: Induction | None = None  # the search behind this result, until it has been explained
+    formulas: Listing | None = None  # the reduced invariant, for `--formulas`
+    failure: Failure | None = None  # where the induction fails, if the verdict is open
+    remedy: Remedy | None = None  # what to do about that
 
     @property
     def skipped(self) -> Counter[str]:

@@ -1,8 +1,8 @@
 """Formats the result of `precede prove MODEL` (record.py) for the terminal.
 
 A violation is shown with its counterexample. Otherwise the report has, in this order: the scope of the theorem and the
-verdict on each property; the hypotheses; the invariant; what the proof trusts; the long test runs; and, if something is
-not proved, advice on what to try next.
+verdict on each property; the hypotheses; the invariant; what the proof trusts; the long test runs; the formulas, if
+asked for; and, if something is not proved, where the induction fails and what to try next.
 
 The invariant is a list of *conjuncts*, grouped by their `holder`, the thing that they speak of: each process (STATE),
 each *copy* of a message to one destination (CONTROL), each control message or *signal* (SIGNAL), or the whole SYSTEM.
@@ -82,6 +82,8 @@ def format_report(outcome: ProofRecord) -> Iterator[str | Text]:
             yield from _format_conjuncts("the invariant", outcome.invariant, outcome.notes)
             yield from _format_trusted_base(outcome)
             yield from _format_long_runs(outcome)
+        if outcome.formulas:
+            yield from outcome.formulas.lines()
         if outcome.verdict != Verdict.PROVED and outcome.holds_within_bound:
             yield from _format_advice(outcome)
 
@@ -165,23 +167,16 @@ def _format_long_runs(outcome: ProofRecord) -> Iterator[str]:
 
 
 def _format_advice(outcome: ProofRecord) -> Iterator[str]:
-    if outcome.lost:
-        yield "\nguesses that held in the sampled runs, and could not be proved; the first often points to a bug"
-        for conjunct, step in list(outcome.lost.items())[:MAX_LOST_SHOWN]:
-            yield f"  lost at {step.where}: the guess that {conjunct.text}"
-        if len(outcome.lost) > MAX_LOST_SHOWN:
-            yield f"  and {len(outcome.lost) - MAX_LOST_SHOWN} more, which --json lists"
-    elif outcome.reasons and not outcome.proved:
-        title = "guesses that held in the sampled runs; they are not proved, and would not be enough"
-        yield from _format_conjuncts(title, outcome.guessed, outcome.notes)
     yield f"\nnothing is violated in the runs of {describe_bounds(outcome.question.bounds)}"
     if not outcome.proved:  # otherwise they are listed with the proof
         yield from _format_long_runs(outcome)
-    if outcome.rewrite:
-        yield f"next: {outcome.rewrite}"
-    elif outcome.reasons:
-        more_effort = "; or try --effort 5, since the search hit a limit" if outcome.hit_limit else ""
-        yield (
-            "next: look for a larger counterexample with `precede check --search directed`; or say what a variable "
-            f"means with --hint file.py:function{more_effort}"
-        )
+    if outcome.lost:
+        yield "\ncandidates for the invariant that held in the sampled runs, and could not be proved"
+        for conjunct, step in list(outcome.lost.items())[:MAX_LOST_SHOWN]:
+            yield f"  lost at {step.where}: {conjunct.text}"
+        if len(outcome.lost) > MAX_LOST_SHOWN:
+            yield f"  and {len(outcome.lost) - MAX_LOST_SHOWN} more, which --json lists"
+    if outcome.failure:
+        yield from outcome.failure.lines()
+    if outcome.remedy:
+        yield from outcome.remedy.lines()

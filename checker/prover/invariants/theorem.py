@@ -53,7 +53,7 @@ from precede.checker.support.verdicts import Verdict, require_evidence, worst_ex
 from precede.proofs.framework.solver import defer_signals
 from ..long_runs import run_long
 from ..long_runs.result import STUCK_CALL
-from ..smtlib import Query, render_terms
+from ..smtlib import Query
 from ..trusted.proof_checker import InvalidProof, ProofChecker
 from ..trusted.requirements import PROVABLE, require_provable, translate_requirements
 from ..trusted.symexec.context import Bookkeeping, ignoring_bookkeeping
@@ -62,11 +62,11 @@ from ..trusted.symexec.obstacles import add_other_obstacles
 from ..trusted.symexec.translation.handlers import SymbolicProtocol
 from ..trusted.symexec.translation.model_interface import CONTROL, STATE
 from ..trusted.theories import user_properties
-from ..trusted.theories.theory import Condition, Conjunct, Theory
+from ..trusted.theories.theory import Condition, Conjunct
 from ..trusted.verdict import SignalCoverage, check_signals
-from .base.houdini import InvariantSearch
 from .base.sampling import Samples
 from .base.strategy import Strategy
+from .induction import Induction
 from .order_free import OrderFreeStrategy
 from .outcome import Outcome
 from .record import NEEDS_CAUSAL_ORDER
@@ -83,6 +83,7 @@ MAKE_DIRECT = (
     "only a direct model has proofs of built-in properties without causal order. If it needs no relays or signals, "
     "remove the buffer and `direct = False`, and let `receive` return None while a packet is early"
 )
+TIMED_OUT = Stopped("the time limit was reached", StopReason.TIME_LIMIT)
 SEARCH_BOUNDS = ((3, 12), (4, 8), (6, 8))
 """The numbers of processes and sends at which a counterexample is searched for when no proof is found."""
 SEARCH_RUNS = 60
@@ -114,6 +115,7 @@ def prove_model(
     seconds: float | None = None,
     on_text: Callable[[str], None] = lambda text: None,
     may_lower_sends: bool = False,
+    keep_induction: bool = False,
 ) -> Outcome:
     """Prove the problem's properties, and CausalOrder if the model claims it, for any number of processes and messages.
 
@@ -122,7 +124,8 @@ def prove_model(
     the bound allows a crash, the proof covers any number of them. `hints` are further candidates for the invariant.
     Z3 must confirm the proof under so many random `seeds`, and `effort` multiplies its resource limits. After
     `seconds`, or at Ctrl-C, the outcome is open. Raises UsageError for assumptions or properties that no proof covers,
-    and the errors of a model or a property.
+    and the errors of a model or a property. With `keep_induction`, the outcome keeps the samples and the search, which
+    are large, for `explain_outcome`.
     """
     require_provable(problem)
     if "CausalOrder" in (*problem.calls.model.claims, *problem.properties):  # it comes first, as others rely on it
@@ -136,13 +139,14 @@ def prove_model(
         ):
             attempt.run(may_lower_sends)
     except (TimeoutError, KeyboardInterrupt) as stop:
-        timed_out = Stopped("the time limit was reached", StopReason.TIME_LIMIT)
-        outcome.stopped = timed_out if isinstance(stop, TimeoutError) else INTERRUPTED
+        outcome.stopped = TIMED_OUT if isinstance(stop, TimeoutError) else INTERRUPTED
         outcome.outside = None  # one theory may have refused the model, but another was still being tried
     except Unsupported as error:
         outcome.outside = error
     if outcome.outside:
         outcome.outside = add_other_obstacles(outcome.outside, problem.calls.loaded.model)
+    if not keep_induction:
+        outcome.induction = None
     outcome.seconds = time.monotonic() - started
     return outcome
 
@@ -171,13 +175,6 @@ def _explain_missing_goals(name: str, bounds: Bounds, strategy: Strategy[Any]) -
     if bounds.cuts_sends:
         return "with --partial-sends it is proved only of a model that relays messages"
     return "with --crash it is proved only of a model that keeps causal order and does not wait for signals"
-
-
-def _export_query(theory: Theory, condition: Condition, conjuncts: Sequence[Conjunct], verdict: str) -> Query:
-    """Return a verification condition as a query that `--smt2` can write."""
-    usable = condition.select_usable(conjuncts)
-    name = f"{condition.step}: {condition.text}"
-    return Query(name, verdict, lambda: render_terms(*theory.build_query(condition, usable)))
 
 
 class _ProofAttempt:
@@ -429,6 +426,7 @@ class _ProofAttempt:
         requirements = translate_requirements(self.problem, self.hints, strategy.encoding, strategy.is_weak_order)
         search = strategy.create_search(samples, requirements.hints, self.effort, self.deadline)
         checker = ProofChecker(self.problem, requirements, search.solver, outcome.seeds)
+        outcome.induction = induction = Induction(strategy, samples, requirements, search)
         # For the report: footnotes, what the proof assumes, and the candidates that were dropped and guessed.
         outcome.notes = strategy.notes
         outcome.lemmas = [*search.conditions.lemmas, *sorted(strategy.encoding.translation.hypotheses)]
@@ -436,7 +434,7 @@ class _ProofAttempt:
         queries: dict[Condition, Query] = {}
         try:
             with defer_signals():
-                self._prove_each_property(strategy, search, checker, queries)
+                self._prove_each_property(induction, checker, queries)
                 proved = checker.conclude()
         except InvalidProof as error:
             outcome.stopped, proved = f"{error}; {INTERNAL_ERROR}", []
@@ -448,10 +446,10 @@ class _ProofAttempt:
         return proved, sorted(set(checker.invariant), key=order.index)
 
     def _prove_each_property(
-        self, strategy: Strategy[Any], search: InvariantSearch, checker: ProofChecker, queries: dict[Condition, Query]
+        self, induction: Induction, checker: ProofChecker, queries: dict[Condition, Query]
     ) -> None:
         """Let the search propose an invariant for each property, and the checker judge it. Fill in `queries`."""
-        outcome, theory = self.outcome, search.conditions
+        outcome, strategy, search = self.outcome, induction.strategy, induction.search
         for name in checker.names:
             target = checker.target_of(name)  # the conditions to prove, and the conjuncts that the invariant must have
             if target is None:
@@ -461,12 +459,13 @@ class _ProofAttempt:
             failed = proof.failed or checker.check(name, proof.conjuncts, proof.uses)  # an unproved condition, or None
             if failed is None:
                 outcome.uses |= proof.uses
-                queries |= {one: _export_query(theory, one, checker.confirmed[one], "proved") for one in proof.uses}
+                queries |= {one: induction.export_query(one, checker.confirmed[one], "proved") for one in proof.uses}
                 continue
             outcome.reasons[name] = f"could not prove at {failed.where} that {failed.text}"
+            induction.failed[name] = failed
             outcome.hit_limit |= search.has_hit_limit(failed)
             outcome.rewrite = strategy.suggest_rewrite()
-            queries.setdefault(failed, _export_query(theory, failed, search.candidates(), "open"))
+            queries.setdefault(failed, induction.export_query(failed, search.candidates(), "open"))
             if name == "CausalOrder":  # the other properties rely on it
                 return
 

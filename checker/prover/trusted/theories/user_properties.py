@@ -11,6 +11,7 @@ base/axioms.py. A property may use these parts of it:
 
 - `sent`: its messages, each as a `Sent`, which also has the `past` of that message's send;
 - `to(d)` and `delivered_at(d)`: those that are addressed to d, and those that are known to be delivered there;
+- `count_from(k)` and `count_from(k, d)`: the number of messages of k, and of those to d;
 - `delivered`: all known deliveries, as pairs ((k, t), d);
 - `required()`: the facts that causal order requires a holder of this past to keep.
 
@@ -63,7 +64,7 @@ from ..symexec.translation.model_interface import (
 from ..symexec.values import Branch, SymCollection, SymTuple, Value
 from ..symexec.values.constants import to_symbolic
 from ..symexec.values.scopes import BoundMethod
-from .base.axioms import CLOCK, COPY_PAST, STATE_PAST, required_on_copy, within
+from .base.axioms import CLOCK, COPY_PAST, COUNT_TO, STATE_PAST, required_on_copy, within
 from .theory import REQUIRED, Conjunct
 
 PASTS = {STATE: STATE_PAST, CONTROL: COPY_PAST}
@@ -74,7 +75,7 @@ class Past:
     """The type tag of a symbolic past, which is a tuple (holder, vector with the number of messages of each process).
 
     The past of an earlier message, as in `sent.past`, has None as its holder. Only its messages are translated, and not
-    its deliveries, so it offers only `sent` and `to`.
+    its deliveries, so it offers only `sent`, `to` and `count_from`.
     """
 
 
@@ -87,6 +88,18 @@ def facts_where(test: Callable[[Term, Term, Term], Term]) -> SymCollection:
     k, t, d = smt.fresh(PROCESS), smt.fresh(INT), smt.fresh(PROCESS)
     fact = sym.tuple_of(sym.tuple_of(RANK(k), t), RANK(d))
     return SymCollection(frozenset, (Branch((k, t, d), test(k, t, d), fact),))
+
+
+def count_messages(counts: Value, arguments: list[Value]) -> Term:
+    """Translate `past.count_from(*arguments)`, for a past that has `counts[k]` messages of each process k.
+
+    It becomes a counter of the theory. Z3 cannot relate `len` of a set of messages to those.
+    """
+    numbers = [sym.to_int(argument) for argument in arguments]
+    sender, *destination = map(smt.process_of, numbers)
+    count = COUNT_TO(sender, counts.at(sender), *destination) if destination else counts.at(sender)
+    are_processes = (within(number, smt.PROCESS_COUNT) for number in numbers if number.data != RANK)
+    return smt.ite(smt.and_(*are_processes), count, smt.ZERO)
 
 
 class PastArgument(Extension):
@@ -119,15 +132,17 @@ class PastArgument(Extension):
             return SymCollection(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
         if holder and name == "delivered":
             return facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, PASTS[holder].seen(k, d))))
-        if name == "to" or (holder and name in ("delivered_at", "required")):
+        if name in ("to", "count_from") or (holder and name in ("delivered_at", "required")):
             return BoundMethod(name, owner)
         what = f"{name} of this past is read"
-        raise Unsupported(what, "use sent, delivered, to, delivered_at and required of `past`")
+        raise Unsupported(what, "use sent, delivered, to, count_from, delivered_at and required of `past`")
 
     def on_call_method(
         self, proceed: Proceed[Value], value: Value, name: str, args: list[Value], keywords: dict[str, Value]
     ) -> Value:
         """Evaluate `value.name(*args, **keywords)`."""
+        if sym.is_a(value, Past) and name == "count_from" and not keywords and len(args) in (1, 2):
+            return count_messages(value.items[1], args)
         if not sym.is_a(value, Past) or keywords or len(args) != (0 if name == "required" else 1):
             return proceed(value, name, args, keywords)
         holder, counts, *_ = value.items

@@ -29,7 +29,7 @@ from ...symexec.translation.model_interface import symbolic_message
 from ...symexec.values import Branch, SymCollection, SymTuple, Value
 from ...symexec.values.scopes import BoundMethod
 from ..base.axioms import CLOCK, within
-from ..user_properties import PastArgument, facts_where
+from ..user_properties import PastArgument, count_messages, facts_where
 from .axioms import DELIVERED_BEFORE, VIEWS, Function
 
 
@@ -76,14 +76,16 @@ class WeakPastArgument(PastArgument):
             before = _symbolic_past(lambda q: CLOCK(k, t, q), lambda *at: DELIVERED_BEFORE(k, t, *at))
             sent = SymTuple(Sent, (symbolic_message(k, t), before, self._depends_on, smt.ZERO))
             return SymCollection(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
-        if name in ("delivered", "to", "delivered_at"):
+        if name in ("delivered", "to", "delivered_at", "count_from"):
             return delivered if name == "delivered" else BoundMethod(name, owner)
         raise Unsupported(f"{name} of a past is read", "without causal order, use sent, delivered, to and delivered_at")
 
     def on_call_method(
         self, proceed: Proceed[Value], value: Value, name: str, args: list[Value], keywords: dict[str, Value]
     ) -> Value:
-        """Evaluate `value.name(*args, **keywords)`. For a past, that is `to(p)` or `delivered_at(p)`."""
+        """Evaluate `value.name(*args, **keywords)`. For a past, that is `count_from`, `to(p)` or `delivered_at(p)`."""
+        if sym.is_a(value, Past) and name == "count_from" and not keywords and len(args) in (1, 2):
+            return count_messages(value.items[0], args)
         if not sym.is_a(value, Past) or keywords or len(args) != 1:
             return super().on_call_method(proceed, value, name, args, keywords)
         counts, pairs, _ = value.items

@@ -1,0 +1,76 @@
+"""Adds to a finished proof attempt the formulas, if they are asked for, and a diagnosis, if it is open."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+
+from precede.checker.core.properties import UserProperty
+from precede.checker.support.stop_reason import INTERRUPTED
+from precede.checker.support.verdicts import Verdict
+from precede.proofs.framework.solver import defer_signals
+from ..induction import Induction
+from ..outcome import Outcome
+from ..theorem import TIMED_OUT, load_hints, prove_model
+from .diagnosis import Remedy
+from .listing import list_invariant
+from .reduction import reduce_invariant
+from .remedies import FailureAnalysis, suggest_larger_bound
+
+
+def explain_outcome(outcome: Outcome, hints: Sequence[UserProperty], flags: Sequence[str], *, formulas: bool) -> None:
+    """Fill in `formulas`, `failure` and `remedy` of an outcome that has kept its induction, and release that.
+
+    `hints` are those of the attempt, and `flags` the options with which `precede check` gets the same model. The
+    attempt's time limit still applies; at it, or at Ctrl-C, the outcome keeps its verdict and what is explained so far.
+    """
+    induction, outcome.induction = outcome.induction, None
+    started = time.monotonic()
+    try:
+        if formulas and induction and outcome.proved and not outcome.violated:
+            _add_formulas(outcome, induction)
+        if outcome.verdict == Verdict.OPEN and outcome.reasons and not outcome.stopped:
+            if induction and induction.failed:
+                _diagnose(outcome, induction, hints, flags)
+            elif outcome.rewrite:
+                outcome.remedy = Remedy("rewrite", outcome.rewrite)
+            else:
+                outcome.remedy = suggest_larger_bound(outcome, flags, "no hint changes the reason in the table")
+    except TimeoutError:
+        outcome.stopped = TIMED_OUT
+    except KeyboardInterrupt:
+        outcome.stopped = INTERRUPTED
+    outcome.seconds += time.monotonic() - started
+
+
+def _add_formulas(outcome: Outcome, induction: Induction) -> None:
+    size, removed = len(outcome.invariant), None
+    try:
+        with defer_signals():
+            if not outcome.stopped and reduce_invariant(outcome, induction):
+                removed = size - len(outcome.invariant)
+    finally:
+        outcome.formulas = list_invariant(outcome.invariant, induction, removed)
+
+
+def _diagnose(outcome: Outcome, induction: Induction, hints: Sequence[UserProperty], flags: Sequence[str]) -> None:
+    solver = induction.search.solver
+
+    def prove_with(more_hints: Sequence[str]) -> Outcome:
+        trial = prove_model(
+            outcome.question,
+            [*hints, *load_hints(outcome.question, more_hints)],
+            seeds=outcome.seeds,
+            effort=solver.effort,
+            seconds=solver.deadline and solver.deadline - time.monotonic(),
+            on_text=lambda text: solver.on_progress(f"trying hints: {text}"),
+        )
+        if trial.stopped == INTERRUPTED:
+            raise KeyboardInterrupt
+        solver.on_progress("choosing a remedy")  # which raises TimeoutError if the trial has used up the time
+        return trial
+
+    with defer_signals():
+        analysis = FailureAnalysis(outcome, induction)
+        outcome.failure = analysis.describe_failure()
+    outcome.remedy = analysis.choose_remedy(flags, prove_with)

@@ -1,0 +1,143 @@
+"""The invariant as `precede prove MODEL --formulas` prints it: numbered formulas with definitions, and their LaTeX."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import groupby
+from typing import Any, NamedTuple
+
+from precede.checker.render.text import prefers_ascii
+from precede.checker.render.tikz import escape_tex
+from precede.checker.support.progress import counted
+from ...notation.abbreviations import abbreviate
+from ...notation.latex import break_lines, to_latex
+from ...notation.text import IN_ASCII, format_formula
+from ...notation.vocabulary import Definition
+from ...trusted.smt import terms as smt
+from ...trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
+from ...trusted.theories.ghost_counters.token import AT_MOST_ONE_TOKEN
+from ...trusted.theories.network.conditions import NetworkConditions
+from ...trusted.theories.theory import SYSTEM, Conjunct
+from ..induction import Induction
+
+LEMMA = "lemma"
+"""In place of a holder: a statement that the theory adds to the invariant by itself."""
+HEADINGS = {
+    STATE: "for every process i",
+    CONTROL: "for every packet m that carries a message",
+    SIGNAL: "for every signal m",
+    SYSTEM: "in every global state",
+    LEMMA: "lemmas about the network, and about any process i, which are proved too",
+}
+CONVENTIONS = {
+    "": "k, d, q, r, s range over the processes 1 to n, and t, u, v, w over the integers; k.t is message t of k",
+    r"\[[a-z]": "a sequence with an item for each process is indexed by the process",
+    r"\bm\b": "the causal past of m is that of its sender just before the send",
+    r"\bm\.(sender|number|to)": "m.sender and m.number identify the message in m, and m.to is the receiver of m",
+    r"\bg[,:]": "g, h range over the sets of processes",
+    r"\bb[,:]": "b, c range over the Booleans",
+}
+"""Notes on the notation, each under a regular expression for the formulas that need it."""
+
+
+class Formula(NamedTuple):
+    """A conjunct: what it is `about` (a key of HEADINGS), in words, and as a formula."""
+
+    about: str
+    text: str
+    formula: str
+
+
+@dataclass(frozen=True)
+class Listing:
+    """An invariant for a reader. `removed` counts the conjuncts that were not needed; None if it was not reduced."""
+
+    conjuncts: list[Formula]
+    definitions: list[Definition]
+    notes: list[str]
+    removed: int | None
+
+    def lines(self) -> Iterator[str]:
+        """Yield the formulas as text, and then as LaTeX."""
+        size = sum(one.about != LEMMA for one in self.conjuncts)
+        if self.removed is None:
+            status = "not reduced"
+        elif self.removed:
+            status = f"reduced from {size + self.removed} and checked again"
+        else:
+            status = "and no proof was found with fewer"
+        yield f"\nthe invariant as formulas: {counted(size, 'conjunct')}" + (f", {status}" if size else "")
+        if not self.conjuncts:
+            return
+        for about, group in groupby(enumerate(self.conjuncts, 1), lambda pair: pair[1].about):
+            yield f"  {HEADINGS[about]}"
+            for number, one in group:
+                yield f"    ({number}) {one.formula.translate(IN_ASCII) if prefers_ascii() else one.formula}"
+        yield "  where"
+        yield from (f"    {one.head}: {one.meaning}" for one in self.definitions)
+        yield from (f"    {note}" for note in self.notes)
+        yield "\nthe same in LaTeX, with \\usepackage{amsmath}\n"
+        yield from self._format_latex()
+
+    def _format_latex(self) -> Iterator[str]:
+        if not self.conjuncts:
+            return
+        for about, group in groupby(self.conjuncts, lambda one: one.about):
+            yield f"{_format_prose(HEADINGS[about].capitalize())}:"
+            yield r"\begin{align}"
+            rows = (" \\notag \\\\\n  &\\qquad ".join(map(to_latex, break_lines(one.formula))) for one in group)
+            yield from " \\\\\n".join(f"  & {row}" for row in rows).splitlines()
+            yield r"\end{align}"
+        yield "Notation:"
+        yield r"\begin{itemize}"
+        yield from (rf"  \item ${to_latex(one.head)}$: {_format_prose(one.meaning)}" for one in self.definitions)
+        yield from (rf"  \item {_format_prose(note)}" for note in self.notes)
+        yield r"\end{itemize}"
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the field `formulas` of a theorem."""
+        return {
+            "conjuncts": [one._asdict() | {"latex": to_latex(one.formula)} for one in self.conjuncts],
+            "definitions": {one.head: one.meaning for one in self.definitions},
+            "notes": self.notes,
+            "removed": self.removed,
+            "latex": "\n".join(self._format_latex()),
+        }
+
+
+def _format_prose(text: str) -> str:
+    """Return a sentence as LaTeX, with its one-letter variables in math mode."""
+    parts = re.split(r"(?<![\w'.\\])([b-z](?:\.\w+)*)(?![\w'])", text)
+    latex = "".join(f"${to_latex(part)}$" if index % 2 else escape_tex(part) for index, part in enumerate(parts))
+    return re.sub(r"\{(?:\\string)?([,;:])\}", r"\1", latex)  # only a figure needs its punctuation protected
+
+
+def list_invariant(invariant: Sequence[Conjunct], induction: Induction, removed: int | None) -> Listing:
+    """Write the conjuncts in the user's names, with the definitions and notes that they need."""
+    vocabulary = induction.vocabulary
+    conjuncts = sorted([*invariant, *_find_lemmas(induction)], key=lambda one: list(HEADINGS).index(one.holder))
+    conjuncts = [replace(one, formula=abbreviate(one.formula)) for one in conjuncts]
+    formulas = [Formula(one.holder, one.text, format_formula(one.formula, vocabulary)) for one in conjuncts]
+    symbols = {symbol for one in conjuncts for symbol in one.formula.symbols}
+    notes = [note for pattern, note in CONVENTIONS.items() if any(re.search(pattern, one.formula) for one in formulas)]
+    notes += sorted({variable.note for variable in map(vocabulary.find_variable, symbols) if variable} - {""})
+    notes += [one.text for one in invariant if one.formula.data == AT_MOST_ONE_TOKEN]  # it says who has the token
+    for term, note in induction.strategy.notes.items():
+        if any(term in one.text for one in invariant):
+            notes += map(str.strip, note.splitlines())
+    return Listing(formulas, vocabulary.list_definitions(symbols), notes, removed)
+
+
+def _find_lemmas(induction: Induction) -> Iterator[Conjunct]:
+    """Yield what the theory of networks proves and assumes by itself. The invariant is inductive only with that."""
+    theory = induction.theory
+    if not isinstance(theory, NetworkConditions):
+        return
+    yield from (Conjunct(LEMMA, formula, text) for text, formula in theory.basic_invariants.items())
+    for symbol, definition in theory.redundant_fields.items():
+        variable, value = induction.vocabulary.variables.get(symbol), symbol(*symbol.axes)
+        if variable and definition is not value:
+            formula = smt.forall(symbol.axes, smt.implies(variable.present, smt.eq(value, definition)))
+            yield Conjunct(LEMMA, formula, f"{variable.name} repeats what is known of its message")

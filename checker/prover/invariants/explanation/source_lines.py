@@ -1,0 +1,133 @@
+"""Finds the line of a model that changes a variable, tests a packet, or uses a constant.
+
+Formulas do not record their lines, so this reads the source and goes by names. That is a heuristic: it misses a change
+through an alias of another name. The report therefore quotes each line that it names.
+"""
+
+from __future__ import annotations
+
+import ast
+import dis
+import inspect
+import linecache
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from types import CodeType
+from typing import Any, NamedTuple
+
+from precede.models import Model
+from ...long_runs.model_code import MAX_BITS, ModelCode
+
+Location = tuple[str, int]
+MUTATORS = {"add", "append", "appendleft", "clear", "discard", "extend", "insert", "pop", "popleft", "remove", "update"}
+
+
+class SourceLine(NamedTuple):
+    """A line of the user's code."""
+
+    file: str
+    line: int
+    code: str
+
+    @property
+    def where(self) -> str:
+        """The file and the line."""
+        return f"{self.file}, line {self.line}"
+
+
+def read_line(file: str, line: int) -> SourceLine:
+    """Return a line with its code, which is empty if the file cannot be read."""
+    return SourceLine(file, line, linecache.getline(file, line).strip())
+
+
+class ModelSource:
+    """The functions that the steps of a model can call."""
+
+    def __init__(self, model: Model) -> None:
+        self._model = model
+        self._code = sorted(ModelCode([model]).functions, key=lambda code: (code.co_filename, code.co_firstlineno))
+        self._functions: list[tuple[str, ast.FunctionDef]] = []
+        starts = {(code.co_filename, code.co_firstlineno) for code in self._code}
+        for file in sorted({file for file, _ in starts}):
+            with suppress(SyntaxError):  # the file may have been edited during the proof
+                nodes = ast.walk(ast.parse("".join(linecache.getlines(file))))
+                functions = (node for node in nodes if isinstance(node, ast.FunctionDef))
+                self._functions += [(file, node) for node in functions if (file, _lines_of(node)[0]) in starts]
+
+    def _walk_step(self, step: Location) -> Iterator[tuple[str, Any]]:
+        """Yield the nodes of the method or loop that begins at `step`, then those of the functions that it names."""
+        reached = [(file, node) for file, node in self._functions if file == step[0] and step[1] in _lines_of(node)]
+        for index, (file, function) in enumerate(reached):  # which grows meanwhile
+            first_line = 1 if index else step[1]
+            nodes: list[Any] = [node for node in ast.walk(function) if getattr(node, "lineno", 0) >= first_line]
+            yield from ((file, node) for node in sorted(nodes, key=lambda node: node.lineno))
+            names = _find_names(function)
+            reached += [one for one in self._functions if one[1].name in names and one not in reached]
+
+    def find_test(self, step: Location) -> SourceLine | None:
+        """Return the first test of a step."""
+        tests = ((file, node) for file, node in self._walk_step(step) if isinstance(node, ast.If | ast.While))
+        return next((read_line(file, node.lineno) for file, node in tests), None)
+
+    def find_change(self, variable: str, *steps: Location) -> SourceLine | None:
+        """Return a line of these steps that changes the variable; by preference one that computes a new value."""
+        field = re.findall(r"\w+", variable)[0]
+        changes = [(file, node) for step in steps for file, node in self._walk_step(step) if _changes(node, field)]
+        changes.sort(key=lambda one: not any(isinstance(x, ast.BinOp | ast.AugAssign) for x in ast.walk(one[1])))
+        return next((read_line(file, node.lineno) for file, node in changes), None)
+
+    def find_constant(self, number: int, step: Location) -> SourceLine | None:
+        """Return a line that uses the number, a neighbour of it, or its exponent of two; by preference in the step."""
+        found = [
+            (code.co_filename, line)
+            for code in self._code
+            for line, value in self._list_integers(code)
+            if abs(value - number) <= 1 or (value < MAX_BITS and abs(2**value - number) <= 1)
+        ]
+        in_step = {(file, node.lineno) for file, node in self._walk_step(step)}
+        return read_line(*min(found, key=lambda place: place not in in_step)) if found else None
+
+    def _list_integers(self, code: CodeType) -> Iterator[tuple[int, int]]:
+        """Yield the line and magnitude of each integer literal, global, or attribute of the model that is loaded."""
+        methods = (method for kind in reversed(type(self._model).__mro__) for method in vars(kind).values())
+        namespace = {name: value for method in methods for name, value in getattr(method, "__globals__", {}).items()}
+        for instruction in dis.get_instructions(code):
+            value = instruction.argval
+            if instruction.opname == "LOAD_GLOBAL":
+                value = namespace.get(value)
+            elif instruction.opname == "LOAD_ATTR":
+                value = inspect.getattr_static(self._model, value, None)
+            elif not instruction.opname.endswith(("_CONST", "_SMALL_INT")):
+                continue
+            if isinstance(value, CodeType):
+                yield from self._list_integers(value)
+            elif isinstance(value, int) and instruction.positions and instruction.positions.lineno:
+                yield instruction.positions.lineno, abs(value)
+
+
+def _lines_of(function: ast.FunctionDef) -> range:
+    first = function.decorator_list[0].lineno if function.decorator_list else function.lineno
+    return range(first, (function.end_lineno or first) + 1)
+
+
+def _find_names(node: ast.AST) -> set[str]:
+    return set(re.findall(r"\w+", ast.unparse(node)))
+
+
+def _changes(node: ast.AST, field: str) -> bool:
+    """Return whether the node assigns to the field or mutates it. A packet's constructor sets `control`."""
+    match node:
+        case ast.Assign(targets=targets, value=value):
+            parts = value.elts if isinstance(value, ast.Tuple) else [value]
+            is_alias = any(isinstance(x, ast.Attribute | ast.Subscript) and field in _find_names(x) for x in parts)
+            return not is_alias and any(field in _find_names(target) for target in targets)
+        case ast.AugAssign(target=target) | ast.AnnAssign(target=target) | ast.Delete(targets=[target]):
+            return field in _find_names(target)
+        case ast.Call(func=ast.Attribute(value=owner, attr=method)) if method in MUTATORS:
+            return field in _find_names(owner)
+        case ast.Call(func=ast.Name(id=name)):
+            return (name, field) in (("Packet", "control"), ("Signal", "control"), ("Step", "state"))
+        case ast.keyword(arg=name):
+            return name == field
+    return False

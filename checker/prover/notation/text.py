@@ -1,0 +1,138 @@
+"""Writes a term as mathematical text, such as `∀k: k ≠ i ⇒ i.V[k] = known(i, k)`.
+
+Terms have few operators, so ∀, ⇒, <, ≠ and ∉ are recovered from negations. A process is identified with its number. The
+letter of a bound variable tells its sort, and a quantifier extends as far to the right as possible.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import IntEnum, auto
+from itertools import chain, count
+
+from ..trusted.smt import terms as smt
+from ..trusted.smt.terms import BOOL, Term
+from ..trusted.symexec.translation.model_interface import ME, NUMBER, SENDER, TO
+from ..trusted.theories.slots import LETTERS
+from .variables import add_offset
+from .vocabulary import Vocabulary
+
+SUBJECTS = {ME: "i", SENDER: "m.sender", NUMBER: "m.number", TO: "m.to"}
+OR = "\N{LOGICAL OR}"
+IN_ASCII = str.maketrans({
+    "∀": "forall ", "∃": "exists ", "¬": "not ", "∧": "and", OR: "or", "⇒": "=>", "⇔": "<=>", "≤": "<=", "≠": "!=",
+    "∈": "in", "∉": "not in", "·": "*", "∑": "sum ",
+})  # fmt: skip
+
+
+class _Level(IntEnum):
+    """How tightly an operator binds."""
+
+    QUANTIFIER = auto()
+    IMPLICATION = auto()
+    CONNECTIVE = auto()
+    RELATION = auto()
+    SUM = auto()
+    PRODUCT = auto()
+    ATOM = auto()
+
+
+_INFIX = {
+    "and": ("∧", _Level.CONNECTIVE), "or": (OR, _Level.CONNECTIVE), "=": ("=", _Level.RELATION),
+    "<=": ("≤", _Level.RELATION), "+": ("+", _Level.SUM), "-": ("-", _Level.SUM), "*": ("·", _Level.PRODUCT),
+    "div": ("div", _Level.PRODUCT), "mod": ("mod", _Level.PRODUCT),
+}  # fmt: skip
+
+
+def format_formula(term: Term, vocabulary: Vocabulary) -> str:
+    """Return a formula about the process i, the packet m or the whole system as one line of text."""
+    return _Writer(vocabulary, SUBJECTS).write(term)
+
+
+class _Writer:
+    """Writes terms in a scope whose variables have the given `names`."""
+
+    def __init__(self, vocabulary: Vocabulary, names: Mapping[Term, str]) -> None:
+        self.vocabulary = vocabulary
+        self.names = names
+
+    def write(self, term: Term, outer: int = 0) -> str:
+        """Return the text, in parentheses unless it binds more tightly than the `outer` operator."""
+        text, level = self._format(term)
+        return text if level > outer else f"({text})"
+
+    def _join(self, operator: str, level: _Level, *operands: Term) -> tuple[str, _Level]:
+        return f" {operator} ".join(self.write(operand, level) for operand in operands), level
+
+    def _format(self, term: Term) -> tuple[str, _Level]:
+        match term.op:
+            case "const":
+                return str(term.data).lower(), _Level.ATOM if term.data >= 0 else _Level.SUM
+            case "var":
+                return self.names.get(term, term.data), _Level.ATOM
+            case "apply":
+                return self._format_application(term)
+            case "not":
+                return self._format_negation(term.args[0])
+            case "ite":
+                test, yes, no = (self.write(part, _Level.QUANTIFIER) for part in term.args)
+                return f"if {test} then {yes} else {no}", _Level.QUANTIFIER
+            case "max" | "min":
+                return f"{term.op}({', '.join(map(self.write, term.args))})", _Level.ATOM
+            case "=" if term.args[1] in (smt.TRUE, smt.FALSE):
+                return self._format(term.args[0] if term.args[1].data else smt.not_(term.args[0]))
+            case "=" if term.args[0].sort == BOOL:
+                return self._join("⇔", _Level.IMPLICATION, *term.args)
+            case "+" if term.args[1].op == "const":
+                return add_offset(self.write(term.args[0], _Level.RELATION), term.args[1].data), _Level.SUM
+            case "exists" | "sum":
+                letters, inner, body = self._enter(term)
+                return f"{'∃' if term.op == 'exists' else '∑'}{letters}: {inner.write(body)}", _Level.QUANTIFIER
+            case "greatest" | "group":
+                letters, inner, body = self._enter(term)
+                return f"{'max' if term.op == 'greatest' else ''}{{{letters} | {inner.write(body)}}}", _Level.ATOM
+        return self._join(*_INFIX[term.op], *term.args)
+
+    def _format_application(self, term: Term) -> tuple[str, _Level]:
+        if term.data in (smt.RANK, smt.PROCESS_OF):
+            return self._format(term.args[0])
+        if term is smt.FIRST_PROCESS:
+            return "1", _Level.ATOM
+        if term.data == smt.MEMBER:
+            return self._join("∈", _Level.RELATION, *reversed(term.args))
+        variable = self.vocabulary.find_variable(term.data)
+        text = self.vocabulary.apply(term.data, [self.write(argument, _Level.RELATION) for argument in term.args])
+        return text, _Level.RELATION if variable and variable.is_relation else _Level.ATOM
+
+    def _format_negation(self, term: Term) -> tuple[str, _Level]:
+        """Format `not term`."""
+        match term.op:
+            case "exists":
+                letters, inner, body = self._enter(term)
+                return f"∀{letters}: {inner.write(smt.not_(body))}", _Level.QUANTIFIER
+            case "and":
+                *premises, last = term.args
+                return self._join("⇒", _Level.IMPLICATION, smt.and_(*premises), smt.not_(last))
+            case "or":
+                return self._format(smt.and_(*map(smt.not_, term.args)))
+            case "<=":
+                return self._join("<", _Level.RELATION, *reversed(term.args))
+            case "=" if term.args[1] in (smt.TRUE, smt.FALSE):
+                return self._format(smt.eq(term.args[0], smt.not_(term.args[1])))
+            case "=" if term.args[0].sort != BOOL:
+                return self._join("≠", _Level.RELATION, *term.args)
+        text, level = self._format(term)
+        variable = self.vocabulary.find_variable(term.data) if term.op == "apply" else None
+        if variable and "∈" in variable.pattern and text.count("∈") == 1:
+            return text.replace("∈", "∉"), level
+        return f"¬{text}" if level is _Level.ATOM else f"¬({text})", _Level.ATOM
+
+    def _enter(self, binder: Term) -> tuple[str, _Writer, Term]:
+        """Name the variables of a quantifier; return these names, the writer for its body, and the body."""
+        bound, body = smt.open_binder(binder)
+        names = dict(self.names)
+        for variable in bound:
+            letters = LETTERS[variable.sort]
+            choices = chain(letters, (f"{letters[0]}{number}" for number in count(1)))
+            names[variable] = next(name for name in choices if name not in names.values())
+        return ", ".join(names[variable] for variable in bound), _Writer(self.vocabulary, names), body

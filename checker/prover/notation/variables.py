@@ -1,0 +1,151 @@
+"""Maps the SMT functions that encode a stored value back to the user's names.
+
+Symbolic execution encodes a nested Python value, whose inferred type is a *shape*, by one function for each number,
+flag or collection in it. For a field `last` that is a dict from processes to numbers, at the process i:
+
+    function                notation            Python
+    state.last(k)           k ∈ dom(i.last)
+    state.last.entry.1(k)   i.last[k]           state.last[k] for k in state.last
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import Any, NamedTuple
+
+from ..trusted.smt import terms as smt
+from ..trusted.smt.terms import BOOL, PROCESS, Symbol, Term
+from ..trusted.symexec.encoding import shapes
+from ..trusted.symexec.encoding.shapes import Entries, Fields, Padded, Scalar, Shape, Vector
+from ..trusted.symexec.introspection.classes import field_names
+from ..trusted.symexec.translation.delta_encoding import ExtendedState
+from ..trusted.symexec.translation.model_interface import STATE
+from ..trusted.symexec.values import Maybe, Words
+from ..trusted.symexec.values.representation import KeyedRecord
+from ..trusted.theories.slots import choose_letters
+
+
+class PythonAccess(NamedTuple):
+    """Code that reads each item of a variable: an `expression`, under the `for` clauses `loops`."""
+
+    expression: str
+    loops: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Variable:
+    """A number, flag or collection in a state or in a packet."""
+
+    symbol: Symbol
+    name: str  # without owner and indices, such as "last" or "control[0]"
+    pattern: str  # a format string of `owner` and of the function's arguments
+    python: PythonAccess | None  # None if no simple code reads it
+    present: Term = smt.TRUE  # true of the arguments at which it exists
+    is_relation: bool = False  # whether the pattern has an infix operator, such as ∈
+    note: str = ""  # what a reader must know to understand the pattern
+
+
+def find_variables(shape: Shape, holder: str) -> Iterator[Variable]:
+    """Yield the variables of a process's state, or of the control information of a copy or a signal (`holder`)."""
+    name, code = (STATE, STATE) if holder == STATE else ("control", "packet.control")
+    return _visit(shape, Variable(Symbol(holder, (), BOOL), name, f"{{owner}}.{name}", PythonAccess(code)))
+
+
+def add_offset(text: str, offset: int) -> str:
+    """Return the text of a number plus a constant, such as "k - 1"."""
+    return f"{text} {'+' if offset > 0 else '-'} {abs(offset)}" if offset else text
+
+
+def _visit(shape: Shape, at: Variable) -> Iterator[Variable]:
+    """Yield the variables inside the value `at`."""
+    if isinstance(shape, Scalar):
+        pattern = f"({add_offset(at.pattern, -shape.offset)})" if shape.offset else at.pattern
+        yield replace(at, symbol=at.symbol._replace(sort=shape.sort), pattern=pattern)
+    elif isinstance(shape, Fields):
+        for index, (path, part) in enumerate(shape.with_paths(at.symbol.name)):
+            field = _select_field(shape.kind, index, at)
+            yield from _visit(part, replace(field, symbol=at.symbol._replace(name=path)))
+    elif isinstance(shape, Vector):
+        symbol = at.symbol._replace(takes=(*at.symbol.takes, PROCESS))
+        k = choose_letters(symbol.takes)[-1]
+        python = at.python and PythonAccess(
+            f"{at.python.expression}[{k} - 1]",
+            (*at.python.loops, f"for {k} in range(1, len({at.python.expression}) + 1)"),
+        )
+        pattern = f"{at.pattern}[{{{len(at.symbol.takes)}}}]"
+        yield from _visit(shape.item, replace(at, symbol=symbol, pattern=pattern, python=python))
+    elif isinstance(shape, Entries) and shape.item is not None:
+        yield from _visit_entries(shape, at)
+
+
+def _select_field(kind: Any, index: int, at: Variable) -> Variable:
+    """Return the part with this index of a tuple or record of the class `kind`."""
+    if isinstance(kind, Words):  # the string is the first word whose flag is true
+        return replace(at, pattern=f"{at.pattern} = {_escape(repr(kind[index]))}", python=None, is_relation=True)
+    if kind is Maybe and index == 0:
+        return replace(at, pattern=f"{at.pattern} ≠ None", python=None, is_relation=True)
+    if kind is Maybe or (kind is ExtendedState and index == 0):
+        return replace(at, python=None)
+    if kind is Padded:  # an unused item 0, and a vector
+        selector, code = ("", "[1:]") if index else ("[0]", "[0]")
+    else:
+        selector = code = _format_selector(kind, index)
+        if isinstance(kind, type) and issubclass(kind, KeyedRecord):
+            code = f"[{field_names(kind)[index]!r}]"
+    python = at.python and at.python._replace(expression=at.python.expression + code)
+    if at.pattern == f"{{owner}}.{STATE}" and selector.startswith("."):  # i.clock is shorter than i.state.clock
+        return replace(at, name=selector[1:], pattern="{owner}" + selector, python=python)
+    return replace(at, name=at.name + selector, pattern=at.pattern + _escape(selector), python=python)
+
+
+def _format_selector(kind: Any, index: int) -> str:
+    key = names[index] if (names := field_names(kind)) else index
+    return f".{key}" if str(key).isidentifier() else f"[{key!r}]"
+
+
+def _escape(text: str) -> str:
+    return text.replace("{", "{{").replace("}", "}}")
+
+
+def _visit_entries(shape: Entries, at: Variable) -> Iterator[Variable]:
+    """Yield the membership in a set, dict or queue, the order of a queue, and the other parts of an entry."""
+    keys, outer = list(shape.keys().values()), len(at.symbol.takes)
+
+    def format_key(first: int) -> str:
+        return ", ".join(add_offset(f"{{{i}}}", key.offset) for i, key in enumerate(keys, first))
+
+    symbol = at.symbol._replace(takes=(*at.symbol.takes, *(key.sort for key in keys)))
+    key = format_key(outer)
+    member = key if len(keys) == 1 else f"({key})"
+    collection = f"dom({at.pattern})" if shape.kind is dict else at.pattern
+    note = _describe_key(shape, at.name)
+    yield Variable(symbol, at.name, f"{member} ∈ {collection}", None, at.present, is_relation=True, note=note)
+    if shapes.has_order(shape):
+        order = f"index({at.pattern}, {key}) < index({at.pattern}, {format_key(len(keys))})"
+        meaning = f"index({at.name}, ...) is the position of an entry in {at.name}"
+        yield Variable(shapes.order_symbol(shape, symbol.name), at.name, order, None, is_relation=True, note=meaning)
+    rest, path, python = shapes.non_key_shape(shape), f"{symbol.name}.entry", None
+    if shape.kind is dict and isinstance(rest, Fields):  # its entries are pairs (key, value)
+        rest, path = rest.parts[1], f"{path}.1"
+        if at.python and not note and not any(key.offset for key in keys):
+            letters, whole = ", ".join(choose_letters(symbol.takes)[outer:]), at.python.expression
+            python = PythonAccess(f"{whole}[{letters}]", (*at.python.loops, f"for {letters} in {whole}"))
+    present = smt.and_(at.present, symbol(*symbol.axes))
+    yield from _visit(rest, Variable(symbol._replace(name=path), at.name, f"{at.pattern}[{key}]", python, present))
+
+
+def _describe_key(shape: Entries, name: str) -> str:
+    """Say which parts of an entry stand for it in a formula; nothing if it is a number or a plain tuple of numbers."""
+    entry: Any = shape.item
+    word, entry, skipped = ("key", entry.parts[0], 1) if shape.kind is dict else ("entry", entry, 0)
+    if not isinstance(entry, Fields) or (entry.kind is tuple and list(entry.parts) == list(shape.keys().values())):
+        return ""
+    selectors = []
+    for indexes in list(shape.keys()):
+        text = "e"
+        part: Any = entry
+        for index in indexes[skipped:]:
+            text, part = text + _format_selector(part.kind, index), part.parts[index]
+        selectors.append(text)
+    return f"each {word} e of {name} is written as ({', '.join(selectors)})"
