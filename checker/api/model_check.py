@@ -440,7 +440,7 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
     """Search, and add a note if no run within the bound could have violated the order."""
     from precede.checker.core.vacuity import qualify_unbreakable_order
 
-    if "Minimality" in problem.properties and not problem.calls.has_facts() and options.can_remove_parts:
+    if "Minimality" in options.properties and not problem.calls.has_facts() and options.can_remove_parts:
         from precede.checker.analyses.headers.minimality import add_required_properties, decide_minimality
 
         outcome = _search_within_bounds(options, add_required_properties(problem), progress)

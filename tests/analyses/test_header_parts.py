@@ -101,7 +101,6 @@ REMOVABLE = {
         "control.dependencies{(source=*, dest=sender)}",
     },
     "styles.py:TwoDigits": {"control[0][receiver] (high)", "control[1][receiver] (low)"},
-    "whole_history.py:M": {"control{(receiver, *, *)}", "control{(*, *, sender)}"},
     "wasteful.py:Wasteful": {
         "control[1] (node.delivered)",
         "control[0][j][j] (sent)",

@@ -156,7 +156,12 @@ SLOW_MODES = [
     Mode("query explore 'SELECT 1' --engine spark", stops_at=SPARK, only=(*NO_SPARK,)),
     Mode(f"prove {NULL}", {"--hint": "clocks.py:nothing"}),
     Mode("prove C-B-1-BSS", {"--traces": "."}, NO_DIAGRAM, ("precede.checker.prover.claim_proofs:ClaimProofs.run",)),
-    Mode("minimal ks --sends 2", {"--reading": "KS-2a"}, volatile=f"{SECONDS}|{QUERIES}"),
+    Mode(
+        "minimal ks --sends 2",
+        {"--reading": "KS-2a"},
+        stops_at=("precede.checker.analyses.headers.analysis:HeaderAnalysis.run",),
+        volatile=f"{SECONDS}|{QUERIES}",
+    ),
     Mode("minimal ks --sends 2 --sample 2", only=("--seed",), volatile=f"{SECONDS}|{QUERIES}"),
     Mode("ablate rst --sends 2 --processes 2", {"--trace-dir": ".", "--processes": "3"}),
     Mode(

@@ -28,7 +28,8 @@ def draw_chain(model: Model, bounds: Bounds, rng: Random) -> Script:
     builder, processes = _ScriptBuilder(model, bounds, rng), range(1, bounds.processes + 1)
     hops = rng.choice(HOPS)
     for _ in range(min(rng.choice(WARM_UP_SENDS), bounds.sends - hops - 2)):
-        builder.add_message(*rng.sample(processes, 2))
+        sender, to = rng.sample(processes, 2)
+        builder.add_message(sender, to)
     sender, target = rng.sample(processes, 2)
     informed = builder.add_message(sender, target, is_late=True)
     sender = rng.choice([sender, *informed])
@@ -56,8 +57,8 @@ class _ScriptBuilder:
         receivers = [p for p in dests if p != to or not is_late]
         for receiver in receivers:
             self.intents.append(Intent(ReceiveEvent(receiver, None, self._draw_alternative(receiver)), send, sender))
-            if not self.model.direct:  # it may deliver from its buffer in a step of its own
-                self.intents.append(Intent(InternalEvent(receiver)))
+            if not self.model.direct:  # it may deliver from its buffer in a step of its own, and acknowledge
+                self.intents += Intent(InternalEvent(receiver)), Intent(ReceiveEvent(sender, None), None, receiver)
         return receivers
 
     def _draw_alternative(self, process: int) -> int:

@@ -29,6 +29,7 @@ SIZES = ((3, 10), (4, 8), (5, 9), (4, 14), (6, 10))
 """The numbers of processes and sends, used in turn."""
 WALK_INTERVAL = 4
 """A seed that is a multiple of this gives a free walk, and any other a chain, which is shorter."""
+MAX_IDLE_STEPS = 25
 MAX_SEMANTIC_SENDS = 6
 """Under semantic order, the time to hash a causal past grows exponentially with its length."""
 
@@ -77,6 +78,8 @@ def take_random_runs(
         walk, error = Walk(_SingleCalls(loaded, bounds), bounds, monitor, biases, rng), None
         try:
             walk.execute(script)
+        except _Idle:
+            pass
         except ModelError as raised:
             error = raised
         schedule = tuple(walk.schedule)
@@ -85,6 +88,10 @@ def take_random_runs(
             length, receipt = monitor.early_receipt
             violations["CausalOrder"] = (*schedule[:length], receipt)
         yield RandomRun(bounds, schedule, monitor.packets, violations, error)
+
+
+class _Idle(Exception):
+    """Ends a run in which all messages have long been delivered, and only a token or a heartbeat goes on."""
 
 
 class _SingleCalls(ModelCalls):
@@ -111,10 +118,13 @@ class _ProbingMonitor(Monitor):
         self.packets: list[Packet | Signal] = []
         self.early_receipt: tuple[int, ReceiveEvent] | None = None
         """The first violating receipt that was enabled, after so many steps."""
-        self._steps = 0
+        self._steps = self._idle_steps = 0
 
     def wrong_after(self, run: Run, before: Locals, taken: StepTaken) -> frozenset[str]:
         self._steps += 1
+        self._idle_steps = 0 if taken.message or taken.deliveries else self._idle_steps + 1
+        if self._idle_steps > MAX_IDLE_STEPS and not run.undelivered():
+            raise _Idle
         self.packets += (transit.packet for transit in taken.transmitted)
         if "CausalOrder" in self.names and self.early_receipt is None:
             self.early_receipt = next(((self._steps, event) for event in _find_early_receipts(run, taken)), None)

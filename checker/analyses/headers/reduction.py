@@ -169,7 +169,9 @@ class _Writer:
             return self._convert_dict(cls, value, ", ".join(f"{at.key!r}: {new}" for at, new in fields.items()))
         if not next(iter(fields)).is_attribute:
             items = ", ".join(fields.values())
-            return {tuple: f"({items},)", list: f"[{items}]"}.get(cls) or f"{self._refer_to(cls)}([{items}])"
+            if cls is tuple:
+                return f"({items},)"
+            return f"[{items}]" if cls is list else f"{self._refer_to(cls)}([{items}])"
         changed = {str(at.key): new for at, new in fields.items() if new != f"{value}{at}"}
         keywords = ", ".join(f"{name}={new}" for name, new in changed.items())
         if issubclass(cls, tuple):
@@ -211,7 +213,8 @@ class _Writer:
     def _convert_items(self, cls: type, items: str) -> str:
         if cls is np.ndarray:
             return f"{self._refer_to(np.array)}([{items}])"
-        return {list: f"[{items}]", set: f"{{{items}}}"}.get(cls) or f"{self._refer_to(cls)}({items})"
+        displays: dict[type, str] = {list: f"[{items}]", set: f"{{{items}}}"}
+        return displays.get(cls) or f"{self._refer_to(cls)}({items})"
 
     def _convert_dict(self, cls: type, old: str, items: str) -> str:
         factory = f"{old}.default_factory, " if cls is defaultdict else ""

@@ -184,9 +184,9 @@ class Form(NamedTuple):
 
     def matches(self, value: Any) -> bool:
         """Return whether a value has this form."""
-        if type(value) is not self.cls:
-            return False
-        return self.tag is None or self.tag == (frozenset(value) if isinstance(value, dict) else value[0])
+        if self.tag is None:
+            return type(value) is self.cls
+        return bool(self.tag == (frozenset(value) if isinstance(value, dict) else value[0]))
 
 
 @dataclass(eq=False)

@@ -3,6 +3,7 @@
 - `PROOFS` is for `prove CLAIM`, which checks the written proofs of the papers' statements. A *verification condition*
   is one formula that Z3 must prove; a *witness* shows that assumptions can be met, or that a claim is false.
 - `BOUNDED` is for `check --engine z3`, which searches all runs of a fixed length.
+- `MINIMAL_HEADER` says which parts of any model's header are needed.
 - `MINIMAL` is for `precede minimal`. It compares the *facts* ("process d must still get message m") that a model keeps
   with the smallest set that prevents violations in every continuation of the run. That set depends only on the *past*:
   the sends that have influenced a state or a *copy*, which is a message to one destination. The Propagation Constraints
