@@ -34,10 +34,12 @@ from ..sequences.rules import (
     REPEAT,
     UNDECIDED,
     Comparison,
+    Relation,
     SequenceCounts,
     SequenceFinding,
     SequenceRules,
     UnusableValue,
+    relate,
 )
 from .frames import Caches, collect_rows, is_empty, join_on
 
@@ -50,8 +52,6 @@ partitions, beyond 200 of which Spark takes a slower way to write a shuffle."""
 MAX_PARTITIONS = 10_000
 SMALL_SHARE = 0.25
 """Up to this share of all groups, it pays to keep the groups with suspects apart instead of reading the logs again."""
-_IS_LATE_REPEAT = "is_repeat AND is_lower"
-"""A message comes again after a higher position, as in 1, 2, 1. The columns are those of `_Checker.explain`."""
 
 
 class Records(NamedTuple):
@@ -143,10 +143,10 @@ class _Checker(NamedTuple):
         from pyspark.sql import Window
         from pyspark.sql import functions as F
 
-        # The totals come from the main grouping. `lanes` counts its groups, and `pairs` their positions after the
-        # first.
+        # The totals come from the main grouping.
         main = self.find_suspects(records, rules.group_columns, counts.records)
-        counts.lanes, counts.pairs = main.groups, counts.records - main.groups
+        counts.add_relation(Relation.FIRST, main.groups)
+        counts.add_relation(Relation.HIGHEST, counts.records - main.groups - main.suspects)
         counts.has_contrary_times, counts.has_equal_times = main.has_falling_times, main.has_equal_times
         found = []
         if main.suspects:
@@ -157,11 +157,9 @@ class _Checker(NamedTuple):
                 groups = main.frame.select(*rules.group_columns)
                 affected = self.caches.keep(join_on(records, groups, rules.group_columns, "left_semi"))
             explained = self.caches.keep(self.explain(affected, main.frame, rules.group_columns))
-            sums = explained.agg(F.count_if("is_known"), F.count_if("is_repeat"), F.count_if(F.expr(_IS_LATE_REPEAT)))
-            [totals] = collect_rows(sums.toDF("known", "same", "late"))
-            # A known position adds no pair. If its message is new, it is a tie.
-            counts.has_late_repeats = totals["late"] > 0
-            counts.pairs, counts.ties = counts.pairs - totals["known"], totals["known"] - totals["same"]
+            for row in collect_rows(explained.groupBy("relation").count()):
+                counts.add_relation(Relation(row["relation"]), row["count"])
+                counts.has_late_repeats |= row["relation"] == Relation.LATE_SAME
         # Find the suspects of each comparison, and reuse those of the main grouping where possible.
         for priority, comparison in enumerate(comparisons):
             columns = comparison.columns
@@ -172,7 +170,8 @@ class _Checker(NamedTuple):
                 if not wider.suspects:
                     continue
                 own = self.caches.keep(self.explain(records, wider.frame, columns))
-                counts.has_late_repeats = counts.has_late_repeats or not is_empty(own.where(_IS_LATE_REPEAT))
+                late_repeats = own.where(F.col("relation") == Relation.LATE_SAME.value)
+                counts.has_late_repeats = counts.has_late_repeats or not is_empty(late_repeats)
             elif not main.suspects:
                 continue
             elif columns == rules.group_columns:
@@ -216,11 +215,9 @@ class _Checker(NamedTuple):
         return _Suspects(suspects, row["suspects"], row["groups"] or 0, bool(row["falls"]), bool(row["is_tied"]))
 
     def explain(self, records: DataFrame, suspects: DataFrame, group: Sequence[str]) -> DataFrame:
-        """Return the suspects, with the columns that decide their findings.
+        """Return the suspects, each with its `relation`, and in `other_*` the earlier record that shows its finding.
 
-        `is_known`: the group has had this position before. `is_repeat`: it has had this very message. `is_lower`: it
-        has had a higher position. `other_*` is the earlier record that shows the finding: the first of the same message
-        for a repeat, and else the first with the highest position.
+        That is the first of the same message for a repeat, and else the first with the highest position.
         """
         from pyspark.sql import Window
         from pyspark.sql import functions as F
@@ -242,10 +239,10 @@ class _Checker(NamedTuple):
             reduce(or_, (F.col(f"{first}.{name}") != F.col(name) for name in self.place)) for first in firsts
         )
         is_lower = F.col("position") < F.col("highest.position")
-        flags = [is_known.alias("is_known"), is_repeat.alias("is_repeat"), is_lower.alias("is_lower")]
+        relation = relate(is_lower.cast("int"), is_known.cast("int"), is_repeat.cast("int")).alias("relation")
         other = F.when(is_repeat, F.col("same")).otherwise(F.col("highest"))
         found = marked.where(F.col("position") <= F.col("highest.position"))
-        return found.select(*_OWN, *self.place, *flags, *_describe_other(other))
+        return found.select(*_OWN, *self.place, relation, *_describe_other(other))
 
     def find_gaps(self, counts: SequenceCounts, records: DataFrame, rules: SequenceRules) -> DataFrame:
         """Count the missing positions, and return the findings."""
@@ -282,11 +279,9 @@ def _name_findings(explained: DataFrame, comparison: Comparison, rules: Sequence
     """Return those of the explained suspects that are findings of a comparison, with their `kind` and `guess`."""
     from pyspark.sql import functions as F
 
-    explained = explained.where("is_repeat OR is_lower").drop("is_known", "is_lower")
-    if not comparison.finds_repeats or (comparison.guess and rules.allow_repeats):
-        explained = explained.where("NOT is_repeat")
-    kind = F.lit(UNDECIDED) if comparison.guess else F.when(F.col("is_repeat"), REPEAT).otherwise(REGRESSION)
-    return explained.withColumns({"kind": kind, "guess": F.lit(comparison.guess).cast("string")}).drop("is_repeat")
+    kinds = F.array(*(F.lit(rules.classify(comparison, relation)).cast("string") for relation in Relation))
+    named = explained.withColumns({"kind": F.get(kinds, "relation"), "guess": F.lit(comparison.guess).cast("string")})
+    return named.where("kind IS NOT NULL").drop("relation")
 
 
 def _add_findings(

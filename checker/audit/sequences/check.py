@@ -12,6 +12,7 @@ grouping that is only a guess is *undecided*. Positions are compared by their *r
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cache
 from typing import NamedTuple
 
 import numpy as np
@@ -31,10 +32,12 @@ from .rules import (
     REGRESSION,
     REPEAT,
     UNDECIDED,
+    Relation,
     SequenceCounts,
     SequenceFinding,
     SequenceRules,
     UnusableValue,
+    relate,
 )
 
 NO_FINDING = -1
@@ -74,9 +77,10 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
     """Check `RECORDS` rows, which may be in any order. Raises UsageError if gaps cannot be sought."""
     counts = SequenceCounts()
     order = ["time", "file", "line"] if rules.order == "time" else ["file", "line"]
-    table = table.sort_by([(name, "ascending") for name in order])
+    if rules.order == "time" or not _is_in_line_order(table):
+        table = table.sort_by([(name, "ascending") for name in order])
     rank, numbers = rank_positions(table["value"])
-    columns = ("consumer", "replica", "stream", "key", "file", "identity")
+    columns = ("consumer", "replica", "stream", "key", "file")
     codes = {name: dictionary_encode(table[name])[1] + 1 for name in columns}
     usable = _Records(table, rank, codes).select(rank >= 0)
     records = usable.select(usable.codes["key"] > 0) if rules.key else usable
@@ -95,39 +99,37 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
     return counts
 
 
+def _is_in_line_order(table: pa.Table) -> bool:
+    file, line = (np.diff(table[name].to_numpy()) for name in ("file", "line"))
+    return bool(((file > 0) | ((file == 0) & (line >= 0))).all())
+
+
 def _compare(counts: SequenceCounts, records: _Records, rules: SequenceRules) -> None:
     """Run all comparisons, and count the first finding of each record."""
-    # The totals. `lanes` counts the groups, and `pairs` their distinct positions after the first. `combine` numbers the
-    # distinct pairs of two arrays from 0, so its maximum plus one counts them.
-    group = records.number_groups(rules.group_columns)
-    counts.lanes = int(group.max()) + 1
-    counts.pairs = int(combine(group, records.rank).max()) + 1 - counts.lanes
-    message = records.rank
-    if records.varies("identity"):
-        message = combine(records.rank, records.codes["identity"])
-        counts.ties = int(combine(group, message).max()) + 1 - counts.lanes - counts.pairs
-    # The findings. For each record, `kind` gets an index into `KINDS`, and `other` the earlier record that shows it.
+
+    @cache  # comparisons often differ only in columns with a single value
+    def relate_within(*columns: str) -> tuple[Array, Array, Array]:
+        group = records.number_groups(columns)
+        return group, *_find_relations(records, group)
+
+    _, relations, _ = relate_within(*filter(records.varies, rules.group_columns))
+    for value, count in enumerate(np.bincount(relations).tolist()):
+        counts.add_relation(Relation(value), count)
+    # For each record, `kind` gets an index into `KINDS`, and `other` the earlier record that shows the finding.
     has_replicas = records.number_groups(["consumer", "replica"]).max() > records.number_groups(["consumer"]).max()
-    kind, other = np.full(counts.records, NO_FINDING), np.zeros(counts.records, np.int64)
+    kind, other = np.full(counts.records, NO_FINDING, np.int8), np.zeros(counts.records, np.int64)
     has_files, has_streams, has_consumers = map(records.varies, ("file", "stream", "consumer"))
     for comparison in rules.list_comparisons(has_files, has_replicas, has_streams, has_consumers):
-        group = records.number_groups(comparison.columns)
+        group, relations, earlier = relate_within(*filter(records.varies, comparison.columns))
         if rules.watches_times and not counts.has_contrary_times:
             counts.has_contrary_times = _has_falling_times(group, records.table["time"].to_numpy())
-        same, highest = _find_predecessors(group, records.rank)
-        if message is not records.rank:  # different messages may share a position
-            same, _ = _find_predecessors(group, message)
-        is_repeat = same < np.arange(counts.records)
-        is_lower = records.rank[highest] > records.rank
-        counts.has_late_repeats |= bool((is_repeat & is_lower).any())
-        found = [(REGRESSION, ~is_repeat & is_lower, highest)]
-        if comparison.finds_repeats and not (comparison.guess and rules.allow_repeats):
-            found.append((REPEAT, is_repeat, same))
-        for name, applies, earlier in found:
-            is_new = applies & (kind == NO_FINDING)
-            kind[is_new], other[is_new] = KINDS.index(UNDECIDED if comparison.guess else name), earlier[is_new]
-            if comparison.guess and is_new.any():
-                counts.undecided_by.add(comparison.guess)
+        counts.has_late_repeats |= bool((relations == Relation.LATE_SAME).any())
+        for relation in Relation:
+            if found := rules.classify(comparison, relation):
+                is_new = (relations == relation) & (kind == NO_FINDING)
+                kind[is_new], other[is_new] = KINDS.index(found), earlier[is_new]
+                if comparison.guess and is_new.any():
+                    counts.undecided_by.add(comparison.guess)
     for name in (REGRESSION, REPEAT, UNDECIDED):
         rows = np.flatnonzero(kind == KINDS.index(name))
         _add_findings(counts, name, records.table, rows, other[rows])
@@ -139,19 +141,40 @@ def _has_falling_times(group: Array, time: Array) -> bool:
     group, time = group[is_timed], time[is_timed]
     if (np.diff(time) >= 0).all():
         return False
-    by_group = np.argsort(group, kind="stable")
+    by_group = _sort_by_group(group)
     return bool(((np.diff(group[by_group]) == 0) & (np.diff(time[by_group]) < 0)).any())
 
 
-def _find_predecessors(group: Array, rank: Array) -> tuple[Array, Array]:
-    """Return two indices for each record: of the first record of its group with the same rank (maybe itself), and of
-    the first with the highest rank up to there."""
+def _sort_by_group(group: Array) -> Array:
+    """Return what a stable `argsort` would. Sorting numbers that end in their index is several times quicker."""
+    return np.sort(group << 32 | np.arange(len(group))) & 0xFFFFFFFF
+
+
+def _find_relations(records: _Records, group: Array) -> tuple[Array, Array]:
+    """Return the `Relation` of each record, and the index of the record that would show its finding.
+
+    That is the first of its group with the same message, or else the first with the highest position up to there.
+    """
+    rows = _sort_by_group(group)
+    group = group[rows]
     # These numbers grow from group to group, so one running maximum serves all ordering groups.
-    _, first, number = np.unique(group * (int(rank.max()) + 1) + rank, return_index=True, return_inverse=True)
-    by_group = np.argsort(group, kind="stable")
-    highest = np.empty(len(group), np.int64)
-    highest[by_group] = first[np.maximum.accumulate(number[by_group])]
-    return first[number], highest
+    number = group * (int(records.rank.max()) + 1) + records.rank[rows]
+    relations, earlier = np.full(len(rows), Relation.HIGHEST, np.int8), np.zeros(len(rows), np.int64)
+    first_rows = rows[np.diff(group, prepend=-1) > 0]
+    # Only the groups in which some position fails to rise need a closer look.
+    is_affected = np.isin(group, group[1:][np.diff(number) <= 0])
+    rows, number = rows[is_affected], number[is_affected]
+    _, firsts, position = np.unique(number, return_index=True, return_inverse=True)
+    index, highest = np.arange(len(rows)), np.maximum.accumulate(position)
+    same = known = firsts[position]
+    if len(firsts) < len(rows):  # different messages may share a position
+        _, identity = dictionary_encode(records.table["identity"].take(rows))
+        _, first_messages, message = np.unique(combine(position, identity), return_index=True, return_inverse=True)
+        same = first_messages[message]
+    relations[rows] = relate(position < highest, known < index, same < index)
+    relations[first_rows] = Relation.FIRST
+    earlier[rows] = rows[np.where(same < index, same, firsts[highest])]
+    return relations, earlier
 
 
 def _find_gaps(counts: SequenceCounts, records: _Records, numbers: Array, rules: SequenceRules) -> None:
@@ -173,6 +196,7 @@ def _add_findings(counts: SequenceCounts, kind: str, table: pa.Table, rows: Arra
     """Record the findings of one kind. `rows` are their indices in `table`, and `others` those that show them."""
     if not len(rows):
         return
+    table = table.drop_columns(["replica", "identity", "time"])  # `take` copies each column as a whole
     counts.findings[kind], found = len(rows), table.take(rows)
     keys = pc.unique(found["key"]).drop_null()
     counts.keys[kind] = keys.take(pc.sort_indices(keys)[:MAX_KEYS]).to_pylist()

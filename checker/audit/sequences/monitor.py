@@ -59,12 +59,13 @@ from .rules import (
     RECORDS,
     REGRESSION,
     REPEAT,
-    UNDECIDED,
     Comparison,
+    Relation,
     SequenceCounts,
     SequenceFinding,
     SequenceRules,
     UnusableValue,
+    relate,
 )
 
 Row = dict[str, Any]
@@ -90,12 +91,8 @@ class _OrderingGroups:
         self.latest: dict[OrderingGroup, float] = {}  # the last time of each ordering group in `highest`
         self.has_forgotten_groups = self.has_falling_times = False
 
-    def add(self, seen: _Seen) -> tuple[Row | None, _Seen | None, bool]:
-        """Add a record, and return three things about its group before that.
-
-        They are the earlier record of the same message, the record with the highest position (each None if there is
-        none), and whether the group has had this position.
-        """
+    def add(self, seen: _Seen) -> tuple[Relation, Row]:
+        """Add a record. Return its relation to the earlier ones, and the record that would show its finding."""
         group = tuple(seen.record[name] for name in self.columns)
         message = (group, seen.position, seen.record["identity"])
         highest, same = self.highest.pop(group, None), self.first.get(message)
@@ -116,9 +113,12 @@ class _OrderingGroups:
             oldest, _ = self.highest.popitem(last=False)
             self.latest.pop(oldest, None)
             self.has_forgotten_groups = True
-        if highest and highest.position == seen.position:
-            return highest.record if highest.record["identity"] == seen.record["identity"] else same, highest, True
-        return same, highest, is_known
+        if highest is None:
+            return Relation.FIRST, seen.record
+        if highest.position == seen.position:  # this record is remembered even if its message has left the window
+            is_known = True
+            same = highest.record if highest.record["identity"] == seen.record["identity"] else same
+        return Relation(relate(highest.position > seen.position, is_known, same is not None)), same or highest.record
 
 
 class _Gaps:
@@ -202,7 +202,7 @@ class SequenceMonitor:
         self.recent.append(record)
         if findings := list(self._compare(seen)):
             finding, guess = findings[0]
-            self._add(finding._replace(kind=UNDECIDED) if guess else finding)
+            self._add(finding)
             self.counts.undecided_by.update([guess] if guess else [])
 
     def _add_to_gaps(self, seen: _Seen) -> None:
@@ -218,21 +218,14 @@ class SequenceMonitor:
     def _compare(self, seen: _Seen) -> Iterator[tuple[SequenceFinding, str | None]]:
         """Add a record to each comparison, and yield its findings with the comparison's guess."""
         for comparison, groups in self.groups.items():
-            same, highest, is_known = groups.add(seen)
+            relation, other = groups.add(seen)
             # For the verdict: whether times run against the order of the lines, and whether an old message came again.
             self.counts.has_contrary_times |= self.rules.watches_times and groups.has_falling_times
-            self.counts.has_late_repeats |= bool(same and highest and highest.position > seen.position)
+            self.counts.has_late_repeats |= relation == Relation.LATE_SAME
             if comparison.columns == self.rules.group_columns:  # the totals are those of the main grouping
-                if highest is None:  # a new group
-                    self.counts.lanes += 1
-                elif not is_known:  # a new position
-                    self.counts.pairs += 1
-                elif same is None:  # another message with a known position
-                    self.counts.ties += 1
-            if same and comparison.finds_repeats:
-                yield build_finding(REPEAT, seen.record, same), comparison.guess
-            elif not same and highest and highest.position > seen.position:
-                yield build_finding(REGRESSION, seen.record, highest.record), comparison.guess
+                self.counts.add_relation(relation)
+            if kind := self.rules.classify(comparison, relation):
+                yield build_finding(kind, seen.record, other), comparison.guess
 
     def check_by_time(self) -> SequenceCounts | None:
         """Check the records of the window in the order of their times. Return None if those before it may matter."""

@@ -18,18 +18,28 @@ the widest. A record has the finding of the first comparison that finds somethin
 
 Nor does a log say whether its lines or its times give the order. Without --order, it is checked by its lines, and again
 by its times if they contradict the lines. A regression is a violation only if both checks find one.
+
+The engines (arrays, Spark's windows, and the monitor of --follow) only compute each record's `Relation` to the earlier
+ones. What that means is defined here alone, by `SequenceRules.classify` and `SequenceCounts.add_relation`.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import Literal, NamedTuple
+from enum import IntEnum
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeVar
 
 import pyarrow as pa
 
 from ..readers.sequence_fields import is_log_position, is_offset
 
+if TYPE_CHECKING:
+    from pyspark.sql import Column
+
+    from ..execution import Array
+
+Number = TypeVar("Number", int, "Array", "Column")
 REGRESSION, REPEAT, GAP, UNDECIDED = KINDS = ("regression", "repeat", "gap", "undecided")
 MAX_EXAMPLES = 100
 MAX_KEYS = 100_000
@@ -50,6 +60,26 @@ RECORDS = pa.schema(
     ]
 )
 """The table that the check reads, with one row for each record. `file` is the index of its log."""
+
+
+class Relation(IntEnum):
+    """How a record stands to the earlier records of its ordering group. *Late*: one of them has a higher position."""
+
+    FIRST = 0
+    HIGHEST = 1
+    LATE = 2  # with a new position
+    TIE = 3  # a new message with a known position
+    LATE_TIE = 4
+    SAME = 5  # a known message
+    LATE_SAME = 6
+
+
+def relate(is_late: Number, has_known_position: Number, is_known_message: Number) -> Number:
+    """Return the value of the `Relation` of a record that is not the first, from three answers that are 0 or 1.
+
+    They may be numbers, arrays, or columns of Spark.
+    """
+    return is_late + has_known_position * 2 + is_known_message * 2 + Relation.HIGHEST.value
 
 
 class Comparison(NamedTuple):
@@ -105,6 +135,16 @@ class SequenceRules(NamedTuple):
         if has_consumers and self.guesses_consumers:
             comparisons.append(Comparison(("stream", "key"), False, "consumers"))
         return comparisons
+
+    def classify(self, comparison: Comparison, relation: Relation) -> str | None:
+        """Return the kind of finding that a relation is in the groups of a comparison; None if it is in order."""
+        if relation in (Relation.LATE, Relation.LATE_TIE):
+            return UNDECIDED if comparison.guess else REGRESSION
+        if relation not in (Relation.SAME, Relation.LATE_SAME) or not comparison.finds_repeats:
+            return None
+        if comparison.guess:
+            return None if self.allow_repeats else UNDECIDED
+        return REPEAT
 
     def without_filters(self) -> SequenceRules:
         """Return the rules for a second check, in which no record is left out on a guess.
@@ -196,6 +236,15 @@ class SequenceCounts:
     def copies(self) -> int:
         """The number of records whose message their group has had before: repeats, and the same at another replica."""
         return self.records - self.lanes - self.pairs - self.ties
+
+    def add_relation(self, relation: Relation, records: int = 1) -> None:
+        """Add records to the totals, given their relation within the main ordering groups."""
+        if relation == Relation.FIRST:
+            self.lanes += records
+        elif relation in (Relation.HIGHEST, Relation.LATE):
+            self.pairs += records
+        elif relation in (Relation.TIE, Relation.LATE_TIE):
+            self.ties += records
 
     def count_disorder(self, allow_repeats: bool) -> int:
         """Return the number of records that are, or may be, out of order."""
