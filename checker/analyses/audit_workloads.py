@@ -3,7 +3,7 @@
 `write_spans` imitates a shop whose services talk through Kafka, as OpenTelemetry spans in the JSON of its protocol,
 OTLP. Each order takes the six `STEPS`. For some orders, the mail service handles the invoice before the order that
 caused it, which violates causal order. `write_offsets` writes the log of one consumer, in which some records are
-swapped, so that the offsets of their key do not rise.
+swapped, so that the offsets of their key do not rise. `write_event_lines` and `write_offset_lines` write NDJSON.
 """
 
 from __future__ import annotations
@@ -32,6 +32,8 @@ START = 1_700_000_000 * 10**9
 ROWS_PER_KEY = 50
 ROWS_PER_GROUP = 500_000
 PARTITIONS = 12
+PLANTED_IN_LINES = 5
+"""The number of violations in NDJSON: so few that the text of a report lists all their keys."""
 
 
 class Step(NamedTuple):
@@ -140,3 +142,45 @@ def write_offsets(path: Path, rows: int, keys: int) -> set[str]:
             offset[swapped_rows[is_here] - first] = swapped_offsets[is_here]
             writer.write_table(pa.table([(key % PARTITIONS).astype(np.int32), names.take(key), offset], schema=schema))
     return {f"order-{key}" for key in chosen.tolist()}
+
+
+def write_event_lines(path: Path, size: int) -> set[str]:
+    """Write about `size` bytes of sends and deliveries. Return the keys of which two deliveries are swapped."""
+    line = (
+        '{"ts": "%sZ", "service": "%s", "event": "%s", "message_id": "m%09d", "topic": "orders", "key": "order_%d"}\n'
+    )
+    keys, taken, planted = _draw_messages(size // 280)
+    senders = ("web", "app", "shop", "support")
+    with path.open("w", encoding="utf-8") as file:
+        for number, time in enumerate(_format_times(len(keys) + 2)):
+            if number < len(keys):
+                file.write(line % (time, senders[keys[number] % len(senders)], "send", number, keys[number]))
+            if number >= 2:  # two messages are in transit
+                file.write(line % (time, "ledger", "deliver", taken[number - 2], keys[number - 2]))
+    return planted
+
+
+def write_offset_lines(path: Path, size: int) -> set[str]:
+    """Write about `size` bytes of a consumer's log. Return the keys of which two records are swapped."""
+    line = '{"ts": "%sZ", "topic": "orders", "partition": %d, "offset": %d, "key": "order_%d", "value": "paid %d"}\n'
+    keys, taken, planted = _draw_messages(size // 130)
+    with path.open("w", encoding="utf-8") as file:
+        for time, key, offset in zip(_format_times(len(keys)), keys, taken, strict=True):
+            file.write(line % (time, key % PARTITIONS, offset, key, offset % 1000))
+    return planted
+
+
+def _draw_messages(count: int) -> tuple[list[int], list[int], set[str]]:
+    """Return the key of each message, the order in which they are taken, and the keys with two swapped neighbours."""
+    rng, count = np.random.default_rng(0), max(count, ROWS_PER_KEY)
+    keys, taken = rng.integers(count // ROWS_PER_KEY, size=count), np.arange(count)
+    swapped = 2 * rng.choice(count // 2, PLANTED_IN_LINES, replace=False)
+    keys[swapped + 1], taken[swapped], taken[swapped + 1] = keys[swapped], swapped + 1, swapped
+    return keys.tolist(), taken.tolist(), {f"order_{key}" for key in keys[swapped].tolist()}
+
+
+def _format_times(count: int) -> Iterator[str]:
+    """Yield ISO times that are a millisecond apart."""
+    for first in range(0, count, ROWS_PER_GROUP):
+        milliseconds = START // 10**6 + np.arange(first, min(first + ROWS_PER_GROUP, count))
+        yield from np.datetime_as_string(milliseconds.astype("datetime64[ms]")).tolist()

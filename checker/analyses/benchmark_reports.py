@@ -262,7 +262,7 @@ class RuntimeBenchmark(BenchReport):
 
 @dataclass(repr=False)
 class AuditBenchmark(BenchReport):
-    """Times audits on Spark, of generated logs of the kind `case` and of these `sizes`, with planted violations."""
+    """Times audits of generated logs of the kind `case` and of these `sizes`, with planted violations."""
 
     case: str
     sizes: Sequence[int]
@@ -273,8 +273,13 @@ class AuditBenchmark(BenchReport):
     def measure(self, progress: ProgressLine | None = None) -> None:
         """Audit a log of each size. Raises EnvironmentProblem unless exactly the planted violations are found."""
         from .audit_benchmark import STANDALONE_MASTER, measure_audits  # imports Arrow, which only this one needs
+        from .local_audit_benchmark import CASES, measure_local_audits
 
-        self.timings = measure_audits(self.case, self.sizes, self.master or STANDALONE_MASTER, text_callback(progress))
+        show = text_callback(progress)
+        if self.case in CASES:
+            self.timings = measure_local_audits(self.case, self.sizes, show)
+        else:
+            self.timings = measure_audits(self.case, self.sizes, self.master or STANDALONE_MASTER, show)
         if not all(timing.is_exact for timing in self.timings):
             raise EnvironmentProblem("the findings differ from the planted violations, so these times mean nothing")
 
@@ -285,8 +290,13 @@ class AuditBenchmark(BenchReport):
 
     def lines(self) -> Iterator[object]:
         """Yield the table and its legend."""
+        from . import local_audit_benchmark
         from .audit_benchmark import table_rows
 
+        if self.case in local_audit_benchmark.CASES:
+            yield from format_table(local_audit_benchmark.table_rows(self.timings), right=range(1, 6))
+            yield "  the query runs in DuckDB; times include the start of Python; ratio: of the CPU seconds"
+            return
         yield from format_table(table_rows(self.timings), right=range(1, 8))
         yield "  seconds: wall clock, with Spark started; ratio: to the window query, or else to the first size"
         yield "  longest task: its share of the seconds; driver: the peak memory of Python and Java together"

@@ -37,14 +37,20 @@ from .jobs import library_call, name_models
 if TYPE_CHECKING:
     from precede.checker.analyses.benchmark_reports import BenchReport
 
-AuditCase = Literal["spans", "sequence", "frequent-key"]
+AuditCase = Literal["spans", "sequence", "frequent-key", "local-events", "local-sequence"]
 OtherTool = Literal["tlc", "spin"]
 MeasuredEngine = Literal["histories", "histories by symmetry", "states", "tlc"]
 
 DEFAULT_SENDS = 5
 DEFAULT_WORKERS = 2
 DEFAULT_SECONDS = 60.0
-DEFAULT_SIZES = {"spans": ("50M", "500M"), "sequence": ("5M",), "frequent-key": ("5M",)}
+DEFAULT_SIZES = {
+    "spans": ("50M", "500M"),
+    "sequence": ("5M",),
+    "frequent-key": ("5M",),
+    "local-events": ("300M",),
+    "local-sequence": ("300M",),
+}
 """The sizes of the generated logs, for each case of --audit."""
 FACTORS = {"": 1, "K": 10**3, "M": 10**6, "G": 10**9}
 RANGE_OPTIONS = ("channel", "readings", "engines")
@@ -55,7 +61,7 @@ RANGE_OPTIONS = ("channel", "readings", "engines")
 class BenchOptions:
     """The options of `precede bench`. Raises UsageError for one that is out of range, or that the mode would ignore.
 
-    The first of these that applies is the mode: `audit_case` times audits on Spark; `runtime` times the library that
+    The first of these that applies is the mode: `audit_case` times audits; `runtime` times the library that
     runs a model over TCP; a range of `sends` times the search engines as the bound grows; a model or a bound compares
     precede with TLC and SPIN on that problem; and with none of these, a suite of typical jobs runs. Since the mode
     depends on which options are given, None stands for most defaults.
@@ -100,14 +106,15 @@ class BenchOptions:
     runtime: bool = option(False, "Measure precede.runtime instead: deliveries per CPU second, and bytes.")
     audit_case: AuditCase | None = option(
         None,
-        "Measure an audit on Spark: of spans, or with --sequence against a window query.",
+        "Measure an audit on Spark: of spans, or with --sequence against a window query. The local cases "
+        "measure one process against DuckDB.",
         get_args(AuditCase),
         keyword="audit",
     )
     sizes: tuple[int | str, ...] = option(
         (),
-        "With --audit: the bytes of spans or the number of rows, such as 500M or 5G; may be repeated.  "
-        "[default: 50M and 500M of spans, or 5M rows]",
+        "With --audit: the bytes of spans or NDJSON, else the rows, such as 500M or 5G; may be repeated.  "
+        "[default: 50M and 500M of spans, 300M in a local case, or 5M rows]",
         metavar="N",
         keyword="size",
     )
@@ -125,6 +132,8 @@ class BenchOptions:
             if self.models:
                 raise UsageError("a MODEL cannot be used with --audit")
             refuse_other_options(self, ("audit_case", "sizes", "master"), "cannot be used with --audit")
+            if self.audit_case.startswith("local-"):
+                refuse_options(self, ["master"], f"cannot be used with --audit {self.audit_case}")
             return
         refuse_options(self, ("sizes", "master"), "needs --audit")
         if self.runtime:

@@ -167,7 +167,7 @@ class AuditOptions(SparkOptions):
         SparkOptions,
         "master",
         help="Let Spark read and distribute: local[*], spark://HOST:PORT, sc://HOST:PORT, ...  "
-        "[default: local[*] from 1 GiB of logs on, else one process]",
+        "[default: one process, or local[*] if the logs do not fit in memory]",
     )
     frame: SparkFrame | None = None
     """The Spark DataFrame to audit. The only log is then a sample of its rows."""
@@ -312,11 +312,12 @@ class AuditOptions(SparkOptions):
 
 def run_audit(
     options: AuditOptions, progress: ProgressLine | None = None, on_line: Callable[[str], None] | None = None,
-    runs: int = 1,
+    runs: int = 1, needs_json: bool = True,
 ) -> AuditResult:  # fmt: skip
     """Audit the logs; with `follow`, pass each finding to `on_line` at once. Raises a PrecedeError for a mistake.
 
-    The result has up to `runs` traces of violations; with `html`, all that the page shows.
+    The result has up to `runs` traces of violations; with `html`, all that the page shows. Without `needs_json`,
+    it may lack what the text does not show.
     """
     from precede.checker.audit.on_spark.cluster import Cluster
     from precede.checker.audit.output.report import AuditResult
@@ -345,6 +346,7 @@ def run_audit(
         request = AuditRequest(
             paths, read_options, out, options.master, options.memory, options.diagrams, options.build_rules(),
             algorithm, MAX_TRACES if options.html else runs, options.spark, options.format_command(), options.frame,
+            needs_costs=bool(needs_json or options.verbose or options.html or out),
         )  # fmt: skip
         audited = run_audit(request, text_callback(progress))
     result = AuditResult(audited.exit_code, audited, verbose=options.verbose)

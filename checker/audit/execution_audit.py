@@ -98,6 +98,7 @@ class AuditOptions(NamedTuple):
     """The indices of the logs that were only partly understood."""
     algorithm: ModelChoice | None = None  # the model that the log should follow (--model)
     logs_with_steps: Mapping[int, Path] = {}  # by index: the logs beside which the runtime has recorded its steps
+    needs_costs: bool = True  # whether to compute the bytes that ordering algorithms would add
 
 
 def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
@@ -106,7 +107,7 @@ def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     builder = DocumentBuilder(analysis, options.files)
     needs_diagrams = options.diagrams and (options.is_stored or len(analysis.early))
     drawn = draw_diagrams(builder, options.diagrams) if needs_diagrams else []
-    document = builder.document(options.is_long)
+    document = builder.document(options.is_long, options.needs_costs)
     document["model"] = options.algorithm and check_conformance(
         analysis, table, options.algorithm, options.files, options.logs_with_steps
     )

@@ -16,6 +16,7 @@ import json
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -88,6 +89,8 @@ class AuditRequest:
     """The command line that repeats this audit, for hints."""
     frame: DataFrame | None = None
     """The Spark DataFrame to audit. The only path is then a sample of its rows."""
+    needs_costs: bool = True
+    """Whether to compute the bytes that ordering algorithms would add. That can take longer than all the rest."""
 
 
 VERDICTS = ("synchronous", "causal", "fifo", "none", "incomplete")
@@ -108,14 +111,24 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
     cluster.require_order(logs, request.rules.order)
     rules = request.rules._replace(has_row_order=cluster.has_row_order(logs, request.rules.order))
     request = replace(request, rules=rules)
+    result, store = cluster.run(logs, request.read_options, partial(_audit_logs, request, logs, progress))
+    if store:
+        store.finish(build_json_report(result), request.diagrams)
+    return result
+
+
+def _audit_logs(
+    request: AuditRequest, logs: list[Log], progress: Callable[[str], None], cluster: Cluster | None
+) -> tuple[AuditOutcome, AuditStore | None]:
+    """Audit the logs on a cluster, or else in this process. Return the result, and the folder of --out."""
     # Spark reads spans (OpenTelemetry's traces) itself. Here, all their files are read together, before the others.
-    uses_spark = cluster.is_needed(logs)
+    uses_spark = cluster is not None
     if not uses_spark:
-        logs = read_spans(logs, request.read_options)
+        logs = read_spans(list(logs), request.read_options)
     store = _open_store(request, logs)
     done = store.finished_executions() if store else set()
     options, survey = _build_options(request, logs), LogSurvey(logs, request.read_options)
-    if uses_spark:
+    if cluster:
         from .on_spark.job import audit_on_spark
 
         engine, batches = f"Spark on {cluster.address}", audit_on_spark(survey, options, done, cluster, progress)
@@ -130,9 +143,7 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
     result.logs = [stats.as_json(options.files[stats.log.number]) for stats in survey.stats]
     result.key_field = None if request.rules.key else _guess_key_field(survey)
     result.doubts = _choose_reasons(result, survey, reasons)
-    if store:
-        store.finish(build_json_report(result), request.diagrams)
-    return result
+    return result, store
 
 
 def _open_store(request: AuditRequest, logs: Sequence[Log]) -> AuditStore | None:
@@ -167,6 +178,7 @@ def _build_options(request: AuditRequest, logs: Sequence[Log]) -> AuditOptions:
         words=request.read_options.words,
         rules=request.rules,
         algorithm=request.algorithm,
+        needs_costs=request.needs_costs,
         logs_with_steps=_find_logs_with_steps(request, logs),
     )
 

@@ -48,6 +48,10 @@ def build_flow(order: Array, process: Array, message: Array, role: Array, send: 
 def combine(first: Array, second: Array) -> Array:
     """Return a number from 0 for each distinct pair of entries; the entries are at least -1."""
     pairs = (first.astype(np.int64) + 1) * (int(second.max(initial=0)) + 2) + second + 1
+    if (size := int(pairs.max(initial=0)) + 1) <= 4 * len(pairs):  # a table of all values is quicker than sorting
+        occurs = np.zeros(size, bool)
+        occurs[pairs] = True
+        return np.asarray(np.cumsum(occurs)[pairs] - 1)
     return np.unique(pairs, return_inverse=True)[1]
 
 

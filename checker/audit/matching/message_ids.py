@@ -97,6 +97,9 @@ def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
         return table
     is_send, plain = pc.equal(table["kind"], SEND), table["message"]
     prefixed = pc.coalesce(pc.binary_join_element_wise(table["channel"], plain, " "), plain)
+    # Where each id has one topic, the prefix separates nothing. That is usual, and quicker to test than what follows.
+    if _has_one_channel_for_each_id(table):
+        return replace_column(table, "message", prefixed)
     # For both forms of id: the lines whose id has a send, and the distinct ids that are sent.
     matched_plain, matched_prefixed = (
         pc.sum(pc.is_in(ids, pc.unique(ids.filter(is_send)))).as_py() for ids in (plain, prefixed)
@@ -109,6 +112,19 @@ def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
         if not (all_have_topics and (sent_prefixed > sent_plain or are_numbers)):
             return table
     return replace_column(table, "message", prefixed)
+
+
+def _has_one_channel_for_each_id(table: pa.Table) -> bool:
+    named = table.select(["message", "channel"]).filter(pc.is_valid(table["message"]))
+    channels, channel = dictionary_encode(named["channel"])
+    if named["channel"].null_count or pc.any(pc.match_substring(channels, " ")).as_py():  # a prefix may be ambiguous
+        return False
+    if len(channels) <= 1:
+        return True
+    ids, message = dictionary_encode(named["message"])
+    any_channel = np.zeros(len(ids), np.int32)
+    any_channel[message] = channel
+    return bool((any_channel[message] == channel).all())
 
 
 def _qualify_ids(execution: Execution, form: str, process: Array) -> Execution:

@@ -1,26 +1,33 @@
 """Decide whether an audit runs in this process or on Spark, and on which session.
 
-Spark is used if the user names a master or passes a session or a DataFrame, or if the logs are very large. The rows of
-a Spark DataFrame have no order of their own, unlike the lines of a file, so the checks for that are here too. `order`
-is the user's choice of what orders the events: "lines", "time" or None.
+One process is many times quicker than Spark on the same machine. So Spark is used only if the user names a master or
+passes a session or a DataFrame, or if the logs do not fit in memory. The rows of a Spark DataFrame have no order of
+their own, unlike the lines of a file, so the checks for that are here too. `order` is the user's choice of what orders
+the events: "lines", "time" or None.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+import pyarrow as pa
 
 from precede.checker.spark.configuration import DEFAULT_MEMORY
 from precede.checker.spark.session import check_options, describe_cluster
-from precede.checker.support.errors import UsageError
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.portable import free_memory
+from precede.checker.support.progress import format_bytes
 from ..readers.detection import SPANS
-from ..readers.sources import Log
+from ..readers.memory_estimate import estimate_memory
+from ..readers.sources import Log, ReadOptions
 
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession
 
-SPARK_THRESHOLD = 2**30
-"""The total log size in bytes above which the audit uses Spark even without --master."""
+MIN_SPARK_MEMORY = 2**30
+"""Spark itself needs about so many bytes, so it does not help an audit that needs fewer."""
+Result = TypeVar("Result")
 
 
 class Cluster(NamedTuple):
@@ -30,14 +37,33 @@ class Cluster(NamedTuple):
     memory: int = DEFAULT_MEMORY  # of each executor, in bytes
     spark: SparkSession | None = None  # the caller's session
     frame: DataFrame | None = None  # the DataFrame to audit; the only log is then a sample of its rows
+    reason: str | None = None  # why Spark starts, if the user has not asked for it
 
-    def is_needed(self, logs: Sequence[Log]) -> bool:
-        """Return whether to audit these logs on Spark. Raises UsageError if so and the options do not suit it."""
-        is_asked_for = self.master or self.session
-        if not is_asked_for and sum(log.path.stat().st_size for log in logs) <= SPARK_THRESHOLD:
-            return False
+    def run(self, logs: Sequence[Log], reading: ReadOptions, audit: Callable[[Cluster | None], Result]) -> Result:
+        """Call `audit` with None for this process, or with a cluster. If that was not asked for, a note says why.
+
+        Raises UsageError if the options do not suit Spark.
+        """
+        if self.master or self.session:
+            check_options(self.master, self.memory)
+            return audit(self)
+        needed, free = estimate_memory(logs), free_memory()
+        reason = f"one process would need about {format_bytes(needed)} of memory, and {format_bytes(free)} are free"
+        if needed <= max(free, MIN_SPARK_MEMORY):
+            try:
+                return audit(None)
+            except (pa.ArrowCapacityError, pa.ArrowInvalid) as error:
+                if isinstance(error, pa.ArrowInvalid) and "overflow" not in str(error):
+                    raise
+                reason = "the values of one field take more than 2 GiB, which is the limit of one process"
+            pa.default_memory_pool().release_unused()
         check_options(self.master, self.memory)
-        return True
+        try:
+            result = audit(self._replace(reason=reason))
+        except EnvironmentProblem as problem:
+            raise EnvironmentProblem(f"{problem} (Spark is needed because {reason})") from None
+        reading.notes.insert(0, f"Spark was started because {reason}")
+        return result
 
     def require_order(self, logs: Sequence[Log], order: str | None) -> None:
         """Raise UsageError if the audit would rest on the order of the rows of a Spark DataFrame, which has none."""

@@ -20,6 +20,7 @@ from precede.checker.spark.cluster_diagnostics import check_version
 from precede.checker.spark.session import collect_as_arrow
 from precede.checker.support.version import TOOL
 from ..execution import dictionary_encode
+from ..readers.garbage_collection import collect_garbage_rarely
 
 if TYPE_CHECKING:
     from pyspark.sql import Column, DataFrame, SparkSession
@@ -30,8 +31,6 @@ SPARK_TYPES = {
     pa.float64(): "double",
 }  # fmt: skip
 BATCH_ROWS = 50_000
-GC_THRESHOLD = 500_000
-"""Tasks keep many small objects alive. With Python's default, a third of their time goes to traversing these."""
 TableFunction = Callable[[Iterator[pa.RecordBatch]], Iterable[pa.Table]]
 
 
@@ -92,7 +91,7 @@ def map_tables(frame: DataFrame, function: TableFunction, schema: pa.Schema) -> 
 
     def run(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
         check_version(tool)
-        with _collect_garbage_rarely():
+        with collect_garbage_rarely():
             for table in function(batches):
                 for start in range(0, table.num_rows, BATCH_ROWS):
                     part = table.slice(start, BATCH_ROWS).select(schema.names)
@@ -110,16 +109,6 @@ def map_events(events: DataFrame, function: TableFunction, schema: pa.Schema) ->
     from pyspark.sql import functions as F
 
     return map_tables(events.withColumn("destinations", F.coalesce("destinations", F.array())), function, schema)
-
-
-@contextmanager
-def _collect_garbage_rarely() -> Iterator[None]:
-    thresholds = gc.get_threshold()
-    gc.set_threshold(GC_THRESHOLD)
-    try:
-        yield
-    finally:
-        gc.set_threshold(*thresholds)  # Spark uses this process for other tasks too
 
 
 def run_tasks(

@@ -57,7 +57,7 @@ def _open_context(cluster: Cluster, options: ReadOptions, progress: Callable[[st
     from pyspark.errors import PySparkException
 
     with Caches() as caches:
-        progress("starting Spark")
+        progress(f"starting Spark, because {cluster.reason}" if cluster.reason else "starting Spark")
         spark = cluster.session
         if cluster.frame is None or not is_connect(spark):
             settings = SPARK_SETTINGS | (LOCAL_SETTINGS if cluster.address.startswith("local") else {})

@@ -29,7 +29,7 @@ import pyarrow as pa
 
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import CP1252_FALLBACK
-from ..readers import ndjson, parquet_logs
+from ..readers import csv_blocks, ndjson, parquet_logs
 from ..readers.detection import CSV, JSON, NDJSON, SHIVIZ, TRACE
 from ..readers.encodings import Line, split_block
 from ..readers.records import build_events_table
@@ -104,6 +104,8 @@ class EventParser:
         form, origin = log.form, (log.number, log.default)
         if log.format == NDJSON:
             yield from (ndjson.parse_block(block, first, form.layout, *origin) for first, block in blocks)
+        elif form.header:
+            yield from csv_blocks.parse_blocks(form.header, blocks, form.layout, *origin)
         else:
             entries = form.read_entries((line for block in blocks for line in split_block(*block)), log.default)
             for batch in splits.take_batches(entries):

@@ -98,13 +98,14 @@ class DocumentBuilder:
         self.files = files
         self.delays: Delays = compute_delays(analysis)
 
-    def document(self, is_long: bool = False) -> dict[str, Any]:
+    def document(self, is_long: bool = False, needs_costs: bool = True) -> dict[str, Any]:
         """Return one entry of `executions` in the JSON of an audit; `support.formats.audit` describes each field.
 
         `is_long` selects the faster, compiled way to compute the bytes that ordering algorithms would have added.
+        Without `needs_costs`, these are left out.
         """
         analysis = self.analysis
-        costs = compute_costs(analysis, is_long)
+        costs = compute_costs(analysis, is_long) if needs_costs else {}
         notes = [CLOCKS_ONLY_NOTE] if analysis.by_clocks else list(analysis.notes)
         if any(cost is None for cost in costs.values()):
             notes.append(TOO_LARGE_NOTE)

@@ -14,6 +14,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
+import pyarrow as pa
+import pyarrow.compute as pc
+
 from .failure_fields import has_outcome_name, read_outcome
 from .fields import MAX_FIELDS, FieldLayout, Record, infer_layout, to_string
 from .records import Entry
@@ -38,11 +41,22 @@ class LateFields:
         """Whether there were so many new fields that further ones are ignored."""
         return len(self.noticed) >= MAX_FIELDS
 
+    def may_have_news(self, layout: FieldLayout, fields: pa.Table) -> bool:
+        """Return whether `extend` may notice something in some records, given a table of all their fields."""
+        filled = {name for name in fields.column_names if fields[name].null_count < fields.num_rows}
+        if filled - layout.examples.keys() - self.noticed:
+            return True
+        watched = (name for name in _list_watched(layout, filled) if f"{name}\0failure" not in self.noticed)
+        return any(
+            pa.types.is_nested(fields[name].type)
+            or pa.types.is_timestamp(fields[name].type)  # Arrow has changed these strings
+            or any(_fails({name: value}, name) for value in pc.unique(fields[name]).to_pylist())
+            for name in watched
+        )
+
     def extend(self, layout: FieldLayout, entries: Iterable[Entry]) -> FieldLayout:
         """Return the layout with the late fields of these entries. No field loses its meaning."""
-        # `watched` has the fields that are named like an outcome, but have shown no failure so far and are not `read`.
-        read = {name for meaning in _FAILURE_MEANINGS for name in layout.fields.get(meaning, ())}
-        watched = [name for name in layout.examples if name not in read and has_outcome_name(name)]
+        watched = _list_watched(layout, layout.examples)
         unusual: list[Record] = []
         for _, record in entries:
             if not isinstance(record, dict) or self.is_full:
@@ -60,6 +74,12 @@ class LateFields:
         if not unusual:
             return layout
         return _merge_layouts(layout, infer_layout([*self.context, *unusual], self.overrides, layout.words))
+
+
+def _list_watched(layout: FieldLayout, names: Iterable[str]) -> list[str]:
+    """Return the fields that are named like an outcome, but have shown no failure in the first records."""
+    read = {name for meaning in _FAILURE_MEANINGS for name in layout.sampled_fields(meaning)}
+    return [name for name in names if name not in read and has_outcome_name(name)]
 
 
 def _fails(record: Record, name: str) -> bool:

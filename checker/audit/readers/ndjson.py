@@ -9,7 +9,8 @@ first lines. `file` is the log's index, and `default` the name of the run for ev
 
 from __future__ import annotations
 
-import io
+import re
+from collections.abc import Collection
 from typing import Any
 
 import numpy as np
@@ -20,10 +21,10 @@ from pyarrow import json as arrow_json
 from .encodings import split_block
 from .fields import FieldLayout
 from .line_formats import parse_json_line, read_entries
-from .message_fields import IDENTITY_MEANINGS
 from .nested_lists import open_lists
-from .records import build_events_table, normalise_table
+from .records import MAX_DEPTH, build_events_table, normalise_table
 
+SCHEMA_BYTES = 2**15
 MAX_BRACKETS = 900
 """The most opening brackets in a line passed to Arrow, whose parser is recursive."""
 
@@ -42,49 +43,90 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
     paths = _find_paths(layout)
     if layout.is_wrapped or layout.sought_in_lists or paths is None:
         return None
+    if _has_other_spelling(data, paths.values()):
+        return None
+    schema = pa.schema(_nest_fields([(path, _arrow_type(name, layout)) for name, path in paths.items()]))
+    found = _read_objects(data, arrow_json.ParseOptions(explicit_schema=schema, unexpected_field_behavior="ignore"))
+    if found is None:
+        return None
+    table, lines = found
+    columns = {
+        name: pc.struct_field(table[outer], inner) if inner else table[outer] for name, (outer, *inner) in paths.items()
+    }
+    # A line without its position or verb may be an envelope around a record, which only the other parser opens.
+    main = layout.sampled_fields("sequence" if layout.has_sequence else "kind")
+    if any("." in name for name in paths) and all(columns[name].null_count for name in main):
+        return None
+    return pa.table(columns), first_line + lines
+
+
+def read_all_fields(block: str, layout: FieldLayout) -> pa.Table | None:
+    """Return all fields of a block, also as "outer.inner"; None if only the parser of single lines finds them all."""
+    if layout.is_wrapped or layout.sought_in_lists or not block.startswith("{"):
+        return None
+    # The first lines give the columns. Left to itself, Arrow would fill one for every key that any line has.
+    data = block.encode()
+    head = _read_objects(data[: data.rfind(b"\n", 0, SCHEMA_BYTES) + 1], arrow_json.ParseOptions())
+    if head is None or head[0].nbytes > 4 * SCHEMA_BYTES:
+        return None
+    options = arrow_json.ParseOptions(explicit_schema=head[0].schema, unexpected_field_behavior="error")
+    if (found := _read_objects(data, options)) is None:
+        return None
+    table, _ = found
+    texts = (column for column in table.columns if pa.types.is_string(column.type))
+    if any(pc.any(pc.match_substring(text, sign)).as_py() for text in texts for sign in "{="):  # a record in a string
+        return None
+    columns = {}
+    for _ in range(MAX_DEPTH + 1):
+        if len(set(table.column_names)) < table.num_columns:
+            return None
+        columns.update(zip(table.column_names, table.columns, strict=True))
+        table = table.flatten()
+    return pa.table(columns)
+
+
+def _read_objects(data: bytes, options: arrow_json.ParseOptions) -> tuple[pa.Table, Any] | None:
+    """Return a row for each line, and the indices of these lines; None unless each holds one object that fits."""
     # Find the line feeds (byte 10). A line that is nested very deeply would crash Arrow.
     ends = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)
     lengths = np.diff(ends, prepend=-1) - 1
     for end, length in zip(ends[lengths > MAX_BRACKETS], lengths[lengths > MAX_BRACKETS], strict=True):
         if data.count(b"[", end - length, end) + data.count(b"{", end - length, end) > MAX_BRACKETS:
             return None
-    numbers = first_line + np.flatnonzero(lengths > 1)  # Arrow skips empty lines
-    schema = pa.schema(_nest_fields([(path, _arrow_type(name, layout)) for name, path in paths.items()]))
+    lines = np.flatnonzero(lengths > 1)  # Arrow skips empty lines
     try:
-        table = arrow_json.read_json(
-            io.BytesIO(data),
-            read_options=arrow_json.ReadOptions(block_size=max(2**22, int(lengths.max(initial=0)) + 2)),
-            parse_options=arrow_json.ParseOptions(explicit_schema=schema, unexpected_field_behavior="ignore"),
-        )
+        # On blocks of this size, threads cost a fifth more processor time.
+        reading = arrow_json.ReadOptions(use_threads=False, block_size=max(2**20, int(lengths.max(initial=0)) + 2))
+        table = arrow_json.read_json(pa.BufferReader(data), reading, options)
         table.validate(full=True)
     except pa.ArrowException:
         return None
-    if table.num_rows != len(numbers):
-        return None
-    columns = {
-        name: pc.struct_field(table[outer], inner) if inner else table[outer] for name, (outer, *inner) in paths.items()
-    }
-    return pa.table(columns), numbers
+    return (table, lines) if table.num_rows == len(lines) else None
+
+
+def _has_other_spelling(data: bytes, paths: Collection[list[str]]) -> bool:
+    """Return whether some line may have the key "a.b" where the first lines nest these names, or the reverse."""
+    signs = {rf'{re.escape(part)}\.[^"]*' for path in paths for part in path[:-1]}
+    signs |= {re.escape(name[: dot.start()]) for name, *_ in paths for dot in re.finditer(r"\.", name)}
+    pattern = rf'"(?:{"|".join(signs)})"\s*:'
+    return bool(signs and pc.match_substring_regex(pa.scalar(data, pa.string()), pattern).as_py())
 
 
 def _find_paths(layout: FieldLayout) -> dict[str, list[str]] | None:
     """Return the JSON keys that lead to each field; None if only the parser of single lines is sure to find all.
 
     The field "a.b" may be nested, be a key with a dot, or lie in JSON inside the string `a`. Arrow must be told which,
-    and later lines may differ from the first. That risk is taken only for fields that merely describe a record for
-    --sequence, such as its payload. A dot in any other (`essential`) field gives None.
+    and cannot do the last. A field that the first lines lack is taken as nested.
     """
-    describing = (*IDENTITY_MEANINGS, "status", "possible_status") if layout.has_sequence else ()
-    essential = {name for meaning, names in layout.fields.items() if meaning not in describing for name in names}
     names, paths = layout.names, {}
     for name in names:
         parts = name.split(".")
         outer = [".".join(parts[:length]) for length in range(1, len(parts))]
-        is_nested = all(isinstance(layout.examples.get(one), dict) and one not in names for one in outer)
-        is_spelled = not any(one in layout.examples for one in outer)
-        if not name.isprintable() or (outer and name in essential) or not (is_nested or is_spelled):
+        is_nested = all(isinstance(layout.examples.get(one, {}), dict) and one not in names for one in outer)
+        is_spelled = name in layout.examples and not any(one in layout.examples for one in outer)
+        if not name.isprintable() or not (is_nested or is_spelled):
             return None
-        paths[name] = parts if is_nested else [name]
+        paths[name] = [name] if is_spelled else parts
     return paths
 
 
@@ -101,6 +143,8 @@ def _nest_fields(fields: list[tuple[list[str], pa.DataType]]) -> list[tuple[str,
 def _arrow_type(name: str, layout: FieldLayout) -> pa.DataType:
     """Return the type that a field has in the first lines; ids may be strings or numbers."""
     example = layout.examples.get(name, {"destinations": [], "time": 0}.get(name))
+    if example is None and name in layout.fields.get("key", ()):  # `before.id` is like `after.id`
+        example = layout.examples.get(layout.fields["key"][0])
     if isinstance(example, list):
         return pa.list_(pa.int64() if example and type(example[0]) is int else pa.string())
     if isinstance(example, bool):

@@ -10,12 +10,13 @@ A DataFrame is audited by way of a temporary Parquet file, which `write_frame` o
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 from pyarrow import parquet
 
 from precede.checker.spark.remote_files import LogPath
@@ -138,6 +139,12 @@ def read_events(path: LogPath, layout: FieldLayout, file: int, default: str) -> 
     return pa.concat_tables([EVENTS.empty_table(), *tables])
 
 
+def count_rows(path: LogPath) -> int:
+    """Return the number of rows in a file. Raises EnvironmentProblem."""
+    with _open_parquet(path) as source:
+        return int(source.metadata.num_rows)
+
+
 def row_group_sizes(path: LogPath) -> list[int]:
     """Return the uncompressed size of each row group in bytes. Raises EnvironmentProblem."""
     with _open_parquet(path) as source:
@@ -147,6 +154,10 @@ def row_group_sizes(path: LogPath) -> list[int]:
 def _extract_inner_field(table: pa.Table, name: str) -> pa.Array:
     """Return the field "outer.inner" of a column of structs or maps, as strings."""
     outer, _, inner = name.partition(".")
+    with suppress(pa.ArrowException):  # Arrow spells integers and strings as Python does, and is much quicker
+        column = pc.struct_field(table[outer], inner.split("."))
+        if pa.types.is_integer(column.type) or pa.types.is_string(column.type):
+            return column.cast(pa.string())
     is_map = pa.types.is_map(table[outer].type)
     values = (_convert_value(value, is_map) for value in table[outer].to_pylist())
     found = (flatten_record(value).get(inner) if isinstance(value, dict) else None for value in values)

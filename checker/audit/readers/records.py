@@ -179,6 +179,9 @@ class _Columns(NamedTuple):
         """Like `read`, for the fields with these names."""
         convert = convert or _to_trimmed_strings
         found = [convert(self.table[name]) for name in names if name in self.table.column_names]
+        found = [column for column in found if column.null_count < len(column)]
+        if len(found) == 1:
+            return found[0]
         return pc.coalesce(*found) if found else convert(pa.chunked_array([pa.nulls(self.table.num_rows, pa.string())]))
 
 
@@ -212,7 +215,7 @@ def normalise_table(
     # Without a process and a clock, a record is unrelated output unless its verb suggests an event.
     kind[~_valid_mask(process) & ~has_clock & ((kind == OTHER) | ~_valid_mask(word))] = IGNORED
     # An event that lacks what it needs is broken, and its text says why.
-    longest_name = pc.max_element_wise(*map(pc.utf8_length, (process, message, execution))).to_numpy()
+    longest_name = pc.max_element_wise(*map(_measure_names, (process, message, execution))).to_numpy()
     for is_wrong, why in (
         (~_valid_mask(process), "no process (host) is named"),
         (is_message & ~has_id & ~has_clock, "no message id"),
@@ -237,12 +240,12 @@ def normalise_table(
         unusable[is_unclear] |= UNUSABLE_BITS["status"]
 
     # Assemble the table. A verb is kept only if it meant neither send, receipt nor delivery.
-    other_word = pc.if_else((kind == OTHER) | (kind == UNCLEAR), word, None)
+    other_word = _keep_where((kind == OTHER) | (kind == UNCLEAR), word)
     columns = {
         "execution": execution,
         "process": process,
         "kind": pa.array(kind),
-        "message": pc.if_else((kind > OTHER) | is_failure, message, None),
+        "message": _keep_where((kind > OTHER) | is_failure, message),
         "destinations": destinations,
         "time": time,
         "clock": clock,
@@ -266,6 +269,12 @@ def normalise_table(
     return tables.events_from_columns(filled, rows)
 
 
+def _measure_names(names: pa.ChunkedArray) -> pa.ChunkedArray:
+    """Return the lengths of names: in characters if one may be too long, and else in bytes, which need no counting."""
+    lengths = pc.binary_length(names)
+    return pc.utf8_length(names) if (pc.max(lengths).as_py() or 0) > MAX_NAME_LENGTH else lengths
+
+
 def _read_positions(fields: _Columns) -> pa.ChunkedArray:
     """Return each row's position as "epoch/position:subposition", as far as it has these parts.
 
@@ -281,6 +290,8 @@ def _read_positions(fields: _Columns) -> pa.ChunkedArray:
         position = pc.coalesce(pc.binary_join_element_wise(fields.read("epoch"), position, "/"), position)
     elif fields.has("subposition"):  # Kinesis' clients write 0 or nothing for the same record, also in different logs
         subposition = pc.if_else(pc.match_substring_regex(subposition, r"^0+(\.0)?$"), None, subposition)
+    if subposition.null_count == len(subposition):
+        return position
     return pc.coalesce(pc.binary_join_element_wise(position, subposition, ":"), position)
 
 
@@ -340,6 +351,8 @@ def _find_failure_lines(word: pa.ChunkedArray, kind: Any, words: Vocabulary) -> 
 
 def join_with_slash(first: pa.ChunkedArray, second: pa.ChunkedArray) -> pa.ChunkedArray:
     """Return "first/second" for each row, or whichever of the two it has."""
+    if len(first) in (first.null_count, second.null_count):
+        return second if first.null_count == len(first) else first
     return pc.coalesce(pc.binary_join_element_wise(first, second, "/"), first, second)
 
 
@@ -444,6 +457,11 @@ def _to_time_unit(durations: pa.ChunkedArray, name: str, times: pa.ChunkedArray)
     return pc.multiply(durations, SECONDS_PER_UNIT[suffix[0]] * per_second) if suffix else durations
 
 
+def _keep_where(mask: Any, column: pa.ChunkedArray) -> pa.ChunkedArray:
+    """Return the column with null in the other rows."""
+    return column if np.all(mask | ~_valid_mask(column)) else pc.if_else(mask, column, None)
+
+
 def _valid_mask(column: pa.ChunkedArray) -> Any:
     return pc.is_valid(column).to_numpy(zero_copy_only=False)
 
@@ -459,12 +477,35 @@ def _to_trimmed_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
         column = pa.chunked_array([_to_arrow_array(known, "text")])
     if column.null_count == len(column) or pa.types.is_integer(column.type):
         return column.cast(pa.string())
-    texts = pc.utf8_trim_whitespace(column.cast(pa.string()))
+    texts = column.cast(pa.string())
+    if all(map(_is_trimmed_ascii, texts.chunks)):
+        return texts
+    texts = pc.utf8_trim_whitespace(texts)
     if not pc.all(pc.string_is_ascii(texts)).as_py():
         normalised = [text and _normalise_unicode(text) for text in texts.to_pylist()]
         texts = pa.chunked_array([pa.array(normalised, pa.string())])
     is_empty = pc.equal(texts, "")
     return pc.if_else(is_empty, None, texts) if pc.any(is_empty).as_py() else texts
+
+
+def _is_trimmed_ascii(texts: pa.StringArray) -> bool:
+    """Return whether all strings are ASCII, are not empty, and have no outer space.
+
+    Arrow stores them one after another, with their offsets. Reading these is much quicker than trimming each string.
+    """
+    if texts.null_count == len(texts):
+        return True
+    _, offset_buffer, data = texts.buffers()
+    offsets = np.frombuffer(offset_buffer, np.int32, len(texts) + 1, 4 * texts.offset)
+    starts, ends = offsets[:-1], offsets[1:]
+    if texts.null_count:
+        is_valid = _valid_mask(texts)
+        starts, ends = starts[is_valid], ends[is_valid]
+    if (starts == ends).any():
+        return False
+    codes = np.frombuffer(data, np.uint8)
+    outer = min(codes.take(starts).min(), codes.take(ends - 1).min())
+    return bool(outer > ord(" ") and codes[offsets[0] : offsets[-1]].max() < 128)
 
 
 def _to_times(column: pa.ChunkedArray) -> pa.ChunkedArray:

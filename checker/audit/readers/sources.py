@@ -22,6 +22,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field, replace
 from functools import reduce
+from itertools import islice
 from pathlib import Path, PurePath
 
 import pyarrow as pa
@@ -32,9 +33,21 @@ from precede.checker.spark.remote_files import LogPath, RemoteFolder, locate, to
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.errors import EnvironmentProblem
 from ..tables import EVENTS, IGNORED
-from . import encodings, json_documents, ndjson, parquet_logs, precede_traces, shiviz, spans
-from .detection import JSON, NDJSON, PARQUET, SPANS, TRACE, LogFormat, ReadOptions, detect_format, escape_name
+from . import csv_blocks, encodings, json_documents, ndjson, parquet_logs, precede_traces, shiviz, spans
+from .detection import (
+    JSON,
+    NDJSON,
+    PARQUET,
+    SAMPLE_LINES,
+    SPANS,
+    TRACE,
+    LogFormat,
+    ReadOptions,
+    detect_format,
+    escape_name,
+)
 from .fields import unknown_field_error
+from .garbage_collection import collect_garbage_rarely
 from .nested_lists import list_known_fields
 from .records import Entry, build_events_table
 from .span_files import NoSpansError, SpanFile, read_span_file
@@ -127,6 +140,7 @@ def find_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -> 
     return read_spans(detect_logs(paths, reading), reading)
 
 
+@collect_garbage_rarely()
 def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -> list[Log]:
     """Return the logs that `paths` name, directly or as folders, with their formats. Only samples of them are read.
 
@@ -201,6 +215,7 @@ def _require_fields(logs: Sequence[Log], reading: ReadOptions) -> None:
             raise unknown_field_error(meaning, name, (name for layout in layouts for name in list_known_fields(layout)))
 
 
+@collect_garbage_rarely()
 def read_spans(logs: list[Log], reading: ReadOptions) -> list[Log]:
     """Return the logs with the events of those that hold spans. Raises EnvironmentProblem or UsageError.
 
@@ -320,6 +335,9 @@ def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = l
     entries: Iterable[Entry]
     if log.format == NDJSON:
         return pa.concat_tables(ndjson.parse_block(block, first, form.layout, *origin) for first, block in blocks())
+    if form.header:
+        tables = csv_blocks.parse_blocks(form.header, blocks(), form.layout, *origin)
+        return pa.concat_tables([EVENTS.empty_table(), *tables])
     if log.format == PARQUET:
         return parquet_logs.read_events(log.path, form.layout, *origin)
     if log.format == TRACE:
@@ -338,14 +356,29 @@ def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = l
     return table
 
 
-def iterate_entries(log: Log, reading: ReadOptions) -> Iterable[Entry]:
-    """Parse a JSON document, or a log with one record in each line, without converting it to a table."""
+def iterate_entries(log: Log, is_wanted: Callable[[pa.Table], bool]) -> Iterator[Entry]:
+    """Parse a JSON document, or a log with one record in each line, without converting it to a table.
+
+    After the first lines, a block is passed over if Arrow can read all its fields, and `is_wanted` rejects them.
+    """
+    form, blocks = log.form, encodings.read_blocks(log.path)
     if log.format == JSON:
-        return json_documents.read_entries(log.path, log.form.layout)
-    blocks = encodings.read_blocks(log.path)
-    return log.form.read_entries((line for block in blocks for line in encodings.split_block(*block)), log.default)
+        yield from json_documents.read_entries(log.path, form.layout)
+        return
+    parts: Iterable[tuple[pa.Table | None, int, Iterable[encodings.Line]]]
+    if form.header:
+        parts = csv_blocks.read_cells(form.header, blocks)
+    else:
+        parts = ((ndjson.read_all_fields(text, form.layout), n, encodings.split_block(n, text)) for n, text in blocks)
+
+    def select_lines() -> Iterator[encodings.Line]:
+        for fields, first, lines in parts:
+            yield from lines if fields is None or is_wanted(fields) else islice(lines, max(0, SAMPLE_LINES - first))
+
+    yield from form.read_entries(select_lines(), log.default)
 
 
+@collect_garbage_rarely()
 def read_all(logs: Sequence[Log], reading: ReadOptions, progress: Callable[[str], None]) -> pa.Table:
     """Read all logs, in order, into one `EVENTS` table."""
     tables = [table for log in logs for table in read_log_or_skip(log, reading, progress)]

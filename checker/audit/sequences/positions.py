@@ -139,7 +139,7 @@ def rank_positions(values: pa.ChunkedArray) -> tuple[Array, Array | None]:
 
     The second result is None unless all positions are whole numbers.
     """
-    if pc.all(pc.match_substring_regex(values, r"^-?\d{1,18}$")).as_py():
+    if pc.all(pc.ascii_is_decimal(values)).as_py() and pc.max(pc.binary_length(values)).as_py() <= 18:
         numbers, ranks = np.unique(values.cast(pa.int64()).to_numpy(), return_inverse=True)
         return ranks, numbers
     texts, indices = dictionary_encode(values)

@@ -105,7 +105,7 @@ def select_records(
         if cause not in rules.ignored_causes:
             left_out[cause] = int((is_record & applies).sum())
             is_record &= ~applies
-    return _build_records(events.filter(is_record), rules), +left_out
+    return _build_records(events if is_record.all() else events.filter(is_record), rules), +left_out
 
 
 def _to_mask(column: pa.ChunkedArray) -> Array:
@@ -115,7 +115,8 @@ def _to_mask(column: pa.ChunkedArray) -> Array:
 def _build_records(events: pa.Table, rules: SequenceRules) -> pa.Table:
     """Convert the selected `EVENTS` to `RECORDS`. "worker-1" and "worker-2" are replicas of the consumer "worker"."""
     processes, numbers = dictionary_encode(events["process"])
-    stems = pa.array([strip_replica(name) for name in processes.to_pylist()], pa.string()).take(numbers)
+    stems = pa.array([strip_replica(name) for name in processes.to_pylist()], pa.string())
+    stems = events["process"] if stems.equals(processes) else stems.take(numbers)
     consumer = pc.coalesce(events["group"], events["service"], stems)
     replica = pc.coalesce(events["group"], join_with_slash(events["process"], events["instance"]))
     run = pc.if_else(pc.equal(events["execution"], ""), None, events["execution"])

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from ..on_spark.cluster import Cluster
@@ -26,7 +27,7 @@ from .report import SequenceOutcome
 from .rules import GAP, REGRESSION, SequenceCounts, SequenceRules
 
 MAX_SEARCHED_BYTES = 2**28
-"""The greatest total size of logs that are searched for late fields. That is done line by line, in one process."""
+"""The greatest total size of logs that are searched for late fields. That is done in one process."""
 
 
 def audit_sequences(
@@ -39,6 +40,18 @@ def audit_sequences(
     """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError."""
     # By `default`, each file is a run of its own. But a consumer's log may go on in another file.
     logs = [replace(log, default="") for log in detect_logs(paths, reading)]
+    if cluster is None:
+        return _audit_with_late_fields(logs, reading, rules, progress, None)
+    return cluster.run(logs, reading, partial(_audit_with_late_fields, logs, reading, rules, progress))
+
+
+def _audit_with_late_fields(
+    logs: Sequence[Log],
+    reading: ReadOptions,
+    rules: SequenceRules,
+    progress: Callable[[str], None],
+    cluster: Cluster | None,
+) -> SequenceOutcome:
     outcome = _audit_logs(logs, reading, rules, progress, cluster)
     # A late field could show that a message which comes again (`copies`) is a retry, or another message.
     if not outcome.counts.copies or REGRESSION in outcome.violating_kinds:
@@ -62,7 +75,9 @@ def _add_late_fields(logs: Sequence[Log], reading: ReadOptions) -> tuple[list[Lo
             size += log.path.stat().st_size
             is_searched = log.format != PARQUET and size <= MAX_SEARCHED_BYTES
             if is_searched:
-                layout = late.extend(log.form.layout, iterate_entries(log, reading))
+                layout = late.extend(
+                    log.form.layout, iterate_entries(log, partial(late.may_have_news, log.form.layout))
+                )
                 extended[log.number] = replace(log, form=replace(log.form, layout=layout))
             if late.is_full or not is_searched:
                 unsearched.add(log.number)
@@ -84,7 +99,7 @@ def _audit_logs(
     if not rules.order and all(log.format == SPANS for log in survey.logs):
         rules = rules._replace(order="time")  # spans have absolute times, and are written when they end
     rules = note_guesses(rules, [log.form for log in survey.logs], reading)
-    if cluster and cluster.is_needed(survey.logs):
+    if cluster:
         from ..on_spark.job import open_sequence_check
 
         engine = f"Spark on {cluster.address}"

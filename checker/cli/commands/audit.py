@@ -82,7 +82,7 @@ def audit(json_target: str | None, **values: Any) -> int:
         write_json(json_target, result.as_json())
         return result.exit_code
     with ProgressLine() as progress:
-        result = run_audit(options, progress)
+        result = run_audit(options, progress, needs_json=bool(json_target))
     report(result, None, json_target)
     for written, message in ((options.out, "kept in"), (options.html, "page written to")):
         if written:

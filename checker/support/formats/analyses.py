@@ -81,10 +81,13 @@ AUDIT_BENCH = Format(
     1,
     {
         "machine": (dict[str, str | int | None], "a description of the machine"),
-        "case": (Literal["spans", "sequence", "frequent-key"], "the kind of log that was generated and audited"),
+        "case": (
+            Literal["spans", "sequence", "frequent-key", "local-events", "local-sequence"],
+            "the kind of log that was generated and audited",
+        ),
         "timings": (list, "one for each size and tool"),
         "timings[].tool": (str, '"precede", or "window query" for a query written by hand'),
-        "timings[].size": (int, "the bytes of spans, or else the number of rows"),
+        "timings[].size": (int, "the bytes of spans or NDJSON, or else the number of rows"),
         "timings[].start": (float, "when the run began, in seconds since 1970"),
         "timings[].seconds": (float, "wall clock, with Spark already started"),
         "timings[].cpu_seconds": (float, "processor time of the driver and the processes that it has started"),
