@@ -6,9 +6,8 @@ small results. All of them work over Spark Connect too, which offers no SparkCon
 
 from __future__ import annotations
 
-import gc
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, suppress
 from functools import lru_cache
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
