@@ -44,7 +44,7 @@ def test_an_export_gets_its_verdict_or_the_option_that_it_needs(capsys, monkeypa
 
 def poll(number):
     message = {"Body": f"step {number}", "Attributes": {"SequenceNumber": str(10**19 + number), "MessageGroupId": "7"}}
-    return [{}, {"Messages": [message]}, {"Messages": []}]
+    return [{}, {"Messages": [message]}, {"Messages": []}, {"Messages": None}]
 
 
 def transaction(number):
@@ -124,6 +124,11 @@ def test_the_token_of_a_page_makes_no_new_message_and_a_broken_item_is_reported(
     text = '{"next": "a", "Records": [{"seq": 1}, {"seq": 2}]}\n{"next": "b", "Records": [{"seq": 2}, 5]}\n'
     report = precede.audit(write_log(tmp_path, text), sequence="seq").as_json()
     assert (report["exit_code"], report["repeats"], report["not_compared"]) == (12, 1, {"broken": 1})
+
+
+def test_the_time_of_an_item_counts_before_that_of_its_batch(tmp_path):
+    log = write_log(tmp_path, '{"time": 9, "items": [{"seq": 1, "ts": 5}, {"seq": 2, "ts": 4}]}')
+    assert precede.audit(log, sequence="seq", order="time").exit_code == 12
 
 
 def test_the_columns_of_a_key_may_come_in_any_order(tmp_path):

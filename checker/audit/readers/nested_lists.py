@@ -100,7 +100,7 @@ class _ListOpener:
             return False
         if _has_field(record, self.position):  # the value of a counter still shows that there is no gap
             return bool(self.key) and not is_counter(self.position)
-        return bool(lists) or all(isinstance(value, dict) or "." in name for name, value in record.items())
+        return bool(lists) or all(isinstance(value, dict | None) or "." in name for name, value in record.items())
 
     def _open_batches(self, record: Record, path: tuple[str, ...]) -> list[Record | Skipped]:
         """Open the batches that supply the position, or else the key. `path` names those around the record."""
@@ -125,7 +125,11 @@ class _ListOpener:
 
     def _open_item(self, item: Any, inherited: Record, path: tuple[str, ...]) -> list[Record | Skipped]:
         own = read_item(item, self.words)
-        return [own] if isinstance(own, Skipped) else self._open_batches(inherited | own, path)
+        if isinstance(own, Skipped):
+            return [own]
+        if any(map(_is_time, own)):  # the time of the whole batch must not take its place
+            inherited = {name: value for name, value in inherited.items() if name in self.named or not _is_time(name)}
+        return self._open_batches(inherited | own, path)
 
     def _find_named_values(self, record: Record, path: tuple[str, ...]) -> Record:
         """Return the user's fields that lie in a row, or whose names begin with those of the batches around."""
@@ -194,6 +198,11 @@ def _has_field(record: Record, wanted: str) -> bool:
 @lru_cache(4096)
 def _last_word(name: str) -> str:
     return normalise_name(name.rpartition(".")[2])
+
+
+@lru_cache(4096)
+def _is_time(name: str) -> bool:
+    return not name.startswith("(") and normalise_name(name) in FIELD_NAMES["time"]
 
 
 @lru_cache(4096)
