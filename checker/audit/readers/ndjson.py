@@ -76,7 +76,7 @@ def read_all_fields(block: str, layout: FieldLayout) -> pa.Table | None:
     texts = (column for column in table.columns if pa.types.is_string(column.type))
     if any(pc.any(pc.match_substring(text, sign)).as_py() for text in texts for sign in "{="):  # a record in a string
         return None
-    columns = {}
+    columns: dict[str, pa.ChunkedArray] = {}
     for _ in range(MAX_DEPTH + 1):
         if len(set(table.column_names)) < table.num_columns:
             return None

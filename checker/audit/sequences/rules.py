@@ -79,7 +79,8 @@ def relate(is_late: Number, has_known_position: Number, is_known_message: Number
 
     They may be numbers, arrays, or columns of Spark.
     """
-    return is_late + has_known_position * 2 + is_known_message * 2 + Relation.HIGHEST.value
+    value: Number = is_late + has_known_position * 2 + is_known_message * 2 + Relation.HIGHEST.value
+    return value
 
 
 class Comparison(NamedTuple):
