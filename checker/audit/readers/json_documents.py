@@ -22,7 +22,7 @@ from .nested_lists import open_lists, read_item
 from .records import Entry, Skipped, flatten_record
 from .span_formats import PARSE_ERRORS, parse_log_records
 
-DOCUMENT_START = re.compile(r"\s*+(?:\{\}\s*+)*+(?:\[[\s\[]*+\{|\{[ \t]*+\n)")
+DOCUMENT_START = re.compile(r"\s*+(?>\{\}\s*+)*+(?:\[[\s\[]*+\{|\{[ \t]*+\n)")
 _ARRAY = re.compile(r'"\s*+:\s*+\[[\s\[]*+\{')
 _AWS_PAGE = re.compile(r'\s*+\{\s*+"Records"\s*+:\s*+\[')
 """Matches the start of an answer of Kinesis, or of a batch that Lambda gets. A log may have many, one after another."""
