@@ -10,7 +10,7 @@ from precede.checker.core.loading import load_model
 from precede.checker.prover.tla_codegen.modules import translate_source
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.models import Model
-from tests.common.fixtures import holdback_styles, provable_loops
+from tests.common.fixtures import holdback_styles, ordinary_styles, provable_loops
 from tests.common.support.tla_runs import needs_java
 from tests.common.support.translated_calls import compare_calls
 
@@ -69,7 +69,14 @@ def test_the_command_blames_the_obstacle_and_not_the_loop(tmp_path, capsys):
 @needs_java
 @pytest.mark.external
 def test_each_style_computes_in_tla_what_it_computes_in_python(tmp_path):
-    names = [*list_models(holdback_styles), *list_models(provable_loops), "ks", "abcast", "sa"]
+    names = [
+        *list_models(holdback_styles),
+        *list_models(ordinary_styles),
+        *list_models(provable_loops),
+        "ks",
+        "abcast",
+        "sa",
+    ]
     names += [f"{CASES / 'prove' / 'styles' / style}.py:M" for style in STYLES]
     agreement, output = compare_calls(names, tmp_path)
     assert agreement == dict.fromkeys(names, True), output
@@ -91,6 +98,7 @@ def test_both_find_that_a_single_pass_leaves_a_message_behind(tmp_path, capsys):
 
 @needs_java
 @pytest.mark.external
-@pytest.mark.parametrize(("model", "states"), [("OldestFirst", 661), ("Sequencer", 110), ("SequencerWithSignals", 110)])
+@pytest.mark.parametrize(("model", "states"), [("OldestFirst", 661), ("Relay", 472), ("SequencerWithSignals", 110)])
 def test_ordered_dicts_and_headers_of_several_types_have_the_same_states(capsys, model, states):
-    assert cross_check(capsys, f"{holdback_styles.__file__}:{model}") == (0, states, 0)
+    module = holdback_styles if hasattr(holdback_styles, model) else ordinary_styles
+    assert cross_check(capsys, f"{module.__file__}:{model}") == (0, states, 0)

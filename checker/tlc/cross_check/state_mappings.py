@@ -87,12 +87,15 @@ def map_model_value(value: Any, *, keeps_dict_order: bool) -> Value:
         return Symbol("None")
     if isinstance(value, int | str | Enum | Logger):
         return map_value(value)
+    if isinstance(value, float | bytes):
+        return repr(value)
     convert = partial(map_model_value, keeps_dict_order=keeps_dict_order)
     if isinstance(value, dict):
         pairs = tuple(map(convert, value.items()))
         return pairs if keeps_dict_order and not all(isinstance(key, str) for key, _ in pairs) else function(pairs)
     if parts := get_fields(value):
-        return convert({**parts, "class": type(value).__name__} if has_twin(type(value)) else parts)
+        cls: type = type(value)
+        return convert({**parts, "class": cls.__name__} if has_twin(cls) else parts)
     if isinstance(value, set | frozenset):
         return frozenset(map(convert, value))
     if isinstance(value, tuple | list | deque | range) and not hasattr(value, "_fields"):

@@ -5,7 +5,7 @@ fold or a recursive operator. The operations on lists, dicts and sets are define
 
 - `syntax` and `printing` build and print TLA+ expressions.
 - `datatypes`, `values` and `context` have the types, values and variables of the code that is being translated.
-- `containers`, `operators`, `methods` and `library` give the meaning of Python's operations.
+- `containers`, `unions`, `operators`, `methods` and `library` give the meaning of Python's operations.
 - `expressions`, `attributes`, `comprehensions`, `targets`, `statements` and `loops` walk the syntax tree, with the help
   of `liveness`. `calls` and `functions` translate calls.
 - `algorithm` infers the types of the state and the packets, and `system` connects the result to the network.

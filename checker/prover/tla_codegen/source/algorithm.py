@@ -34,6 +34,8 @@ class Algorithm:
     operators: Mapping[str, Operator]
     """By the name of the method. That of `start` gives a state, that of `send` and the like a set of steps."""
     state: Type
+    has_mixed_headers: bool
+    """Whether control information may be of types that TLC refuses to compare, such as a number and a text."""
     keeps_dict_order: bool
     is_coarser: bool
     """Whether Python may tell states apart that are equal in TLA+."""
@@ -98,7 +100,8 @@ class _Inference:
                 self._require_stored_order(parts)
                 self._translate_facts()
                 is_coarser = any(kind.is_mutable for kind in types)
-                return Algorithm(self.operators, self.state, context.containers.keeps_dict_order, is_coarser)
+                is_mixed = any(part.without_none.kind == "union" for part in parts)
+                return Algorithm(self.operators, self.state, is_mixed, context.containers.keeps_dict_order, is_coarser)
         raise Untranslatable(f"{UNBOUNDED_NESTING} in the state or the packets", "refer to a message by its id")
 
     def _require_stored_order(self, parts: Sequence[Type]) -> None:

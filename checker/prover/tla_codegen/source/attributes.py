@@ -16,7 +16,8 @@ from . import syntax as tla
 from .containers import get_field
 from .context import Context, Frame
 from .datatypes import NONE, STATIC
-from .operators import build_type_test, is_written
+from .operators import is_written
+from .unions import build_type_test
 from .values import Choice, Place, Unreachable, Untranslatable, Value, choose_value, from_python, narrow
 
 
@@ -78,6 +79,8 @@ def get_attribute(context: Context, owner: Value, name: str) -> Value:
         if not hasattr(constant, name):
             raise Unreachable
         return from_python(getattr(constant, name))
+    if name == "__class__":
+        return context.call(to_static(type), [owner])
     if any(name in kind.names and kind.cls is not dict for kind in owner.type.alternatives):
         return get_field(owner, name)
     if owner.type.cls and issubclass(owner.type.cls, Enum) and name in ("name", "value"):

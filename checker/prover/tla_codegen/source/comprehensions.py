@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
+from ...trusted.symexec.rewriting.match_statements import build_call
 from . import syntax as tla
 from .containers import map_sequence
 from .context import Context, Frame
@@ -29,7 +30,7 @@ def translate_comprehension(context: Context, node: Comprehension, goal: Any) ->
     """Translate `goal(node)` for all, any, list, set, frozenset or dict. For `next`, only the first item counts."""
     item = ast.Tuple([node.key, node.value], ast.Load()) if isinstance(node, ast.DictComp) else node.elt
     if goal in (all, any):
-        item = _call(bool, item)
+        item = build_call(bool, item)
     frame = Frame(context.frame.function, context.frame.title, context.frame, live=frozenset([RESULT]))
     with context.using(frame=frame):
         before = context.bindings
@@ -43,10 +44,6 @@ def translate_comprehension(context: Context, node: Comprehension, goal: Any) ->
     return context.containers.build_dict(result) if goal is dict and result.type.kind != "dict" else result
 
 
-def _call(function: Any, *args: ast.expr) -> ast.expr:
-    return ast.Call(ast.Constant(function), list(args), [])
-
-
 def _translate_loops(context: Context, loops: Sequence[ast.comprehension], item: ast.expr, goal: Any) -> Value:
     loop, *inner = loops
     stream, name = iterate(context, context.evaluate(loop.iter)), name_target(loop.target, loop.iter)
@@ -55,7 +52,7 @@ def _translate_loops(context: Context, loops: Sequence[ast.comprehension], item:
         definitions = context.definitions
         try:
             assign(context, loop.target, stream.item(name))
-            test = tla.conjoin(*(context.evaluate(_call(bool, test)).expr for test in loop.ifs))
+            test = tla.conjoin(*(context.evaluate(build_call(bool, test)).expr for test in loop.ifs))
             if inner:
                 body = _translate_loops(context, inner, item, list if goal is dict else goal)
             else:
@@ -109,7 +106,7 @@ def _translate_as_statements(context: Context, loops: Sequence[ast.comprehension
     """Translate the equivalent `for` statements, which stop as early as Python does."""
     result = ast.Name(RESULT, ast.Load())
     body: ast.stmt = ast.Expr(ast.Call(ast.Attribute(result, "append", ast.Load()), [item], []))
-    last = _call(goal, result) if goal in (set, frozenset) else result
+    last = build_call(goal, result) if goal in (set, frozenset) else result
     if goal in (all, any):
         body = ast.If(
             item if goal is any else ast.UnaryOp(ast.Not(), item), [ast.Return(ast.Constant(goal is any))], []

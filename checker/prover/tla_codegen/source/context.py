@@ -131,7 +131,7 @@ class Context(ABC):
         self.vacated: list[Place] = []
         """The places whose objects the current function may have replaced or moved."""
         self.embedded: tuple[Place, ...] = ()
-        """The objects that the current function has put into packets or lists, which would see a change."""
+        """The objects that the current function has put into packets or other objects, which would see a change."""
         self.errors: list[Unsupported] = []
         """They count only in the last round of type inference: earlier ones may stem from incomplete types."""
         self.summaries: dict[Any, Any] = {}
@@ -197,6 +197,8 @@ class Context(ABC):
         if value.place == Place(variable):
             return
         self.vacate(Place(variable))
+        if value.type.kind in ("tuple", "record") and not value.place:
+            self.embedded += tuple(part for part in value.contains if part.variable != variable)
         place = value.place if value.type.is_mutable else None
         if place and place.variable != variable and place.variable in self.bindings:
             self.bindings = self.bindings | {variable: place}
@@ -232,7 +234,9 @@ class Context(ABC):
         if place is None:
             return
         if any(may_contain(sent, place) for sent in self.embedded):
-            raise Untranslatable("an object is changed after it was put into a packet or a list", "put a copy there")
+            raise Untranslatable(
+                "an object is changed after it was put into a packet or another object", "put a copy there"
+            )
         for depth in reversed(range(len(place.path))):
             self._follow_default(Place(place.variable, place.path[: depth + 1]), new)
             owner = self.read(Place(place.variable, place.path[:depth]))

@@ -21,6 +21,7 @@ class Type:
     | dict                 | the key and the value       | a function, or a sequence of pairs     |
     | record               | each field of `names`       | a record                               |
     | union                | each alternative            |                                        |
+    | opaque               |                             | the text of a float or bytes constant  |
     | static               |                             | nothing: a class, function or module   |
     | never                |                             | nothing: the item of an empty list     |
     """

@@ -10,6 +10,7 @@ from itertools import chain, groupby
 from logging import Logger
 
 from precede.models import Step
+from ...trusted.symexec.rewriting.match_statements import build_call
 from . import operators
 from . import syntax as tla
 from .attributes import Closure, Method, Super, get_attribute, look_up, select_case, to_static
@@ -91,7 +92,7 @@ def evaluate_test(context: Context, node: ast.expr) -> Expr:
         case ast.UnaryOp(ast.Not(), operand):
             return tla.negate(evaluate_test(context, operand))
         case ast.BoolOp(op, operands):
-            tests = [ast.Call(ast.Constant(bool), [operand], []) for operand in operands]
+            tests = [build_call(bool, operand) for operand in operands]
             return _evaluate_boolean(context, op, tests).expr
         case ast.Compare(left, ops, rights):
             values = evaluate_all(context, [left, *rights])

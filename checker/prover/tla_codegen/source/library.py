@@ -27,6 +27,7 @@ from .datatypes import BOOL, INT, NEVER, NONE, join, sequence_type, widen
 from .loops import build_fold
 from .operators import build_order, iterate, to_boolean, to_sequence, to_set
 from .syntax import Expr, Name
+from .unions import build_type_test
 from .values import (
     Stream,
     Unreachable,
@@ -72,8 +73,22 @@ def _build_defaultdict(context: Context, factory: Value, source: Value | None = 
 
 
 def _build_counter(context: Context, source: Value | None = None) -> Value:
-    result = build_dict(context, source and narrow_to(source, ("dict",), "Counter"))
+    if source and source.type.kind != "dict":
+        return add_counts(context, _build_counter(context), source)
+    result = build_dict(context, source)
     return Value(result.expr, replace(result.type, cls=Counter, default=ZERO))
+
+
+def add_counts(context: Context, counter: Value, source: Value) -> Value:
+    """Return a Counter after `counter.update(source)`."""
+    stream, name, counts = iterate(context, source), Name("key"), Name("counts")
+    if collect(stream).type.item == NEVER:
+        return counter
+    key, old = stream.item(name), Value(counts, counter.type)
+    more = context.containers.get(source, key) if source.type.kind == "dict" else ONE
+    count = operators.combine(context, "add", operators.get_item(context, old, key), more)
+    new = context.containers.put(old, key, count, exists=False)
+    return Value(build_fold(stream, name, counts, counter.expr, new.expr), new.type)
 
 
 def _fill_keys(context: Context, keys: Value, value: Value = NO_VALUE) -> Value:
@@ -260,7 +275,7 @@ def _to_int(context: Context, value: Value = ZERO) -> Value:
 def _is_instance(context: Context, value: Value, classes: Value) -> Value:
     if value.is_constant:
         return from_python(isinstance(value.constant, classes.constant))
-    return Value(operators.build_type_test(value, lambda kind: issubclass(kind.cls, classes.constant)), BOOL)
+    return Value(build_type_test(value, lambda kind: issubclass(kind.cls, classes.constant)), BOOL)
 
 
 def _get_class(context: Context, value: Value) -> Value:

@@ -14,6 +14,7 @@ from functools import partial
 from types import GeneratorType
 
 from ...trusted.symexec.introspection.names import assigned_names
+from ...trusted.symexec.rewriting.match_statements import build_call
 from . import syntax as tla
 from .context import (
     MAX_ROUNDS,
@@ -115,7 +116,7 @@ class _Loop:
         context, node = self.context, self.node
         leave = partial(context.exit, DONE)
         if isinstance(node, ast.While):
-            test = context.evaluate(ast.Call(ast.Constant(bool), [node.test], []))
+            test = context.evaluate(build_call(bool, node.test))
             return context.branch(test.expr, partial(context.execute, node.body), leave)
 
         def run() -> Outcome:

@@ -15,12 +15,14 @@ from .containers import collect, forget_names, get_all_fields, to_position
 from .context import NEW_ITEM, NO_VALUE, Context
 from .datatypes import BOOL, INT, join, set_type, widen
 from .syntax import Expr
+from .unions import build_type_test
 from .values import (
     Untranslatable,
     Value,
     build_collection,
     build_record,
     build_row,
+    choose_value,
     from_python,
     narrow,
     narrow_to,
@@ -44,6 +46,8 @@ def call_method(
     owner = narrow(owner, lambda kind: hasattr(kind.cls, name), f"the method `{name}`")
     if name == "__init__" and not args:
         return NO_VALUE
+    if name == "format" and owner.is_constant and not keywords:
+        return operators.fill_template(owner.constant, args)
     if name == "copy":
         return library.copy_value(context, owner)
     if name == "_replace":
@@ -179,7 +183,7 @@ class _Dict(_Methods):
             return operators.get_or_default(
                 self.context, narrow_to(forget_names(self.owner), ("dict", "record"), "get"), key, default
             )
-        has_key = operators.build_type_test(self.owner, lambda kind: key.constant in kind.names)
+        has_key = build_type_test(self.owner, lambda kind: key.constant in kind.names)
         return self.context.choose(has_key, lambda: self.context.containers.get(self.owner, key), lambda: default)
 
     def setdefault(self, key: Value, default: Value = NO_VALUE) -> Value:
@@ -195,8 +199,16 @@ class _Dict(_Methods):
         context.change(owner, Value(expr, replace(owner.type, order=owner.type.order or "dict")))
         return Value(item.expr, item.type)
 
+    def popitem(self, last: Value | None = None) -> Value:
+        keys = operators.to_sequence(self.context, self.owner)
+        self.context.require_order(keys.type.order or "dict")
+        is_last = operators.to_boolean(self.context, last) if last else tla.TRUE
+        key = choose_value(is_last, *(self.context.containers.get(keys, from_python(end)) for end in (-1, 0)))
+        return build_collection(tuple, [key, self.pop(key)])
+
     def update(self, other: Value | None = None, /, **fields: Value) -> None:
-        if self.owner.type.cls is Counter:
-            raise Untranslatable("Counter.update is not translated", "add to each count in a loop")
+        if self.owner.type.cls is Counter and other:
+            self.context.change(self.owner, library.add_counts(self.context, self.owner, other))
+            return
         new = library.build_dict(self.context, other, **fields)
         operators.rearrange(self.context, self.owner, operators.merge_dicts(self.context, self.owner, new))

@@ -5,19 +5,20 @@ from __future__ import annotations
 import ast
 import dataclasses
 import inspect
+import re
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from enum import Enum
 from types import FunctionType
 from typing import Any
 
-from precede.checker.tlc.cross_check.state_mappings import has_twin
 from . import syntax as tla
 from .containers import COLLECTIONS, collect, forget_names, get_field
 from .context import ANY_KEY, Context
 from .datatypes import BOOL, INT, NEVER, NONE, STR, Type, join, join_all, set_type, widen
 from .syntax import Expr, Name
+from .unions import build_type_test, unify_tuples
 from .values import (
     Place,
     Stream,
@@ -26,7 +27,6 @@ from .values import (
     Value,
     build_collection,
     build_record,
-    choose_value,
     from_python,
     is_shared,
     narrow,
@@ -43,8 +43,6 @@ OPERATOR_NAMES = {
 ARITHMETIC = {"add": "+", "sub": "-", "mul": "*", "floordiv": "\\div", "mod": "%", "pow": "^"}
 SET_OPERATORS = {"or": "\\cup", "and": "\\cap", "sub": "\\"}
 ORDERINGS = {"lt": "<", "le": "<=", "gt": ">", "ge": ">="}
-FAMILIES = {"tuple": "sequence", "dict": "sequence"}
-"""The kinds that the operator KindOf knows by another name."""
 MIRRORED = {"lt": "gt", "le": "ge", "gt": "lt", "ge": "le"}
 
 
@@ -87,6 +85,8 @@ def to_boolean(context: Context, value: Value) -> Expr:
 
 def _differs_from_empty(expr: Expr, kind: Type) -> Expr:
     empty = {"int": tla.number(0), "str": tla.string(""), "set": tla.EMPTY_SET, "sequence": tla.EMPTY}
+    if kind.kind == "opaque":
+        return tla.relate(expr, "#", from_python(kind.cls()).expr)
     if kind.kind == "dict":
         return tla.relate(tla.prefix("DOMAIN", expr), "#", tla.EMPTY_SET)
     if kind.kind in empty:
@@ -153,6 +153,8 @@ def are_equal(context: Context, left: Value, right: Value) -> Expr:
     right = adapt(require_data(right), require_data(left).type)
     both = join(left.type, right.type)
     kinds = {widen(kind).kind for kind in both.alternatives} - {"none"}
+    if {"opaque", "int"} <= kinds:
+        raise Untranslatable("a float is compared, and TLC has only whole numbers", "use whole numbers")
     if kinds == {"int", "bool"}:
         return tla.relate(to_number(left), "=", to_number(right))
     if len(kinds) > 1:  # TLC refuses to compare a string with a number, say
@@ -205,6 +207,10 @@ def compare(context: Context, name: str, left: Value, right: Value) -> Expr:
     return _compare_parts(context, left, adapt(right, kind))
 
 
+def _has_order(kind: Type) -> bool:
+    return next(base for base in kind.cls.__mro__ if "__lt__" in vars(base)) not in (object, dict)
+
+
 def _compare_parts(context: Context, left: Value, right: Value) -> Expr:
     """Compare tuples or records by the first part in which they differ."""
     first, second = Name("a"), Name("b")
@@ -214,9 +220,7 @@ def _compare_parts(context: Context, left: Value, right: Value) -> Expr:
         a = context.containers.get(Value(first, left.type), keys[position])
         b = context.containers.get(Value(second, right.type), keys[position])
         # Python raises an error if two parts without an order differ.
-        is_unordered = all(
-            kind.cls.__lt__ in (object.__lt__, dict.__lt__) or kind == NONE for kind in a.type.alternatives
-        )
+        is_unordered = not any(map(_has_order, a.type.without_none.alternatives))
         less = tla.FALSE if is_unordered else compare(context, "lt", a, b)
         if position + 1 == len(keys):
             return Value(less, BOOL)
@@ -255,6 +259,9 @@ def combine(context: Context, name: str, left: Value, right: Value) -> Value:
     """Translate a binary operator, given by the name of its method: "add" for `+`."""
     if special := call_special(context, name, left, right):
         return special
+    if name == "mod" and isinstance(left.constant, str):
+        parts = unpack(context, right, len(right.type.parts)) if right.type.kind == "tuple" else [right]
+        return fill_template(re.sub("%[ds]", "{}", left.constant), parts)
     left, right = _narrow_operands(left, right, f"the operator __{name}__")
     kinds = {widen(left.type).kind, widen(right.type).kind}
     if kinds == {"bool"} and name in ("and", "or"):
@@ -275,8 +282,8 @@ def combine(context: Context, name: str, left: Value, right: Value) -> Value:
         if left.type.kind == right.type.kind == "tuple":
             return Value(expr, replace(left.type, parts=left.type.parts + right.type.parts))
         return Value(expr, join(widen(left.type), widen(right.type)))
-    if kinds == {"sequence", "int"} and name == "mul":
-        return _repeat(right, left) if left.type.kind == "int" else _repeat(left, right)
+    if kinds in ({"sequence", "int"}, {"sequence", "bool"}) and name == "mul":
+        return _repeat(right, left) if left.type.kind in ("int", "bool") else _repeat(left, right)
     if kinds == {"dict"} and name == "or":
         if left.type.cls is not Counter:
             return merge_dicts(context, left, right)
@@ -300,7 +307,7 @@ def _calculate(name: str, left: Expr, right: Expr) -> Expr:
 def _repeat(items: Value, times: Value) -> Value:
     if items.type.item.is_mutable:
         raise Untranslatable("`*` repeats one mutable object, which TLA+ cannot share", "use a comprehension")
-    positions, literal = tla.interval(tla.number(1), times.expr), tla.match(items.expr, "sequence")
+    positions, literal = tla.interval(tla.number(1), to_number(times)), tla.match(items.expr, "sequence")
     if len(literal) == 1:
         return Value(tla.function(Name("k"), positions, literal[0]), widen(items.type))
     return Value(tla.call("Flatten", tla.function(Name("k"), positions, items.expr)), widen(items.type))
@@ -364,7 +371,9 @@ def set_part(context: Context, owner: Value, key: str | Value, new: Value) -> No
     if isinstance(key, Value):
         if call_special(context, "setitem", owner, key, new):
             return
-        if isinstance(key.constant, str) and any(kind.names for kind in owner.type.alternatives):
+        if type(key.constant) is str and owner.expr == tla.EMPTY and owner.type.cls is dict:
+            owner, key = replace(owner, type=Type("record", cls=dict)), key.constant  # a header, built field by field
+        elif isinstance(key.constant, str) and any(kind.names for kind in owner.type.alternatives):
             key = key.constant
     place = owner.place and owner.place.extend(key)
     if place and place == new.place and new.type.is_mutable:
@@ -374,6 +383,8 @@ def set_part(context: Context, owner: Value, key: str | Value, new: Value) -> No
     context.change(owner, context.containers.put(owner, key, new, exists=False))
     if place and new.place and new.type.is_mutable and not is_shared(new):
         _move(context, new.place, place)
+    elif new.place and new.type.is_mutable and all(isinstance(step, str) for step in new.place.path):
+        context.embedded += (new.place,)
 
 
 def _move(context: Context, old: Place, new: Place) -> None:
@@ -403,52 +414,6 @@ def slice_sequence(context: Context, owner: Value, low: Value | None, high: Valu
     )
 
 
-def build_type_test(value: Value, accepts: Callable[[Type], bool]) -> Expr:
-    """Return the test that a value is of one of the accepted alternatives of its type."""
-    chosen = [kind for kind in value.type.alternatives if accepts(kind)]
-    others = [kind for kind in value.type.alternatives if not accepts(kind)]
-    if not chosen or not others:
-        return tla.TRUE if chosen else tla.FALSE
-    if NONE in chosen:
-        return tla.negate(build_type_test(value, lambda kind: not accepts(kind)))
-    is_present = tla.relate(value.expr, "#", tla.NONE) if NONE in others else tla.TRUE
-    if others == [NONE]:
-        return is_present
-    rivals = [kind for kind in others if kind != NONE]
-    return tla.conjoin(is_present, tla.disjoin(*(_tell_apart(value.expr, kind, rivals) for kind in chosen)))
-
-
-def _tell_apart(expr: Expr, kind: Type, others: Sequence[Type]) -> Expr:
-    """Return a test that holds for the values of one type, and for none of the others."""
-    family = FAMILIES.get(kind.kind, kind.kind)
-    alike = [other for other in others if FAMILIES.get(other.kind, other.kind) == family]
-    test = tla.relate(tla.call("KindOf", expr), "=", tla.string(family)) if len(alike) < len(others) else tla.TRUE
-    if not alike:
-        return test
-    if all(other.kind == "tuple" for other in (kind, *alike)):
-        return tla.conjoin(test, tla.relate(tla.call("Len", expr), "=", tla.number(len(kind.parts))))
-    if family == "record" and (not kind.names or has_twin(kind.cls)):
-        tag = tla.call("Get", expr, tla.string("class"), tla.NONE)
-        return tla.conjoin(test, tla.relate(tag, "=", tla.string(kind.describe())))
-    if all({*other.names} != {*kind.names} for other in alike):
-        return tla.conjoin(
-            test, tla.relate(tla.prefix("DOMAIN", expr), "=", tla.set_of([*map(tla.string, kind.names)]))
-        )
-    what = f"TLC cannot tell a {kind.describe()} from a {alike[0].describe()}"
-    raise Untranslatable(what, 'begin each with a text, as in ("ack", t)')
-
-
-def unify_tuples(value: Value) -> Value:
-    """View a value that may be one of several named or plain tuples as a plain tuple."""
-    kinds = value.type.without_none.alternatives
-    named = next((kind for kind in kinds if kind.names and issubclass(kind.cls, tuple)), None)
-    if named is None or len(kinds) == 1:
-        return value
-    rest = unify_tuples(replace(value, type=join_all(kind for kind in kinds if kind != named)))
-    test = build_type_test(value, lambda kind: kind == named)
-    return choose_value(test, forget_names(replace(value, type=named)), forget_names(rest))
-
-
 def unpack(context: Context, value: Value, count: int) -> list[Value]:
     """Return the items of a collection that has `count` of them."""
     if value.components:
@@ -472,3 +437,14 @@ def to_text(value: Value) -> Value:
     if issubclass(value.type.cls, Enum):
         raise Untranslatable("a member of an enum is formatted")
     return Value(value.expr if value.type == STR else tla.call("ToString", value.expr), STR)
+
+
+def fill_template(template: str, parts: Sequence[Value]) -> Value:
+    """Translate `template.format(*parts)`."""
+    first, *texts = map(from_python, template.split("{}"))
+    if len(texts) != len(parts):
+        raise Untranslatable(f"the format {template!r} is not translated", "use a plain f-string")
+    expr = first.expr
+    for part, text in zip(parts, texts, strict=True):
+        expr = tla.infix(tla.infix(expr, "\\o", to_text(part).expr), "\\o", text.expr)
+    return Value(expr, STR)

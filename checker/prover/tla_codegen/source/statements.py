@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from functools import partial
 
 from ...trusted.symexec.errors import Unsupported
+from ...trusted.symexec.rewriting.match_statements import build_call
 from . import operators
 from . import syntax as tla
 from .attributes import Closure, to_static
@@ -176,5 +177,5 @@ def _build_success_test(attempt: ast.expr, error: str) -> ast.expr | None:
         ):
             return owner
         case ("StopIteration", ast.Call(ast.Name("next"), [ast.GeneratorExp(_, loops)])):
-            return ast.Call(ast.Constant(any), [ast.GeneratorExp(ast.Constant(True), loops)], [])
+            return build_call(any, ast.GeneratorExp(ast.Constant(True), loops))
     return None

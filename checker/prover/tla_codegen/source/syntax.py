@@ -370,8 +370,8 @@ def _define(name: Name, value: Expr, body: Expr) -> Expr:
 
 
 def _reads_well_in_place(name: Name, value: Expr, body: Expr) -> bool:
-    """A value that is used once needs no name if it is a mere field, a whole test or branch, or is updated further."""
-    if isinstance(body, Name) or match(value, "select"):
+    """A value that is used once needs no name if it is short, a whole test or branch, or is updated further."""
+    if isinstance(body, Name) or match(value, "select") or get_callee(value) == "Append":
         return True
     position, part = next((n, part) for n, part in enumerate(body.args) if name in count_uses(part))
     if part is not name:

@@ -26,6 +26,10 @@ STANDARD_NAMES = (
 )
 """The operators of the standard modules, and the variables of those in tla/."""
 
+ADDRESS_FIRST = r"""\* TLC compares the fields of records in the order in which it has first read their names, and
+\* cannot compare headers of different types. This line lets it tell packets apart before it gets to those.
+AddressOf(p) == <<p.from, p.sender, p.to, p.msg, p.message, p.class, p.kind, p.type>>"""
+
 DIRECT_ACTIONS = r"""StepsFor(packet) ==
     OnReceive(StateOf(packet.to), NewPacket(packet.msg.sender, packet.to, packet.msg, packet.control))
 
@@ -100,13 +104,15 @@ def write_definitions(model: Model, *, checks_fairness: bool) -> tuple[str, str]
         _name_variable(field, reserved): field for field in (() if has_twin(state.cls or object) else state.names)
     }
     system = "\n\n".join([_write_variables(variables, model), _write_actions(algorithm, model)])
-    paragraphs = Printer(reserved, [*DEFINITION.findall(system), *variables, "Dests"]).print(
+    paragraphs = Printer(reserved, [*DEFINITION.findall(system), *variables, "Dests", "AddressOf"]).print(
         [*algorithm.operators.values()]
     )
     notes = [ORDERED_MARKER] if algorithm.keeps_dict_order else [COARSER_MARKER] * algorithm.is_coarser
     closing = "\n".join([SEPARATOR, "\\* The system: each process runs the algorithm.", *(f"\\* {x}" for x in notes)])
     opening = '\\* The algorithm. Each On... operator gives the set of the possible steps; {} means "wait".'
-    return ", ".join(bases), "\n\n".join([opening, *paragraphs, closing, system])
+    return ", ".join(bases), "\n\n".join(
+        [*[ADDRESS_FIRST] * algorithm.has_mixed_headers, opening, *paragraphs, closing, system]
+    )
 
 
 def list_reserved_names(bases: list[str]) -> set[str]:

@@ -11,6 +11,7 @@ from .containers import forget_names, get_field
 from .context import Context
 from .datatypes import Type
 from .syntax import Expr, Name
+from .unions import build_type_test
 from .values import Untranslatable, Value, from_python, narrow
 
 
@@ -87,14 +88,14 @@ def match_pattern(context: Context, pattern: ast.pattern, value: Value) -> Expr:
             return _match_sequence(context, parts, forget_names(value))
         case ast.MatchMapping(keys, parts, None) if all(kind.kind != "dict" for kind in value.type.alternatives):
             names = [context.evaluate(key).constant for key in keys]
-            if (test := operators.build_type_test(value, lambda kind: {*names} <= {*kind.names})) == tla.FALSE:
+            if (test := build_type_test(value, lambda kind: {*names} <= {*kind.names})) == tla.FALSE:
                 return test
             return tla.conjoin(
                 test, *map(partial(match_pattern, context), parts, map(partial(get_field, value), names))
             )
         case ast.MatchClass(source, parts, names, named):
             cls = context.evaluate(source).constant
-            if (test := operators.build_type_test(value, lambda kind: issubclass(kind.cls, cls))) == tla.FALSE:
+            if (test := build_type_test(value, lambda kind: issubclass(kind.cls, cls))) == tla.FALSE:
                 return test
             value = narrow(value, lambda kind: issubclass(kind.cls, cls), "matching")
             fields = [get_field(value, name) for name in (*getattr(cls, "__match_args__", ())[: len(parts)], *names)]
@@ -106,7 +107,7 @@ def _match_sequence(context: Context, parts: list[ast.pattern], value: Value) ->
     def fits(kind: Type) -> bool:
         return kind.kind == "sequence" or (kind.kind == "tuple" and len(kind.parts) == len(parts))
 
-    if (test := operators.build_type_test(value, fits)) == tla.FALSE:
+    if (test := build_type_test(value, fits)) == tla.FALSE:
         return test
     if narrow(value, fits, "matching").type.kind != "tuple":
         test = tla.conjoin(test, tla.relate(tla.call("Len", value.expr), "=", tla.number(len(parts))))

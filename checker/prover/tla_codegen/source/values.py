@@ -110,8 +110,8 @@ def _translate_constant(value: Any) -> Value:
         return Value(tla.string(value), STR)
     if isinstance(value, Logger):
         return Value(tla.string("logger"), replace(STR, cls=Logger))
-    if isinstance(value, float | complex | bytes):
-        raise Untranslatable(f"TLC has no {type(value).__name__} values, such as {value!r}", "use whole numbers")
+    if isinstance(value, float | bytes):  # TLC has neither, so they can be stored but not computed with
+        return Value(from_python(repr(value)).expr, Type("opaque", cls=type(value)))
     if type(value) in (tuple, list, set, frozenset):
         items = [*map(from_python, sorted(value, key=repr) if isinstance(value, set | frozenset) else value)]
         if all(item.type != STATIC for item in items):
