@@ -50,21 +50,20 @@ IsTrue(x) == ToString(x) \notin {ToString(FALSE), ToString(0), ToString(""), ToS
 
 Items(s) == {s[k] : k \in DOMAIN s}
 
-(* The concatenation makes TLC compute each item once. *)
-Map(s, F(_)) == [k \in 1..Len(s) |-> F(s[k])] \o <<>>
+(* TLCEval(f) is f.  Without it, old versions of TLC can ignore an EXCEPT on f. *)
+Map(s, F(_)) == TLCEval([k \in 1..Len(s) |-> F(s[k])])
 
 (* value = start; for x in s: value = Body(x, value) *)
 ForEach(s, start, Body(_, _)) ==
-    LET after[k \in 0..Len(s)] ==
-            IF k = 0 THEN start
-            ELSE Only({Body(x, old) : x \in {s[k]}, old \in {after[k - 1]}})
-    IN  after[Len(s)]
+    LET RECURSIVE After(_)
+        After(k) == IF k = 0 THEN start ELSE Only({Body(x, old) : x \in {s[k]}, old \in {After(k - 1)}})
+    IN  After(Len(s))
 
 Sum(s) == ForEach(s, 0, LAMBDA x, total : total + x)
 Flatten(s) == ForEach(s, <<>>, LAMBDA part, whole : whole \o part)
-Reversed(s) == [k \in 1..Len(s) |-> s[(Len(s) + 1) - k]]
-Rotated(s, steps) == [k \in 1..Len(s) |-> s[(((k - 1) - steps) % Len(s)) + 1]]
-Transposed(rows) == IF rows = <<>> THEN <<>> ELSE [k \in 1..Len(rows[1]) |-> Map(rows, LAMBDA row : row[k])]
+Reversed(s) == TLCEval([k \in 1..Len(s) |-> s[(Len(s) + 1) - k]])
+Rotated(s, steps) == TLCEval([k \in 1..Len(s) |-> s[(((k - 1) - steps) % Len(s)) + 1]])
+Transposed(rows) == IF rows = <<>> THEN <<>> ELSE TLCEval([k \in 1..Len(rows[1]) |-> Map(rows, LAMBDA row : row[k])])
 CommonPart(S, Others) == {x \in S : \A T \in Others : x \in T}
 Occurrences(s, x) == Cardinality({k \in DOMAIN s : s[k] = x})
 PositionOf(s, x) == CHOOSE k \in DOMAIN s : s[k] = x /\ \A j \in 1..(k - 1) : s[j] # x
@@ -99,7 +98,7 @@ LexLess(s, t, Less(_, _)) ==
 
 TextLess(s, t) ==
     LET ascii == " !\"#$%&'()*+,-./0123456789:;<=>?@ABCDEFGHIJKLMNOPQRSTUVWXYZ[\\]^_abcdefghijklmnopqrstuvwxyz{|}~"
-        Letters(text) == [k \in 1..Len(text) |-> SubSeq(text, k, k)]
+        Letters(text) == TLCEval([k \in 1..Len(text) |-> SubSeq(text, k, k)])
         Code(letter)  == CHOOSE k \in 1..Len(ascii) : SubSeq(ascii, k, k) = letter
     IN  LexLess(Letters(s), Letters(t), LAMBDA a, b : Code(a) < Code(b))
 
@@ -131,15 +130,15 @@ Heapify(s, Less(_, _)) ==
 Get(f, key, default) == IF key \in DOMAIN f THEN f[key] ELSE default
 Put(f, key, value) == (key :> value) @@ f
 PutDefault(f, key, value) == f @@ (key :> value)
-RemoveKey(f, key) == [k \in DOMAIN f \ {key} |-> f[k]]
-Replace(f, old, new) == [k \in DOMAIN f |-> IF f[k] = old THEN new ELSE f[k]]
+RemoveKey(f, key) == TLCEval([k \in DOMAIN f \ {key} |-> f[k]])
+Replace(f, old, new) == TLCEval([k \in DOMAIN f |-> IF f[k] = old THEN new ELSE f[k]])
 ToFunction(pairs) == ForEach(pairs, <<>>, LAMBDA pair, f : Put(f, pair[1], pair[2]))
 
 (* f <= g and f | g of two Counters. *)
 CountsAtMost(f, g) == \A k \in DOMAIN f \cup DOMAIN g : Get(f, k, 0) <= Get(g, k, 0)
 MaxCounts(f, g) ==
     LET Larger(k) == Max(Get(f, k, 0), Get(g, k, 0))
-    IN  [k \in {j \in DOMAIN f \cup DOMAIN g : Larger(j) > 0} |-> Larger(k)]
+    IN  TLCEval([k \in {j \in DOMAIN f \cup DOMAIN g : Larger(j) > 0} |-> Larger(k)])
 
 -------------------------------------------------------------------------------
 (* Dicts as sequences of pairs, in the order of insertion. *)

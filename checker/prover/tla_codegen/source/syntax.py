@@ -299,9 +299,9 @@ def quantify(symbol: str, name: Name, domain: Expr, body: Expr) -> Node:
     return Node(f"{symbol} $0 \\in ^1 :\n  $2", (name, domain, body), OPEN, (name,))
 
 
-def function(name: Name, domain: Expr, body: Expr) -> Node:
-    r"""`[name \in domain |-> body]`."""
-    return Node("[$0 \\in ^1 |->\n   $2]", (name, domain, body), binds=(name,))
+def function(name: Name, domain: Expr, body: Expr) -> Expr:
+    r"""`[name \in domain |-> body]`, computed at once: else old versions of TLC can ignore a later EXCEPT on it."""
+    return call("TLCEval", Node("[$0 \\in ^1 |->\n   $2]", (name, domain, body), binds=(name,)))
 
 
 def subset(name: Name, domain: Expr, test: Expr) -> Expr:
