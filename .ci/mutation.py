@@ -46,6 +46,8 @@ TARGETS = {
     "checker/audit/handlers/ordered_pairs.py": "tests/audit",
     "checker/audit/sequences/check.py": "tests/audit",
     "checker/runtime/core.py": "tests/runtime",
+    "checker/runtime/epoch.py": "tests/runtime",
+    "checker/runtime/transition.py": "tests/runtime",
     "checker/runtime/link.py": "tests/runtime",
     "checker/runtime/process.py": "tests/runtime",
 }

@@ -302,7 +302,7 @@ class Core:
         """Ask to begin the next `epoch` with these members, of which those in `replace` come with a new state.
 
         Each remaining member must ask for the same. Nothing can be sent until `take_output` has begun that epoch;
-        `explain_change` says what it waits for. The request is stored. Repeating it does nothing, even later.
+        `explain_change` says what it waits for. The request is stored. Repeating the latest one does nothing.
 
         Raises SetupError, AlgorithmError if the model cannot start with these members, or ChangeConflict if it is too
         late for this change; nothing has changed then.
@@ -467,7 +467,7 @@ class Core:
         self._first_position = record.get("first_position", 0)
         self._journal.forget_changes()
         if record["version"] == 1:
-            self._epoch.retain_unsent()
+            self._epoch.retain_own_messages(stored)
         else:
             self._succession.restore(record, given.members)
 

@@ -8,7 +8,9 @@ core has work that depends on time, such as internal steps of the algorithm, the
 from __future__ import annotations
 
 import asyncio
+import math
 import os
+import time
 from collections import deque
 from collections.abc import Callable
 from contextlib import ExitStack, closing, suppress
@@ -29,6 +31,8 @@ from .roster import join_numbers
 from .storage import Storage
 
 TICK_SECONDS = 0.005
+CALLS_BETWEEN_PAUSES, SECONDS_BETWEEN_PAUSES = 256, 0.05
+"""A loop of sends or receipts that never has to wait still lets the flush and other tasks run, this often."""
 MAX_REDO_BYTES = 4096
 """A larger payload is committed at once: writing it twice would cost more than the commit."""
 BACKUP_KEY = "backup"
@@ -77,7 +81,11 @@ class Driver:
         self._is_flush_due = False
         self._has_unstored_input = False
         """Whether the core has had an input that is neither committed nor in the redo log."""
-        self._is_backup = False
+        self._calls, self._flush_deadline = 0, 0.0
+        self._skipped_flush: float | None = None
+        """Since when, by `time.monotonic`, an open transaction has put off the flush."""
+        self.is_unverified = False
+        """Whether the state is a backup that not all peers have seen yet. Until then the core does nothing."""
         self._ticker: asyncio.TimerHandle | None = None
         self._watcher: asyncio.TimerHandle | None = None
         self._change_reports: deque[str | None] = deque([None, None], maxlen=2)
@@ -93,7 +101,7 @@ class Driver:
         if settings.path is not None:
             self.storage = self._files.enter_context(closing(Storage(settings.path, settings.fsync)))
             stored = self.storage.read()
-            self._is_backup = BACKUP_KEY in stored
+            self.is_unverified = BACKUP_KEY in stored
         self.core = self._build_core(stored)
         if self.storage:
             redo(self.core, self.storage.read_appended())
@@ -101,19 +109,24 @@ class Driver:
         self._loop = asyncio.get_running_loop()
         self.blocked = BlockedSends(self.core, settings.timeout)
         self.network = Network(self.core, self.endpoints, settings.timeout, self.note_input, self._fail)
+        self.network.is_paused = self.is_unverified
         await self.network.start()  # first, so that a node that is started twice leaves the other's log alone
-        if settings.log is not None:
-            event_log = EventLog(settings.log, self.core.me, settings.log_fields, stored)
-            self._log = self._files.enter_context(closing(event_log))
-        if self._is_backup:
+        if self.is_unverified:
             self._warn(
-                "its state is a backup, and what it did after that is lost. It transmits nothing until all peers have "
-                "confirmed that they know no later state"
+                "its state is a backup, and what it did after that is lost. It sends and delivers nothing until all "
+                "peers have confirmed that they know no later state"
             )
+        else:
+            self._open_log(stored)
         self.is_running = True
         self._schedule_watch()
         self.flush()
         self.require_running()
+
+    def _open_log(self, stored: dict[str, bytes] | None) -> None:
+        if self._settings.log is not None:
+            event_log = EventLog(self._settings.log, self.core.me, self._settings.log_fields, stored)
+            self._log = self._files.enter_context(closing(event_log))
 
     def _build_core(self, stored: dict[str, bytes] | None) -> Core:
         settings = self._settings
@@ -174,6 +187,17 @@ class Driver:
             await self.wait_for_flush()
             self.require_running()
 
+    async def wait_until_verified(self) -> None:
+        """Wait while the state is a backup that a peer may yet refuse."""
+        await self.wait_until(lambda: not self.is_unverified)
+
+    def count_call(self) -> bool:
+        """Count a send or receipt, and return whether its task must now let the event loop run."""
+        self._calls += 1
+        return not self._calls % CALLS_BETWEEN_PAUSES or (
+            self._is_flush_due and time.monotonic() > self._flush_deadline
+        )
+
     async def wait_for_flush(self) -> None:
         """Wait for the next flush, or for the end of the node."""
         waiter = self._loop.create_future()
@@ -229,7 +253,7 @@ class Driver:
     def schedule_flush(self) -> None:
         """Flush once all tasks that are ready have run, so that their work shares one commit and one frame."""
         if not self._is_flush_due:
-            self._is_flush_due = True
+            self._is_flush_due, self._flush_deadline = True, time.monotonic() + SECONDS_BETWEEN_PAUSES
             self._loop.call_soon(self._flush_if_due)
 
     def _flush_if_due(self) -> None:
@@ -242,21 +266,22 @@ class Driver:
         While the application's SQL is open, this is put off until the call that `ends_transaction`.
         """
         self._is_flush_due = False
-        if (
-            not self.is_running
-            or self.failure
-            or (self.storage and self.storage.in_transaction and not ends_transaction)
-        ):
+        if not self.is_running or self.failure:
             return
-        epoch = self.core.epoch
+        if self.storage and self.storage.in_transaction and not ends_transaction:
+            self._skipped_flush = self._skipped_flush or time.monotonic()
+            return
+        if self.is_unverified and not self._has_met_all_peers():
+            return self._wake_waiters()
+        epoch, self._skipped_flush = self.core.epoch, None
         try:
+            adoption = self._adopt_backup() if self.is_unverified else {}
             if self.last_read:
                 self.core.confirm(self.last_read)
                 self.last_read = None
             self.blocked.retry()
-            changes, frames, deliveries, history = self.core.take_output(
-                () if self._is_backup else self.network.writable
-            )
+            changes, frames, deliveries, history = self.core.take_output(self.network.writable)
+            changes.update(adoption)
             self._store(changes, history, epoch)
             for peer, frame in frames:
                 self.network.write(peer, frame)
@@ -271,14 +296,19 @@ class Driver:
             self._ticker = self._loop.call_later(TICK_SECONDS, self._tick)
 
     def _store(self, changes: Changes, history: list[Sent | Delivery], epoch: int) -> None:
-        if self._is_backup and self._has_met_all_peers():
-            changes[BACKUP_KEY], self._is_backup = None, False
-            self.schedule_flush()
         if self._log and ((steps := self.core.take_step_records()) or changes):
             changes.update(self._log.write(history, steps, epoch))
         if self.storage and (changes or self.storage.in_transaction):
             self.storage.commit(changes)
         self._has_unstored_input, self.confirmed = False, self.core.unconfirmed.start - 1
+
+    def _adopt_backup(self) -> Changes:
+        """Go on from a backup that no peer has refused, and return the change that removes its mark."""
+        assert self.storage is not None
+        self._open_log(self.storage.read())
+        self.is_unverified = False
+        self.network.resume()
+        return {BACKUP_KEY: None}
 
     def _has_met_all_peers(self) -> bool:
         change = self.core.requested_change
@@ -309,7 +339,10 @@ class Driver:
         self._watcher = self._loop.call_later(self._settings.timeout / CHECKS_PER_TIMEOUT, self._watch)
 
     def _watch(self) -> None:
-        """Check the connections, and warn once of a change of the members that has not moved between two checks."""
+        """Check the connections, and warn once of a transaction or a change of the members that does not end."""
+        if self._skipped_flush and time.monotonic() > self._skipped_flush + self._settings.timeout:
+            self._warn("a transaction is still open, and the node stores, sends and delivers nothing until it ends")
+            self._skipped_flush = math.inf
         self.network.check_peers()
         report = self.core.explain_change()
         if report and self._change_reports[0] != self._change_reports[1] == report:

@@ -304,8 +304,13 @@ class Epoch:
         self._copies.restore(stored)
         self._inbox.restore(deliveries, [data for _, data in list_records(stored, "delivery")])
 
-    def retain_unsent(self) -> None:
-        """Make the copies that a store of version 1 lacks, as far as their messages are still here."""
-        for content in self._contents.list_unsent():
-            for rank in content.message.dests - {self._rank}:
-                self._copies.add(rank, content)
+    def retain_own_messages(self, stored: Mapping[str, bytes]) -> None:
+        """Make the copies that a store of version 1 lacks, of the messages that are unsent or unacknowledged."""
+        if self._is_direct:
+            return
+        packets = (self._packets.decode(self._rank, number, data) for (_, number), data in list_records(stored, "out"))
+        contents = [*self._contents.list_unsent(), *(content for packet in packets for content in packet.contents)]
+        own = {content.message.number: content for content in contents if content.message.sender == self._rank}
+        for number in sorted(own):
+            for rank in own[number].message.dests - {self._rank}:
+                self._copies.add(rank, own[number])

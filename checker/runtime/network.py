@@ -67,6 +67,8 @@ class Network:
         self._is_closed = False
         self._reported: set[str] = set()
         self.written_bytes = 0
+        self.is_paused = False
+        """Whether the core gets only the greetings of handshakes, until `resume`."""
 
     @property
     def connected(self) -> set[int]:
@@ -104,6 +106,12 @@ class Network:
                 self.peers[number] = Peer(number, address)
                 self._spawn(self._keep_connected(self.peers[number]))
             self.peers[number].address = address
+
+    def resume(self) -> None:
+        """End a pause. The connections are opened anew, so that the peers send again what was ignored."""
+        self.is_paused = False
+        for peer in self.peers.values():
+            peer.disconnect()
 
     def check_peers(self) -> None:
         """Send heartbeats, close silent connections, and report absent peers. Call this at regular times."""
@@ -270,7 +278,8 @@ class Network:
                 self._receive(peer, hello.greeting)
             raise _OtherEpoch(f"it is in epoch {epoch}, and this node in epoch {self._core.epoch}")
         members = self._endpoints.describe_members()
-        if hello.members != members:
+        change = self._core.requested_change  # a member may have been restarted with the addresses that it brings
+        if hello.members != members and not (change and change.addresses in (hello.members, members)):
             raise PeerRefused(f"its list of peers is {hello.members!r:.500}, and that of this node {members!r}")
         if not self._core.accepts(hello.description):
             raise PeerRefused(f"it runs {hello.description!r:.500}, and this node {self._core.description!r}")
@@ -299,7 +308,9 @@ class Network:
         self._on_change()
         try:
             while self.peers.get(peer.number) is peer:
-                self._receive(peer.number, await connection.read())
+                frame = await connection.read()
+                if not self.is_paused:
+                    self._receive(peer.number, frame)
         except FrameError as error:
             self._report(f"the connection with process {peer.number} is closed", error)
         except (OSError, EOFError) as error:

@@ -26,8 +26,6 @@ from .peers import CHECKS_PER_TIMEOUT
 from .roster import join_numbers, require_numbers
 from .transactions import Transaction, Transactions
 
-CALLS_BETWEEN_PAUSES = 256
-"""A loop of sends or receipts that never has to wait still lets other tasks run, after so many calls."""
 _REUSABLE_DESTINATIONS = (frozenset, set, int)
 """Unlike an iterator, these can be read a second time if a send has to wait."""
 
@@ -111,7 +109,6 @@ class Node:
         self.me, self._settings = endpoints.me, settings
         self._driver = Driver(model, endpoints, settings)
         self._transactions = Transactions(self._driver)
-        self._calls = 0  # of `send` and `receive`, for `CALLS_BETWEEN_PAUSES`
         self._has_started = False
 
     @property
@@ -179,6 +176,8 @@ class Node:
         """
         self._require_usable()
         driver, is_reply = self._driver, _read_node.get() is self
+        if driver.is_unverified:
+            await driver.wait_until_verified()
         if to is not None and type(to) not in _REUSABLE_DESTINATIONS:
             to = driver.core.require_destinations(to)
         # A send queues up behind the waiting ones to the same destinations. Otherwise the core takes it, or gives None.
@@ -189,8 +188,7 @@ class Node:
             return await self._send_later(self._find_route(to, is_reply), payload, depends_on)
         if driver.storage and not driver.store_send(sent, depends_on):
             await driver.commit()
-        self._calls += 1
-        if self._calls % CALLS_BETWEEN_PAUSES == 0:
+        if driver.count_call():
             await asyncio.sleep(0)
         return sent
 
@@ -208,8 +206,7 @@ class Node:
     async def receive(self) -> Delivery:
         """Return the next delivery. With `path`, it is repeated after a restart until you `confirm` it."""
         driver = self._driver
-        self._calls += 1
-        if self._calls % CALLS_BETWEEN_PAUSES == 0:
+        if driver.count_call():
             await asyncio.sleep(0)
         self._require_usable()
         if not driver.deliveries:
@@ -262,7 +259,7 @@ class Node:
         """Remove, add or replace members, and return `undeliverable()` once the change is made.
 
         Call it with the same arguments at every member that remains; sends wait meanwhile. The request stands even if
-        the call is cancelled or the process killed. It may be repeated, before and after the change.
+        the call is cancelled or the process killed. It may be repeated, until the next change is made.
 
         Args:
             peers: The addresses of all members after the change.
@@ -311,6 +308,7 @@ class Node:
     async def dismiss(self, messages: Iterable[Undeliverable]) -> None:
         """Forget these undeliverable messages, since the application has dealt with them."""
         self._require_usable()
+        await self._driver.wait_until_verified()
         self._core.dismiss([messages] if isinstance(messages, Undeliverable) else messages)
         await self._driver.commit()
 

@@ -51,14 +51,18 @@ class Peer:
         if not self.connections:
             self.lost.set()
 
+    def disconnect(self) -> None:
+        """Close all connections."""
+        for connection in list(self.connections):
+            self.remove(connection)
+
     def check(self, timeout: float) -> str | None:
         """Count a part of `timeout`, close connections that were silent for all of it, and return what to warn of."""
         if self.connections:
             self._silent_checks += 1
             if self._silent_checks <= CHECKS_PER_TIMEOUT:
                 return None
-            for connection in list(self.connections):
-                self.remove(connection)
+            self.disconnect()
             return f"process {self.number} has been silent for {timeout:g} s; its connection is closed and opened anew"
         self._unconnected_checks += 1
         if self.is_reported or not self._is_unreachable:

@@ -18,7 +18,7 @@ from .application_sql import ApplicationSql, Parameters
 from .errors import StorageError, log
 from .journal import Changes
 from .tables import PAGE_BYTES, DamagedTables, Tables, read_records
-from .wal import APPLICATION_ID, NEEDS_WAL, Checkpointer, is_damaged, locate_wal
+from .wal import APPLICATION_ID, NEEDS_WAL, Checkpointer, has_foreign_wal, is_damaged, locate_wal
 
 LEGACY_APPLICATION_ID = int.from_bytes(b"prcd")
 """Marks a file of earlier releases, with the one table `records`. These refuse a file with any other ID."""
@@ -56,14 +56,13 @@ class Storage:
             on_failure.pop_all()
 
     def _check_files(self) -> None:
-        """Find the damage of which SQLite would remove the evidence.
-
-        Never open the main file here: closing it would release the lock of another node in this process.
-        """
+        """Find the damage of which SQLite would remove the evidence."""
         if self._path.stat().st_size == 0:
             raise StorageError(f"{self._name} is damaged, or no regular file: it is empty")
         if is_damaged(wal := locate_wal(self._path)):
             raise StorageError(f"{wal} is damaged: some of its transactions cannot be read")
+        if has_foreign_wal(self._path):
+            raise StorageError(f"{self._name} is a backup, but {wal} is of the file that it has replaced: remove that")
 
     def _check_database(self) -> None:
         application_id = self._read_application_id()
@@ -248,7 +247,7 @@ def _migrate(database: sqlite3.Connection) -> None:
 
 
 def _amend_copy(copy: sqlite3.Connection, changes: Changes) -> None:
-    """Change the records of a backup, keep its redo log, and leave nothing in its WAL."""
+    """Change the records of a backup, keep its redo log, and take it out of WAL mode."""
     tables = Tables(copy)
     entries = tables.load()
     with copy:
@@ -256,7 +255,7 @@ def _amend_copy(copy: sqlite3.Connection, changes: Changes) -> None:
         tables.write(changes)
         for entry in entries:
             tables.append_chunk(entry)
-    copy.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()  # closing would do this too, but report no error
+    copy.execute("PRAGMA journal_mode = DELETE").fetchall()
 
 
 @contextmanager

@@ -133,8 +133,7 @@ class Succession:
         """Transmit again all that a peer may have missed."""
         if peer in self.epoch.roster.ranks:
             self.epoch.find_link(peer).resend()
-            if self.transition.own:
-                self.transition.untold.add(peer)
+            self.transition.reconnect(peer)
 
     def take_frames(self, reachable: Container[int] | None) -> list[tuple[int, bytes]]:
         """Return the frames that are due for the `reachable` processes, each with its receiver."""
@@ -189,8 +188,7 @@ class Succession:
         self.former_members, self._former_addresses = set(record["former"][0]), list(record["former"][1])
         if record["transition"]:
             self.transition.restore(*record["transition"])
-        is_outdated = (
-            given_members != self.epoch.roster.members or crc32(self.addresses.encode()) in self._former_addresses
-        )
-        if is_outdated or record["transition"]:
+        is_of_this_epoch = self.beginning and self.addresses == self.beginning.addresses
+        is_outdated = not is_of_this_epoch and crc32(self.addresses.encode()) in self._former_addresses
+        if is_outdated or given_members != self.epoch.roster.members or record["transition"]:
             self.addresses = record["addresses"]

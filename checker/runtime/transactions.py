@@ -66,7 +66,7 @@ class Transactions:
     @asynccontextmanager
     async def open(self, delivery: Delivery | None) -> AsyncIterator[Transaction]:
         """Yield a transaction, and commit it unless the block raises."""
-        self._driver.require_running()
+        await self._driver.wait_until_verified()
         self.require_outside()
         await self._wait_for_room(is_reply=delivery is not None)
         async with self._lock:
@@ -80,6 +80,7 @@ class Transactions:
                 self.current, transaction._is_open = None, False
                 self._driver.roll_back()
                 _enclosing.reset(token)
+        await asyncio.sleep(0)  # a loop of transactions must let the connections be read
 
     async def _wait_for_room(self, is_reply: bool) -> None:
         """Apply back-pressure before a transaction, for the messages of earlier ones: a commit itself must not wait."""
@@ -87,7 +88,6 @@ class Transactions:
             if self._driver.blocked.explain_limit(route):
                 await self._driver.blocked.wait(route, None)
             self._routes.discard(route)
-        await asyncio.sleep(0)  # a loop of transactions must let the connections be read
 
     def _require_unconfirmed(self, delivery: Delivery | None) -> None:
         self._driver.require_running()

@@ -81,6 +81,14 @@ class Transition:
         if before and before.change != progress.change:  # under its earlier request, it may have ignored our packets
             self._epoch.find_link(peer).resend()
 
+    def reconnect(self, peer: int) -> None:
+        """Tell a peer this member's progress again, and take its next report whatever the serial number: it may have
+        been restored from a backup."""
+        if self.own:
+            self.untold.add(peer)
+        if peer in self.heard:
+            self.heard[peer] = self.heard[peer]._replace(serial=0)
+
     def follow(self, change: Change) -> bool:
         """Note that a survivor has begun the next epoch. Return False if this member has never been ready for that."""
         if change in self._promised:

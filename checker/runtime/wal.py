@@ -9,6 +9,9 @@ that mark. Any checkpoint, even by another program, completes the main file and 
 set with SQL: a node killed between setting and clearing it would leave an intact store that looks incomplete.
 
 **A damaged WAL** has complete transactions after a frame with a wrong checksum.
+
+**A foreign WAL** is left over when a backup replaces the main file, and SQLite would mix the two. So a backup is not in
+WAL mode until a node opens it.
 """
 
 from __future__ import annotations
@@ -24,6 +27,9 @@ NEEDS_WAL = int.from_bytes(b"prcw")
 CHECKPOINT_BYTES = 4 << 20
 """The size of the WAL at which it is merged into the main file. Each such checkpoint waits for the disk."""
 
+_locked_files: set[tuple[int, int]] = set()
+"""The device and inode of the files that the nodes of this process use."""
+_WRITE_VERSION_OFFSET, _ROLLBACK_JOURNAL_VERSION = 18, b"\x01"
 _APPLICATION_ID_OFFSET = 68
 _HEADER = struct.Struct(">8I")
 _FRAME_HEADER = struct.Struct(">6I")
@@ -33,6 +39,21 @@ _PAGE_SIZES = [1 << exponent for exponent in range(9, 17)]
 def locate_wal(path: Path) -> Path:
     """Return the path of the WAL of a database."""
     return Path(f"{path}-wal")
+
+
+def has_foreign_wal(path: Path) -> bool:
+    """Return whether a database that is not in WAL mode has a WAL beside it. Raises OSError."""
+    wal = locate_wal(path)
+    if not wal.exists() or not wal.stat().st_size or _identify(path) in _locked_files:  # reading would end that lock
+        return False
+    with path.open("rb") as file:
+        file.seek(_WRITE_VERSION_OFFSET)
+        return file.read(1) == _ROLLBACK_JOURNAL_VERSION
+
+
+def _identify(path: Path) -> tuple[int, int]:
+    status = path.stat()
+    return status.st_dev, status.st_ino
 
 
 class Checkpointer:
@@ -45,6 +66,8 @@ class Checkpointer:
         database.execute("PRAGMA wal_autocheckpoint = 0")
         database.execute(f"PRAGMA journal_size_limit = {CHECKPOINT_BYTES}")  # so only a full WAL is any larger
         self._main_file = FileIO(path, "r+")
+        self._identity = _identify(path)
+        _locked_files.add(self._identity)
 
     def prepare_write(self) -> None:
         """Start a new WAL if this is the first write, or the WAL is full. No transaction may be open."""
@@ -63,6 +86,7 @@ class Checkpointer:
     def close(self) -> None:
         """Call this after closing the database: closing any descriptor of a file releases the process's locks on it."""
         self._main_file.close()
+        _locked_files.discard(self._identity)
 
 
 def is_damaged(wal: Path) -> bool:

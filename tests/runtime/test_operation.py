@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import shutil
 
 import pytest
 
@@ -106,6 +107,22 @@ class TestMembers:
             await three.change_members(peers, epoch=2)
             assert (await one.send(b"")).to == {3}
 
+    @in_event_loop
+    async def test_a_member_may_be_restarted_with_the_address_of_a_replacement_before_the_change(self, ports):
+        peers = ports.peers(2) | {3: ports.peers(4)[4]}
+        async with ports.node(1, peers=peers) as one:
+            assert await is_waiting(one.change_members(peers, epoch=2, replace=3))
+            async with ports.node(2, processes=3) as two:
+                assert await two.change_members(peers, epoch=2, replace=3) == []
+
+    @in_event_loop
+    async def test_a_mistyped_address_can_be_corrected_after_a_change(self, ports, tmp_path):
+        async with ports.node(1, path=tmp_path / "1.db") as one:
+            await one.change_members(ports.peers(2), epoch=2, replace=2)
+        for address in (ports.peers(3)[3], ports.peers(2)[2]):
+            async with ports.node(1, peers=ports.peers(2) | {2: address}, path=tmp_path / "1.db") as one:
+                assert one.members[2] == "{}:{}".format(*address)
+
 
 class TestIdentity:
     @in_event_loop
@@ -188,7 +205,7 @@ class TestBackup:
             assert await read(two, 2) == [b"a", b"b"]
 
     @in_event_loop
-    async def test_an_old_backup_transmits_nothing_before_the_peer_that_knows_better_refuses_it(self, ports, tmp_path):
+    async def test_an_old_backup_does_nothing_before_the_peer_that_knows_better_refuses_it(self, ports, tmp_path):
         def start(me, name):
             return ports.node(me, processes=3, path=tmp_path / name)
 
@@ -198,8 +215,18 @@ class TestBackup:
             await one.flush()
         with pytest.raises(StateLost, match="that state is an older copy"):
             async with start(1, "copy.db") as one, start(2, "2.db") as two:
-                await one.send(b"with a used number", 2)
+                await two.send(b"for the latest state", 1)
                 await wait_until(lambda: two.connected)
-                assert await is_waiting(two.receive())
+                assert await is_waiting(one.send(b"with a used number", 2)) and await is_waiting(one.receive())
                 async with start(3, "3.db"):
                     await one.receive()
+        async with start(1, "1.db") as one, start(2, "2.db"):
+            assert await read(one, 1) == [b"for the latest state"]
+
+    @in_event_loop
+    async def test_a_backup_beside_the_wal_of_the_replaced_file_is_refused(self, ports, tmp_path):
+        async with ports.node(1, path=tmp_path / "1.db") as one:
+            await one.backup(tmp_path / "copy.db")
+            shutil.copy(tmp_path / "1.db-wal", tmp_path / "copy.db-wal")
+        with pytest.raises(StorageError, match="is of the file that it has replaced"):
+            await connect("ks", me=1, peers=ports.peers(2), path=tmp_path / "copy.db")

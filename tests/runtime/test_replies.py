@@ -3,11 +3,12 @@
 import asyncio
 import shutil
 import sqlite3
+import time
 
 import pytest
 
 from precede.runtime import Deadlock, SetupError
-from tests.common.support.nodes import in_event_loop, is_waiting, read
+from tests.common.support.nodes import in_event_loop, is_waiting, read, wait_until
 
 
 def copy_as_if_killed(path, target):
@@ -129,3 +130,24 @@ async def test_a_reply_to_a_removed_member_is_undeliverable(ports):
         async with one.transaction(delivery := await one.receive()) as transaction:
             transaction.send(b"reply", delivery.sender)
         assert one.undeliverable() == [(1, 0, {2}, b"reply", 2, "not sent: to=[2]: the processes are 1, 3")]
+
+
+@in_event_loop
+async def test_a_task_that_computes_between_its_sends_lets_others_run(ports):
+    async with ports.node(1) as one:
+        await one.send(b"")
+        other = asyncio.create_task(wait_until(lambda: True))
+        time.sleep(0.06)
+        await one.send(b"")
+        assert other.done()
+
+
+@in_event_loop
+async def test_a_transaction_that_holds_up_the_node_is_reported(ports, tmp_path, caplog):
+    async with ports.node(1, path=tmp_path / "1.db", timeout=0.05) as one:
+        sending = asyncio.create_task(one.send(b""))
+        async with one.transaction() as transaction:
+            transaction.execute("SELECT 1")
+            await wait_until(lambda: "a transaction is still open" in caplog.text)
+            assert not sending.done()
+        assert (await sending).number == 1
