@@ -8,7 +8,6 @@ core has work that depends on time, such as internal steps of the algorithm, the
 from __future__ import annotations
 
 import asyncio
-import math
 import os
 import time
 from collections import deque
@@ -82,8 +81,6 @@ class Driver:
         self._has_unstored_input = False
         """Whether the core has had an input that is neither committed nor in the redo log."""
         self._calls, self._flush_deadline = 0, 0.0
-        self._skipped_flush: float | None = None
-        """Since when, by `time.monotonic`, an open transaction has put off the flush."""
         self.is_unverified = False
         """Whether the state is a backup that not all peers have seen yet. Until then the core does nothing."""
         self._ticker: asyncio.TimerHandle | None = None
@@ -269,11 +266,10 @@ class Driver:
         if not self.is_running or self.failure:
             return
         if self.storage and self.storage.in_transaction and not ends_transaction:
-            self._skipped_flush = self._skipped_flush or time.monotonic()
             return
         if self.is_unverified and not self._has_met_all_peers():
             return self._wake_waiters()
-        epoch, self._skipped_flush = self.core.epoch, None
+        epoch = self.core.epoch
         try:
             adoption = self._adopt_backup() if self.is_unverified else {}
             if self.last_read:
@@ -312,7 +308,7 @@ class Driver:
 
     def _has_met_all_peers(self) -> bool:
         change = self.core.requested_change
-        return self.network.connected >= {peer for peer in self.endpoints.routes if not change or change.keeps(peer)}
+        return all(peer.is_met for number, peer in self.network.peers.items() if not change or change.keeps(number))
 
     def _enter_epoch(self) -> None:
         assert self.core.last_change is not None
@@ -339,10 +335,7 @@ class Driver:
         self._watcher = self._loop.call_later(self._settings.timeout / CHECKS_PER_TIMEOUT, self._watch)
 
     def _watch(self) -> None:
-        """Check the connections, and warn once of a transaction or a change of the members that does not end."""
-        if self._skipped_flush and time.monotonic() > self._skipped_flush + self._settings.timeout:
-            self._warn("a transaction is still open, and the node stores, sends and delivers nothing until it ends")
-            self._skipped_flush = math.inf
+        """Check the connections, and warn once of a change of the members that has not moved between two checks."""
         self.network.check_peers()
         report = self.core.explain_change()
         if report and self._change_reports[0] != self._change_reports[1] == report:

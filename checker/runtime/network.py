@@ -24,7 +24,7 @@ from .connection import Connection, Hello
 from .core import Core
 from .endpoints import Endpoints
 from .envelopes import decode_envelope
-from .errors import FrameError, PeerRefused, SetupError, log
+from .errors import FrameError, PeerRefused, SetupError, StateLost, log
 from .peers import Peer
 
 HANDSHAKE_SECONDS = 10.0
@@ -276,10 +276,15 @@ class Network:
         if (epoch := envelope.epoch if envelope else 1) != self._core.epoch:
             if hello.greeting:  # it may lead this node into the next epoch, or show that one of the two is removed
                 self._receive(peer, hello.greeting)
+            if self.is_paused and envelope and envelope.beginning and envelope.beginning == self._core.requested_change:
+                raise StateLost(
+                    f"process {peer} has begun epoch {epoch} since this backup was made. Start the node with its "
+                    "latest state, or let the others replace it with change_members"
+                )
             raise _OtherEpoch(f"it is in epoch {epoch}, and this node in epoch {self._core.epoch}")
         members = self._endpoints.describe_members()
-        change = self._core.requested_change  # a member may have been restarted with the addresses that it brings
-        if hello.members != members and not (change and change.addresses in (hello.members, members)):
+        # During a change, a member may have been restarted with the new addresses. The requests are compared instead.
+        if hello.members != members and not self._core.requested_change:
             raise PeerRefused(f"its list of peers is {hello.members!r:.500}, and that of this node {members!r}")
         if not self._core.accepts(hello.description):
             raise PeerRefused(f"it runs {hello.description!r:.500}, and this node {self._core.description!r}")

@@ -108,7 +108,7 @@ class Node:
     def __init__(self, model: AnyModel, endpoints: Endpoints, settings: Settings) -> None:
         self.me, self._settings = endpoints.me, settings
         self._driver = Driver(model, endpoints, settings)
-        self._transactions = Transactions(self._driver)
+        self._transactions = Transactions(self._driver, settings.timeout)
         self._has_started = False
 
     @property

@@ -32,6 +32,11 @@ class Peer:
         self._last_contact: float | None = None
         self._silent_checks = self._unconnected_checks = 0
 
+    @property
+    def is_met(self) -> bool:
+        """Whether a handshake has succeeded since the node started."""
+        return self._last_contact is not None
+
     def note_contact(self) -> None:
         """Note that bytes of the peer have arrived."""
         self._last_contact, self._silent_checks = time.time(), 0

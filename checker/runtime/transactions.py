@@ -12,7 +12,7 @@ from .application_sql import Parameters
 from .blocked_sends import Route
 from .core import PREVIOUS, Dependency, Outgoing
 from .driver import Driver
-from .errors import SetupError
+from .errors import SetupError, log
 from .events import Delivery
 
 
@@ -48,10 +48,13 @@ _enclosing: ContextVar[tuple[Transaction, ...]] = ContextVar("enclosing", defaul
 
 
 class Transactions:
-    """Runs the transactions of one node, one at a time. `current` is the open one."""
+    """Runs the transactions of one node, one at a time. `current` is the open one.
 
-    def __init__(self, driver: Driver) -> None:
-        self._driver, self._lock = driver, asyncio.Lock()
+    One that stays open for `patience` seconds is reported.
+    """
+
+    def __init__(self, driver: Driver, patience: float) -> None:
+        self._driver, self._patience, self._lock = driver, patience, asyncio.Lock()
         self.current: Transaction | None = None
         self._routes: set[Route] = set()
         """The routes of committed messages that may be beyond their limit."""
@@ -68,19 +71,27 @@ class Transactions:
         """Yield a transaction, and commit it unless the block raises."""
         await self._driver.wait_until_verified()
         self.require_outside()
+        # A loop of transactions must let other tasks run. After the commit, a cancellation would hide its success.
+        await asyncio.sleep(0)
         await self._wait_for_room(is_reply=delivery is not None)
         async with self._lock:
             self._require_unconfirmed(delivery)
             self.current = transaction = Transaction(self._driver)
             token = _enclosing.set((*_enclosing.get(), transaction))
+            warning = asyncio.get_running_loop().call_later(self._patience, self._warn)
             try:
                 yield transaction
                 self._commit(transaction, delivery)
             finally:
+                warning.cancel()
                 self.current, transaction._is_open = None, False
                 self._driver.roll_back()
                 _enclosing.reset(token)
-        await asyncio.sleep(0)  # a loop of transactions must let the connections be read
+
+    def _warn(self) -> None:
+        log.warning(
+            "process %d: a transaction is still open, and holds up the node until it ends", self._driver.core.me
+        )
 
     async def _wait_for_room(self, is_reply: bool) -> None:
         """Apply back-pressure before a transaction, for the messages of earlier ones: a commit itself must not wait."""

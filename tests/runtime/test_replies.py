@@ -1,6 +1,7 @@
 """Replying to deliveries: under back-pressure, and in one commit with the confirmation."""
 
 import asyncio
+import contextvars
 import shutil
 import sqlite3
 import time
@@ -145,9 +146,25 @@ async def test_a_task_that_computes_between_its_sends_lets_others_run(ports):
 @in_event_loop
 async def test_a_transaction_that_holds_up_the_node_is_reported(ports, tmp_path, caplog):
     async with ports.node(1, path=tmp_path / "1.db", timeout=0.05) as one:
-        sending = asyncio.create_task(one.send(b""))
         async with one.transaction() as transaction:
             transaction.execute("SELECT 1")
+            sending = asyncio.create_task(one.send(b""), context=contextvars.Context())
             await wait_until(lambda: "a transaction is still open" in caplog.text)
             assert not sending.done()
         assert (await sending).number == 1
+
+
+@pytest.mark.parametrize("turns", range(4))
+@in_event_loop
+async def test_a_cancelled_transaction_has_not_committed(turns, ports):
+    async def pay(node):
+        async with node.transaction() as transaction:
+            transaction.send(b"pay")
+
+    async with ports.node(1) as one:
+        paying = asyncio.create_task(pay(one))
+        for _ in range(turns):
+            await asyncio.sleep(0)
+        paying.cancel()
+        await asyncio.wait([paying])
+        assert one.statistics.sends == (0 if paying.cancelled() else 1)
