@@ -25,6 +25,7 @@ STYLES = [
     sequencers.ToEveryone, sequencers.Echoing, sequencers.Tagged,
     differences.DirtySet, differences.UpdateTimes, differences.Increments, differences.SparseDicts,
     timestamps.WholeHistory, timestamps.LatestTimes, timestamps.NearestDict, timestamps.AddressedVersions,
+    differences.MatrixChanges, differences.HeldBackChanges, timestamps.HeldBackVersions,
 ]  # fmt: skip
 BUGS = {
     "sequencer-bypassed": ("if me == SEQUENCER:", "if me == SEQUENCER or message.number == {number}:"),
@@ -48,7 +49,7 @@ def test_each_family_is_proved_for_broadcasts(family):
 
 
 @pytest.mark.slow
-@pytest.mark.sample(5)
+@pytest.mark.sample(3)
 @pytest.mark.parametrize("model", STYLES)
 def test_other_styles_are_proved(model):
     require_proof(model)

@@ -95,6 +95,8 @@ def find_candidates(
             # An increment is right only if the sender knows exactly what it has sent. Otherwise a bound is enough.
             relation = "is" if increments else "is at most"
             for slot in slots:
+                if slot.is_dict and holds(_quantify(slot, slot.present, slot.value, "always")):
+                    continue  # a dict that has every key marks no changes by its keys
                 found += filter(holds, _sender_templates(slot, measure, load, relation))
                 found += filter(holds, _receiver_templates(slot, measure, load))
             found += _find_update_time_candidates(slots, measure, load, holds)
