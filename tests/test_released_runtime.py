@@ -1,6 +1,6 @@
-"""Tests that nodes which release 39dc329b stopped with messages in flight go on today.
+"""Tests that nodes which an earlier version stopped with messages in flight go on today.
 
-In every sample, process 1 has asked 2 and 3, and 2 has answered. Process 3 has received only the answer.
+In every sample of 39dc329b, process 1 has asked 2 and 3, and 2 has answered. Process 3 has received only the answer.
 """
 
 import asyncio
@@ -12,10 +12,12 @@ from pathlib import Path
 
 import pytest
 
+from precede import audit
 from precede.runtime import connect
 from tests.common.support.cores import Group
 
 SAMPLES = Path(__file__).parent / "released" / "39dc329b"
+VERSION_2 = SAMPLES.parent / "runtime-2"
 CORES = json.loads((SAMPLES / "runtime-cores.json").read_text())
 PEERS = {1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003"}
 """The addresses that the stored nodes know each other by. The tests listen on free ports instead."""
@@ -61,3 +63,28 @@ def test_stored_nodes_deliver_the_question_before_the_answer(tmp_path):
 
     assert asyncio.run(receive_at_3()) == [b"question", b"answer"]
     assert (folder / "1.ndjson").read_text().startswith((SAMPLES / "nodes" / "1.ndjson").read_text())
+
+
+def test_records_and_envelopes_of_version_2_finish_a_change_of_the_members():
+    sample, group = json.loads((VERSION_2 / "cores.json").read_text()), Group("ks", durable=True)
+    group.frames = [(sender, receiver, bytes.fromhex(frame)) for sender, receiver, frame in sample["frames"]]
+    for process in (2, 3):
+        group.disks[process] = {key: bytes.fromhex(text) for key, text in sample["records"][str(process)].items()}
+        group.start(process)
+    group.run_until_quiet(without=[(2, 1), (3, 1)], rounds=10)
+    assert group.cores[3].epoch == 2 and [each.payload for each in group.cores[3].undeliverable] == [b"text of 2.1"]
+
+
+def test_a_backup_of_version_2_sends_its_question(tmp_path):
+    shutil.copy(VERSION_2 / "1.db", tmp_path)
+
+    async def receive_at_3():
+        async with asyncio.timeout(60), AsyncExitStack() as stack:
+            return await (await start_nodes(stack, tmp_path, PEERS))[3].receive()
+
+    assert asyncio.run(receive_at_3()).payload == b"question"
+
+
+@pytest.mark.slow
+def test_the_first_version_of_the_steps_is_replayed():
+    assert audit(VERSION_2 / "logs", model="sa").holds
