@@ -71,9 +71,7 @@ def test_check_is_silent_and_needs_neither_a_home_nor_click(tmp_path):
 
 def test_prove_has_every_option_of_the_command_for_models():
     flags = {each.opts[-1].lstrip("-").replace("-", "_") for each in cli.commands["prove"].params if each.expose_value}
-    assert flags - {"ids", "json", "condition_limit", "traces", "formulas"} == set(signature(prove).parameters) - {
-        "model"
-    }
+    assert flags - {"ids", "json", "condition_limit", "traces"} == set(signature(prove).parameters) - {"model"}
 
 
 def summarise(result):
