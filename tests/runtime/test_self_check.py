@@ -9,6 +9,7 @@ from precede import check
 from precede.checker import programs
 from precede.checker.programs.failures import ProgramError
 from tests.common.fixtures import runnable_models
+from tests.common.support import planted_bugs
 
 pytestmark = pytest.mark.slow
 
@@ -17,14 +18,8 @@ SCENARIOS = Path(__file__).parents[1] / "scenarios"
 CARELESS = f"{runnable_models.__file__}:Careless"
 
 PLANTER = """
-import importlib, inspect, runpy, textwrap
-module = importlib.import_module("precede.checker.runtime.{module}")
-owner = getattr(module, {owner!r})
-source = textwrap.dedent(inspect.getsource(getattr(owner, {method!r})))
-assert source.count({old!r}) == 1
-namespace = dict(vars(module))
-exec(source.replace({old!r}, {new!r}), namespace)
-setattr(owner, {method!r}, namespace[{method!r}])
+import runpy
+setattr(*runpy.run_path({editor!r})["edit_method"](*{edit!r}))
 runpy.run_path({program!r})
 """
 
@@ -85,10 +80,9 @@ def test_the_core_holds(problem):
 
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, tmp_path):
-    (place, old, new), arguments, bounds, expected = BUGS[bug]
-    module, owner, method = place.split(".")
+    edit, arguments, bounds, expected = BUGS[bug]
     script = tmp_path / "planted.py"
-    script.write_text(PLANTER.format(module=module, owner=owner, method=method, old=old, new=new, program=str(PROGRAM)))
+    script.write_text(PLANTER.format(editor=planted_bugs.__file__, edit=edit, program=str(PROGRAM)))
     options = {"program": [sys.executable, script, *arguments], "merge_states": True, **bounds}
     if expected in ("StateLost", "StorageError"):
         with pytest.raises(ProgramError, match=expected):
