@@ -4,6 +4,7 @@ import re
 import shutil
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import z3
@@ -13,6 +14,7 @@ from precede.checker.cli import run
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.explanation import driver, reduction
+from precede.checker.prover.invariants.explanation.listing import list_invariant
 from precede.checker.prover.notation.abbreviations import abbreviate
 from precede.checker.prover.notation.latex import break_lines, to_latex
 from precede.checker.prover.notation.text import IN_ASCII, format_formula
@@ -66,6 +68,19 @@ def test_only_a_whole_definition_is_abbreviated():
     formula = forall([k, t, d], implies(and_(sent(k, t, d), smt.DEST(d, t, k), eq(A, smt.FALSE)), delivered(k, t, d)))
     expected = "¬A ⇒ (∀k, t, d: sent(k, t, d) ∧ dest(d, t, k) ⇒ delivered(k, t, d))"
     assert format_formula(abbreviate(formula), VOCABULARY) == expected
+
+
+@pytest.mark.parametrize(("formula", "notes"), [
+    (smt.le(smt.ZERO, TAU), []),
+    (forall([k], smt.le(STATE_PAST.known(k), TAU)), ["k ranges over the processes 1 to n"]),
+    (forall([k, t, d], sent(k, t, d)),
+     ["k, d range over the processes 1 to n", "t ranges over the integers", "k.t is message t of k"]),
+])  # fmt: skip
+def test_the_legend_declares_only_the_variables_of_the_formulas(formula, notes):
+    induction = SimpleNamespace(vocabulary=VOCABULARY, theory=None, strategy=SimpleNamespace(notes={}))
+    listing = list_invariant([Conjunct("state", formula, "")], induction, 0)
+    assert listing.notes == notes
+    assert ("itemize" in listing.as_json()["latex"]) == bool(notes)  # TeX refuses an empty list
 
 
 def test_latex_keeps_names_and_strings_as_text():

@@ -19,6 +19,7 @@ from ...trusted.smt import terms as smt
 from ...trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
 from ...trusted.theories.ghost_counters.token import AT_MOST_ONE_TOKEN
 from ...trusted.theories.network.conditions import NetworkConditions
+from ...trusted.theories.slots import LETTERS
 from ...trusted.theories.theory import SYSTEM, Conjunct
 from ..induction import Induction
 
@@ -31,13 +32,18 @@ HEADINGS = {
     SYSTEM: "in every global state",
     LEMMA: "lemmas about the network, and about any process i, which are proved too",
 }
+RANGES = {
+    smt.PROCESS: "the processes 1 to n",
+    smt.INT: "the integers",
+    smt.GROUP: "the sets of processes",
+    smt.BOOL: "the Booleans",
+}
 CONVENTIONS = {
-    "": "k, d, q, r, s range over the processes 1 to n, and t, u, v, w over the integers; k.t is message t of k",
     r"\[[a-z]": "a sequence with an item for each process is indexed by the process",
     r"\bm\b": "the causal past of m is that of its sender just before the send",
-    r"\bm\.(sender|number|to)": "m.sender and m.number identify the message in m, and m.to is the receiver of m",
-    r"\bg[,:]": "g, h range over the sets of processes",
-    r"\bb[,:]": "b, c range over the Booleans",
+    r"\bm\.sender\b": "m.sender is the sender of the message in m",
+    r"\bm\.number\b": "m.number is the number of the message in m, among those of its sender",
+    r"\bm\.to\b": "m.to is the receiver of m",
 }
 """Notes on the notation, each under a regular expression for the formulas that need it."""
 
@@ -75,7 +81,8 @@ class Listing:
             yield f"  {HEADINGS[about]}"
             for number, one in group:
                 yield f"    ({number}) {one.formula.translate(IN_ASCII) if prefers_ascii() else one.formula}"
-        yield "  where"
+        if self.definitions or self.notes:
+            yield "  where"
         yield from (f"    {one.head}: {one.meaning}" for one in self.definitions)
         yield from (f"    {note}" for note in self.notes)
         yield "\nthe same in LaTeX, with \\usepackage{amsmath}\n"
@@ -90,6 +97,8 @@ class Listing:
             rows = (" \\notag \\\\\n  &\\qquad ".join(map(to_latex, break_lines(one.formula))) for one in group)
             yield from " \\\\\n".join(f"  & {row}" for row in rows).splitlines()
             yield r"\end{align}"
+        if not self.definitions and not self.notes:
+            return
         yield "Notation:"
         yield r"\begin{itemize}"
         yield from (rf"  \item ${to_latex(one.head)}$: {_format_prose(one.meaning)}" for one in self.definitions)
@@ -121,13 +130,27 @@ def list_invariant(invariant: Sequence[Conjunct], induction: Induction, removed:
     conjuncts = [replace(one, formula=abbreviate(one.formula)) for one in conjuncts]
     formulas = [Formula(one.holder, one.text, format_formula(one.formula, vocabulary)) for one in conjuncts]
     symbols = {symbol for one in conjuncts for symbol in one.formula.symbols}
-    notes = [note for pattern, note in CONVENTIONS.items() if any(re.search(pattern, one.formula) for one in formulas)]
+    notes = list(_declare_variables(" ".join(one.formula for one in formulas)))
+    notes += [note for pattern, note in CONVENTIONS.items() if any(re.search(pattern, one.formula) for one in formulas)]
     notes += sorted({variable.note for variable in map(vocabulary.find_variable, symbols) if variable} - {""})
     notes += [one.text for one in invariant if one.formula.data == AT_MOST_ONE_TOKEN]  # it says who has the token
     for term, note in induction.strategy.notes.items():
         if any(term in one.text for one in invariant):
             notes += map(str.strip, note.splitlines())
-    return Listing(formulas, vocabulary.list_definitions(symbols), notes, removed)
+    definitions = vocabulary.list_definitions(symbols)
+    if any(re.search(r"\b[kq]\.[tu]\b", text) for text in (*notes, *(one.meaning for one in definitions))):
+        notes.append("k.t is message t of k")
+    return Listing(formulas, definitions, notes, removed)
+
+
+def _declare_variables(formulas: str) -> Iterator[str]:
+    """Yield a note for each sort of which the text has variables. Fields and strings, as in `i.t`, are no variables."""
+    words = set(re.findall(r"'[^']*'|\.?\w+", formulas))
+    for sort, values in RANGES.items():
+        letters = LETTERS[sort]
+        numbered = sorted(word for word in words if re.fullmatch(rf"{letters[0]}\d+", word))
+        if names := [name for name in (*letters, *numbered) if name in words]:
+            yield f"{', '.join(names)} {'ranges' if len(names) == 1 else 'range'} over {values}"
 
 
 def _find_lemmas(induction: Induction) -> Iterator[Conjunct]:
