@@ -133,6 +133,17 @@ def test_an_object_that_an_earlier_step_has_stored_twice_must_not_change(shares,
         translate(load(MODEL.format_map(HARMLESS | shares | changes)).M())
 
 
+@pytest.mark.slow
+def test_only_a_loop_that_reuses_a_name_is_told_to_rename_it():
+    source = (Path(__file__).parents[1] / "cases/prove/reused_parameter.py").read_text()
+    with pytest.raises(Unsupported, match="reuses the name `p`, so rename"):
+        translate(load(source).Matrix())
+    before, loop = source.split("while True")
+    aliased = before + "s.M = p.control[1]\n        while True" + re.sub(r"\bp\b", "r", loop)
+    with pytest.raises(Unsupported, match=r"the loop changes .* give each place a copy"):
+        translate(load(aliased).Matrix())
+
+
 @pytest.mark.parametrize("loop", [
     "return [E[i] for k in iter(E)]", "for k, x in E.items(): y = E[i]", "return list(map(lambda k: E[i], E))",
 ])  # fmt: skip

@@ -32,9 +32,9 @@ from ..errors import Unsupported
 from ..evaluator import Evaluator
 from ..operations.objects import RENEWED, renew
 from ..values import Value
-from ..values.heap import CONSTANT, COPY_ADVICE, Sharing, Variables, find_objects, forget_origins
+from ..values.heap import CONSTANT, COPY_ADVICE, Sharing, Variables, find_objects, find_sites, forget_origins
 from . import loop_variables
-from .changed_variables import mutated_names, rebound_names
+from .changed_variables import is_assigned_first, mutated_names, rebound_names
 from .loop_variables import PartPath, split_parts
 
 
@@ -70,7 +70,7 @@ class Carried:
 
     def __init__(self, evaluator: Evaluator, node: ast.stmt, written: Collection[str]) -> None:
         variables, sites = evaluator.scope.variables, evaluator.heap.sites
-        self.evaluator = evaluator
+        self.evaluator, self._node = evaluator, node
         self.first_site, self.first_write = evaluator.heap.count, len(evaluator.heap.writes)
         """The numbers of sites and of logged changes of objects before the loop."""
         values = _find_changing_values(evaluator, node, written)
@@ -103,8 +103,16 @@ class Carried:
                 places = [place for place, _ in find_objects(evaluator.track(value, name=name), name)] if site else []
                 renew(evaluator, name, value, Sharing(dict.fromkeys(places, site.ancestors) if site else {}))
         for slot in self.inside:
-            error = Unsupported(f"the loop changes {slot}, and another name may refer to it", COPY_ADVICE)
+            error = Unsupported(f"the loop changes {slot}, and another name may refer to it", self._advise(slot))
             renew(evaluator, slot, error.at(evaluator.location), self.sharing)
+
+    def _advise(self, slot: str) -> str:
+        """Return the remedy for an unreadable slot. It may be carried only because the loop reuses a name for it."""
+        site = self.evaluator.heap.sites[slot]
+        for name, value in self.values.items():
+            if is_assigned_first(name, self._node) and site in find_sites(value):
+                return f"the loop reuses the name `{name}`, so rename that variable inside the loop"
+        return COPY_ADVICE
 
     def find_other_slots(self) -> set[str]:
         """Return the slots that the executed iterations have changed, and that are not carried yet.

@@ -16,6 +16,7 @@ change of an object when it happens.
 from __future__ import annotations
 
 import ast
+from collections.abc import Iterator
 
 from .. import values as sym
 from ..errors import Unsupported
@@ -36,6 +37,22 @@ def rebound_names(evaluator: Evaluator, *code: ast.AST) -> list[str]:
     in_place = {n for n in augmented if sym.is_a(evaluator.scope.variables.get(n), *sym.MUTABLE_COLLECTIONS)}
     # A list or a set counts only if something other than `+=` and the like assigns its variable.
     return [n for n in dict.fromkeys(names) if n not in in_place or names.count(n) > augmented.count(n)]
+
+
+def is_assigned_first(name: str, code: ast.AST) -> bool:
+    """Return whether the code's first use of a variable assigns it. This ignores branches, so it only serves advice."""
+
+    def find_uses(node: ast.AST) -> Iterator[ast.expr_context]:
+        if isinstance(node, ast.Name) and node.id == name:
+            yield node.ctx
+        elif isinstance(node, ast.AugAssign) and root_name(node.target) == name:
+            yield ast.Load()
+        elif isinstance(node, ast.Assign | ast.NamedExpr):
+            yield from find_uses(node.value)  # it is evaluated before the target
+        for child in ast.iter_child_nodes(node):
+            yield from find_uses(child)
+
+    return isinstance(next(find_uses(code), None), ast.Store)
 
 
 def mutated_names(*code: ast.AST) -> list[str]:
