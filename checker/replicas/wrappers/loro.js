@@ -40,15 +40,16 @@ class LoroReplica {
     this.doc = doc;
     doc.setPeerId(doc.export ? this.peer : BigInt(this.peer));
     doc.configTextStyle?.({ bold: { expand: "after" }, link: { expand: "none" } }); // only for mark, unmark
-    [this.map, this.text, this.list, this.movable, this.tree, this.count] = this.roots(doc);
+    [this.map, this.text, this.roots] = [doc.getMap("map"), doc.getText("text"), {}];
     // Replica 2 does without an undo manager.
     this.history = doc.export && this.peer !== "2" ? new L.UndoManager(doc, {}) : undefined; // only for undo, redo
   }
-  roots(doc) {
-    const more = doc.export ? [doc.getList("list"), doc.getMovableList("movable"), doc.getTree("tree"), doc.getCounter?.("count")] : [];
-    return [doc.getMap("map"), doc.getText("text"), ...more];
-  }
-  close() { for (const handle of [this.history, this.map, this.text, this.list, this.movable, this.tree, this.count, this.doc]) handle?.free?.(); }
+  // These are opened only when an operation needs them. Once they are open, a snapshot is imported in another way.
+  list() { return (this.roots.list ??= this.doc.getList("list")); }
+  movable() { return (this.roots.movable ??= this.doc.getMovableList("movable")); }
+  tree() { return (this.roots.tree ??= this.doc.getTree("tree")); }
+  count() { return (this.roots.count ??= this.doc.getCounter?.("count")); }
+  close() { for (const handle of [this.history, this.map, this.text, ...Object.values(this.roots ?? {}), this.doc]) handle?.free?.(); }
   load(saved) {
     const doc = new Doc();
     doc.import(saved);
@@ -74,7 +75,7 @@ class LoroReplica {
     return items.filter((item) => item?.kind).flatMap((item) => [item, ...this.descend(item)]);
   }
   editNested(pick, change) {
-    const containers = [this.map, this.list, this.movable].flatMap((root) => this.descend(root));
+    const containers = [this.map, this.list(), this.movable()].flatMap((root) => this.descend(root));
     return containers.length > 0 && this.edit(() => change(pick(containers)));
   }
   put(container, value, pick) {
@@ -97,12 +98,12 @@ class LoroReplica {
     const [start, length] = pickRange(this.text.toString(), pick);
     return this.edit(() => change({ start, end: start + length }, pick(["bold", "link"])));
   }
-  nodes(level = this.tree.roots()) { return level.flatMap((node) => [node, ...this.nodes(node.children() ?? [])]); }
+  nodes(level = this.tree().roots()) { return level.flatMap((node) => [node, ...this.nodes(node.children() ?? [])]); }
   editNode(pick, change) {
     const nodes = this.nodes();
     return nodes.length > 0 && this.edit(() => change(pick(nodes), nodes));
   }
-  pickChildIndex(parent, pick, except) { return pick((parent ? parent.children() ?? [] : this.tree.roots()).filter((node) => node.id !== except).length + 1); }
+  pickChildIndex(parent, pick, except) { return pick((parent ? parent.children() ?? [] : this.tree().roots()).filter((node) => node.id !== except).length + 1); }
 
   set(value) { return this.edit(() => this.map.set(value, value)); }
   overwrite(value) { return this.edit(() => this.map.set("x", value)); }
@@ -114,36 +115,36 @@ class LoroReplica {
   nested_put(value, pick) { return this.editNested(pick, (container) => this.put(container, value, pick)); }
   nested_nest(_, pick) { return this.editNested(pick, (container) => this.putContainer(container, pick)); }
   nested_remove(_, pick) { return this.editNested(pick, (container) => this.drop(container, pick)); }
-  increment(_, pick) { return Boolean(this.count) && this.edit(() => this.count.increment(pick([1, 2, -1]))); }
+  increment(_, pick) { return Boolean(this.count()) && this.edit(() => this.count().increment(pick([1, 2, -1]))); }
   insert(value, pick) { return this.edit(() => this.text.insert(pickPosition(this.text.toString(), pick), value)); }
   append(value) { return this.edit(() => this.text.insert(this.text.length, value)); }
   delete(_, pick) { return this.text.length > 0 && this.edit(() => this.text.delete(...pickRange(this.text.toString(), pick))); }
   mark(value, pick) { return this.format(pick, (range, name) => this.text.mark(range, name, pick([true, value]))); }
   unmark(_, pick) { return this.format(pick, (range, name) => this.text.unmark(range, name)); }
-  list_insert(value, pick) { return this.edit(() => this.put(this.list, value, pick)); }
-  list_nest(_, pick) { return this.edit(() => this.putContainer(this.list, pick)); }
-  list_delete(_, pick) { return this.list.length > 0 && this.edit(() => this.drop(this.list, pick)); }
-  movable_insert(value, pick) { return this.edit(() => this.put(this.movable, value, pick)); }
-  movable_nest(_, pick) { return this.edit(() => this.putContainer(this.movable, pick)); }
-  movable_delete(_, pick) { return this.movable.length > 0 && this.edit(() => this.drop(this.movable, pick)); }
-  movable_set(value, pick) { return this.movable.length > 0 && this.edit(() => this.movable.set(pick(this.movable.length), value)); }
+  list_insert(value, pick) { return this.edit(() => this.put(this.list(), value, pick)); }
+  list_nest(_, pick) { return this.edit(() => this.putContainer(this.list(), pick)); }
+  list_delete(_, pick) { return this.list().length > 0 && this.edit(() => this.drop(this.list(), pick)); }
+  movable_insert(value, pick) { return this.edit(() => this.put(this.movable(), value, pick)); }
+  movable_nest(_, pick) { return this.edit(() => this.putContainer(this.movable(), pick)); }
+  movable_delete(_, pick) { return this.movable().length > 0 && this.edit(() => this.drop(this.movable(), pick)); }
+  movable_set(value, pick) { return this.movable().length > 0 && this.edit(() => this.movable().set(pick(this.movable().length), value)); }
   movable_move(_, pick) {
-    const { length } = this.movable;
-    return length > 1 && this.edit(() => this.movable.move(pick(length), pick(length, length - 1)));
+    const { length } = this.movable();
+    return length > 1 && this.edit(() => this.movable().move(pick(length), pick(length, length - 1)));
   }
   tree_create(_, pick) {
     const parent = pick([undefined, ...this.nodes()]);
-    return this.edit(() => this.tree.createNode(parent?.id, this.pickChildIndex(parent, pick)));
+    return this.edit(() => this.tree().createNode(parent?.id, this.pickChildIndex(parent, pick)));
   }
   tree_move(_, pick) {
     return this.editNode(pick, (node, nodes) => {
       const below = this.nodes([node]).map((one) => one.id);
       const parent = pick([...nodes.filter((one) => !below.includes(one.id)), undefined]);
-      this.tree.move(node.id, parent?.id, this.pickChildIndex(parent, pick, node.id));
+      this.tree().move(node.id, parent?.id, this.pickChildIndex(parent, pick, node.id));
     });
   }
   tree_edit(value, pick) { return this.editNode(pick, (node) => node.data.set("x", value)); }
-  tree_delete(_, pick) { return this.editNode(pick, (node) => this.tree.delete(node.id)); }
+  tree_delete(_, pick) { return this.editNode(pick, (node) => this.tree().delete(node.id)); }
   undo() { return Boolean(this.history?.canUndo()) && this.edit(() => this.history.undo()); }
   redo() { return Boolean(this.history?.canRedo()) && this.edit(() => this.history.redo()); }
   save() { return this.doc.export ? this.doc.export({ mode: "snapshot" }) : this.doc.exportSnapshot(); }
@@ -160,7 +161,7 @@ class LoroReplica {
   revisit(_, pick) { // Looks at a version that an earlier call has kept.
     if (this.seen.length) {
       const { version, view } = pick(this.seen);
-      if (pick(2) && !this.isTrimmed) requireSame(view, this.show(this.roots(this.doc.forkAt(version))));
+      if (pick(2) && !this.isTrimmed) requireSame(view, this.show(this.doc.forkAt(version)));
       else {
         this.doc.checkout(version);
         requireSame(view, this.view());
@@ -181,16 +182,17 @@ class LoroReplica {
     this.received.push(update); // only for reload, fork, trim
   }
   reload() { this.open(this.load(this.save())); }
-  show([map, text, list, movable, tree, count]) {
+  show(doc, map = doc.getMap("map"), text = doc.getText("text")) {
     const view = { map: map.toJSON?.() ?? map.getDeepValue(), text: text.toString() };
-    if (list?.length) view.list = list.toJSON();
-    if (movable?.length) view.movable = movable.toJSON();
-    if (tree?.toJSON().length) view.tree = tree.toJSON();
-    if (count?.value) view.count = count.value;
-    if (list && text.length) Object.assign(view, usedFields({ marks: listRuns(text.toDelta()) })); // only for mark, unmark
+    const { list, movable, tree, count } = doc.export ? doc.toJSON() : {};
+    if (list?.length) view.list = list;
+    if (movable?.length) view.movable = movable;
+    if (tree?.length) view.tree = tree;
+    if (count) view.count = count;
+    if (doc.export && text.length) Object.assign(view, usedFields({ marks: listRuns(text.toDelta()) })); // only for mark, unmark
     return view;
   }
-  view() { return this.show([this.map, this.text, this.list, this.movable, this.tree, this.count]); }
+  view() { return this.show(this.doc, this.map, this.text); }
 }
 
 serve(LoroReplica);
