@@ -30,7 +30,7 @@ from precede.checker.support.errors import HOLDS, VIOLATED, UsageError
 from precede.checker.support.version import TOOL
 from precede.models import Message
 from .histories import History, Replicas, advance_clock
-from .invariants import CONVERGENCE, NO_FAILURE, STABLE_RELOAD
+from .invariants import CONVERGENCE, LOCAL_EFFECT, NO_FAILURE, STABLE_RELOAD
 from .protocol import RELOAD_LINE, START_MILLISECONDS, operation_line, operation_line_with
 from .source import ReplicaSource
 
@@ -84,7 +84,7 @@ class Execution:
 
     def __init__(self, replicas: Replicas, bounds: ReplicaBounds) -> None:
         self._replicas, self._bounds = replicas, bounds
-        self._interface = replicas.start()
+        self.interface = replicas.start()
         self.histories = {root.me: root for root in replicas.roots}
         self.steps: list[TraceStep] = []
         self._exchanges = [_exchange(0, root) for root in replicas.roots]
@@ -144,7 +144,7 @@ class Execution:
 
     def _operate(self, move: Move) -> None:
         me, name = move.replica, str(move.what)
-        if name not in self._interface.operations:
+        if name not in self.interface.operations:
             raise ImpossibleMove(f"the replica has no operation {printable(name)[:60]}")
         before, number = self.histories[me], self._operations[me]
         if move.value is None:
@@ -157,7 +157,7 @@ class Execution:
             raise ImpossibleMove(f"{name} is not possible there")
         self._operations[me] += 1
         label = self._label(name, before, after)
-        if after.reply.update is None or self._interface.sync:
+        if after.reply.update is None or self.interface.sync:
             self._record(TraceStep(InternalEvent(me), called=label), after)
             return
         others = sorted(self.histories.keys() - {me})
@@ -170,7 +170,7 @@ class Execution:
         """Name an operation uniquely: "set(a)" if its value shows in the view, else "delete", "delete#2"."""
         value = json.loads(after.line)["value"]
         old, new = (history.reply.view.count(value) for history in (before, after))
-        if value and new > old and name not in self._interface.transfers:
+        if value and new > old and name not in self.interface.transfers:
             return f"{name}({excerpt(value, MAX_SHOWN_VALUE)})"
         self._labels[name] += 1
         return name if self._labels[name] == 1 else f"{name}#{self._labels[name]}"
@@ -186,7 +186,7 @@ class Execution:
     def _record(self, step: TraceStep, history: History) -> None:
         """Append a step to the trace, with the replica's new view and the packets that its reply lists."""
         me = history.me
-        require_valid_packets(history, self._bounds.processes, self._interface.sync)
+        require_valid_packets(history, self._bounds.processes, self.interface.sync)
         sync_packets = tuple(
             self._transmit(me, to, None, receive_line(me, body), -1) for to, body in history.reply.packets
         )
@@ -285,7 +285,7 @@ def replay_replicas(trace: Trace, source: ReplicaSource) -> ReplayResult:
                 break
             for state in step.states:
                 compare(number, state.state, run.histories[state.process])
-        status = _judge_again(trace, run, replicas.start().sync, not differences)
+        status = _judge_again(trace, run, not differences)
     step_number, difference = differences[0] if differences else (None, None)
     text = f"the same: all {pluralize(len(trace.steps), 'step')} give the recorded views"
     if difference is not None:
@@ -297,7 +297,7 @@ def replay_replicas(trace: Trace, source: ReplicaSource) -> ReplayResult:
     return ReplayResult(not differences, len(trace.steps), step_number, difference, status, text, code)
 
 
-def _judge_again(trace: Trace, run: Execution, is_sync: bool, is_same: bool) -> str:
+def _judge_again(trace: Trace, run: Execution, is_same: bool) -> str:
     """Return whether the recorded violation is "there" or "gone" after a replay, or else "not judged" or "none
     recorded".
 
@@ -305,15 +305,20 @@ def _judge_again(trace: Trace, run: Execution, is_sync: bool, is_same: bool) -> 
     """
     if trace.violation is None:
         return "none recorded"
+    has_failed = any(history.reply.error is not None for history in run.histories.values())
+    if trace.violation.property == LOCAL_EFFECT:  # the repair may be in the stated effect, and leave the views alone
+        if any(step.reply.expected for history in run.histories.values() for step in history.prefixes()):
+            return "there"
+        if run.interface.local_effects and len(run.steps) == len(trace.steps) and not has_failed:
+            return "gone"
     if is_same:
         return "there"
-    has_failed = any(history.reply.error is not None for history in run.histories.values())
     if len(run.steps) == len(trace.steps):
         if trace.violation.property == NO_FAILURE:
             return "there" if has_failed else "gone"
         if trace.violation.property == STABLE_RELOAD and not has_failed and trace.steps:
             last = run.histories[trace.steps[-1].processes[0]]
             return "there" if last.parent and last.reply.view != last.parent.reply.view else "gone"
-        if trace.violation.property == CONVERGENCE and not has_failed and (run.is_quiescent or not is_sync):
+        if trace.violation.property == CONVERGENCE and not has_failed and (run.is_quiescent or not run.interface.sync):
             return "there" if len({run.histories[me].reply.view for me in trace.compared}) > 1 else "gone"
     return "not judged"

@@ -1,4 +1,4 @@
-"""The properties of replicas: Convergence, StableReload, NoFailure, and the user's invariants.
+"""The properties of replicas: Convergence, StableReload, LocalEffect, NoFailure, and the user's invariants.
 
 A replica is one copy of the data of a CRDT library, and its *view* the value that it shows, as JSON. A user's invariant
 is a Python function that returns True or False. Its parameters say what it is about: `(view)` one replica, `(views)`
@@ -26,12 +26,13 @@ from precede.checker.core.loading.user_code import (
 from precede.checker.support.errors import PropertyError, SpecificationError, UsageError
 from .histories import History
 
-CONVERGENCE, STABLE_RELOAD = "Convergence", "StableReload"
-BUILT_IN = (CONVERGENCE, STABLE_RELOAD, NO_FAILURE)
+CONVERGENCE, STABLE_RELOAD, LOCAL_EFFECT = "Convergence", "StableReload", "LocalEffect"
+BUILT_IN = (CONVERGENCE, STABLE_RELOAD, LOCAL_EFFECT, NO_FAILURE)
 MEANINGS = {
     CONVERGENCE: "Replicas that have received the same causally complete set of updates have equal views. In a sync "
     "protocol, all views are equal whenever no packet is in transit.",
     STABLE_RELOAD: "Saving and loading a replica does not change its view, unless an update is waiting for another.",
+    LOCAL_EFFECT: "An operation changes the view of its own replica as the same edit changes plain data.",
     NO_FAILURE: "No input makes a replica raise an exception, panic, end or hang.",
 }
 SIGNATURES = "(view), (views), (view, operations), (before, after) or (before, step, after)"

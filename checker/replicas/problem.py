@@ -1,8 +1,9 @@
 """A verification problem about replicas: what the program declares, the bounds, and the properties.
 
 A replica is one copy of the data of a CRDT library. Its program declares an `Interface`: its operations, and defaults
-for the bounds. Three properties are built in. Convergence: replicas with the same updates show the same value.
-StableReload: saving and loading a replica does not change that value. NoFailure: nothing raises, ends or hangs.
+for the bounds. Four properties are built in. Convergence: replicas with the same updates show the same value.
+StableReload: saving and loading a replica does not change that value. LocalEffect: an operation changes it as the
+program states. NoFailure: nothing raises, ends or hangs.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from precede.checker.core.bounds import ReplicaBounds
 from precede.checker.core.external import excerpt
 from precede.checker.support.errors import UsageError
 from .histories import Replicas
-from .invariants import BUILT_IN, CONVERGENCE, STABLE_RELOAD, Invariant, load_invariant
+from .invariants import BUILT_IN, CONVERGENCE, LOCAL_EFFECT, STABLE_RELOAD, Invariant, load_invariant
 from .protocol import Interface
 
 DEFAULT_OPERATIONS = 3
@@ -34,6 +35,7 @@ class ReplicaProblem:
     convergence: bool = True
     invariants: tuple[Invariant, ...] = ()
     stable_reload: bool = True
+    local_effect: bool = False
 
     @property
     def checks_reloads(self) -> bool:
@@ -43,7 +45,7 @@ class ReplicaProblem:
     @property
     def properties(self) -> tuple[str, ...]:
         """The names of the properties, without NoFailure."""
-        built_in = {CONVERGENCE: self.convergence, STABLE_RELOAD: self.checks_reloads}
+        built_in = {CONVERGENCE: self.convergence, STABLE_RELOAD: self.checks_reloads, LOCAL_EFFECT: self.local_effect}
         names = [name for name, is_checked in built_in.items() if is_checked]
         return (*names, *(invariant.name for invariant in self.invariants))
 
@@ -90,6 +92,16 @@ def build_replica_problem(
     }
     given = {name: value for name, value in bounds.items() if value is not None}
     convergence, stable_reload = (not properties or name in properties for name in (CONVERGENCE, STABLE_RELOAD))
+    has_effects = not set(interface.local_effects).isdisjoint(defaults["operations"])
+    if LOCAL_EFFECT in properties and not has_effects:
+        raise UsageError(f'--property {LOCAL_EFFECT}: state the effect of one of these operations in "local_effects"')
+    local_effect = LOCAL_EFFECT in properties if properties else has_effects
     return ReplicaProblem(
-        replicas, interface, ReplicaBounds(**defaults | given), convergence, tuple(invariants), stable_reload
+        replicas,
+        interface,
+        ReplicaBounds(**defaults | given),
+        convergence,
+        tuple(invariants),
+        stable_reload,
+        local_effect,
     )

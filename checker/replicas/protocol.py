@@ -24,10 +24,10 @@ from precede.checker.programs.protocol import LOGGING_ADVICE, MAX_ITEMS, Malform
 from precede.checker.support.errors import SpecificationError
 
 RELOAD_LINE = b'{"type":"reload"}'
-REPLY_FIELDS = ("view", "update", "skip", "packets", "state", "error", "refused")
+REPLY_FIELDS = ("view", "update", "skip", "packets", "state", "error", "refused", "expected")
 INIT_FIELDS = (
     "operations", "more_operations", "groups", "snapshots", "batches", "differences", "reload", "sync", "channel",
-    "sends", "jumps", "idempotent", "runs", "misspelt",
+    "sends", "jumps", "idempotent", "runs", "misspelt", "local_effects",
 )  # fmt: skip
 START_MILLISECONDS = 1_800_000_000_000
 """What the clock of a replica shows at `init`, as in `programs.injected`."""
@@ -40,7 +40,8 @@ class Reply(NamedTuple):
     """One validated reply. `view`, `update`, `state` and the bodies in `packets` (receiver, body) are JSON strings.
 
     `skip` says that the operation was not possible. `error` describes an exception, or the end of the process.
-    `refused` describes an exception that the replica has declared as a documented refusal.
+    `refused` describes an exception that the replica has declared as a documented refusal. `expected` is the view
+    that an operation should have given, if that is another one.
     """
 
     line: bytes
@@ -51,6 +52,7 @@ class Reply(NamedTuple):
     state: str | None = None
     error: str | None = None
     refused: str | None = None
+    expected: str | None = None
 
 
 class Interface(NamedTuple):
@@ -65,7 +67,7 @@ class Interface(NamedTuple):
     replicas for one input, which speeds up the random search.
 
     `channel`, `sends` and `jumps` are defaults for the bounds: the kind of channel, the number of operations, and how
-    often a clock may leap ahead.
+    often a clock may leap ahead. `local_effects` are the operations whose effect on the view it states.
     """
 
     operations: tuple[str, ...]
@@ -81,6 +83,7 @@ class Interface(NamedTuple):
     jumps: int | None = None
     idempotent: bool = False
     runs: bool = False
+    local_effects: tuple[str, ...] = ()
 
     @property
     def transfers(self) -> frozenset[str]:
@@ -125,14 +128,17 @@ def parse_reply(line: bytes) -> Reply:
         packets = fields.get("packets") or []
         if not isinstance(packets, list) or len(packets) > MAX_ITEMS or not all(map(_is_packet, packets)):
             raise TypeError(f'"packets" is a list of at most {MAX_ITEMS} of {{"to": a number, "body": any value}}')
+        view = sys.intern(_canonical(fields.get("view")))
+        expected = _canonical(fields["expected"]) if "expected" in fields else view
         return Reply(
             line,
-            sys.intern(_canonical(fields.get("view"))),
+            view,
             None if fields.get("update") is None else _compact(fields["update"]),
             bool(fields.get("skip")),
             tuple((packet["to"], _compact(packet["body"])) for packet in packets),
             None if fields.get("state") is None else _canonical(fields["state"]),
             refused=None if fields.get("refused") is None else excerpt(" ".join(str(fields["refused"]).split()), 200),
+            expected=None if expected == view else expected,
         )
     except TypeError as error:
         raise MalformedReply(f"answered {excerpt(line)}", str(error)) from None
@@ -197,6 +203,7 @@ def parse_interface(line: bytes) -> Interface:
         jumps,
         idempotent,
         runs,
+        names("local_effects", fields.get("local_effects")),
     )
 
 

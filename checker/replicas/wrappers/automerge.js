@@ -6,19 +6,22 @@ let A, origin;
 class AutomergeReplica {
   static operations = ["set", "overwrite", "remove", "insert", "append", "delete", "snapshot", "batch"];
   static groups = [
-    ["set", "overwrite", "remove", "nest", "nested_put", "nested_nest", "nested_remove", "counter", "increment"],
-    ["insert", "append", "delete", "mark", "unmark"],
-    ["list_insert", "list_nest", "list_set", "list_delete", "nested_put", "nested_nest", "nested_remove"],
+    ["set", "overwrite", "remove", "map_edits", "nest", "nested_put", "nested_nest", "nested_remove", "counter", "increment"],
+    ["insert", "append", "delete", "text_edits", "mark", "unmark"],
+    ["list_insert", "list_nest", "list_set", "list_delete", "list_edits", "nested_put", "nested_nest", "nested_remove"],
   ];
   static moreOperations = [...this.groups.flat(), "difference", "fork", "revisit", "edit_old"];
   static snapshots = ["snapshot"];
   static batches = ["batch"];
   static differences = ["difference"];
+  static localEffects = listPlainEdits(this.moreOperations);
   static idempotent = true;
   static jumps = 0; // all changes have the time 0
   static async setup() {
     A = await library("@automerge/automerge", "automerge");
     if (process.argv.includes("next")) A = A.next ?? A;
+    // A position in an A.Text counts elements, which its string does not show.
+    if (A.Text) for (const name of ["insert", "delete"]) delete this?.localEffects?.[name]; // only for localEffects
     // All replicas start from one change, so that they edit the same text and list. Since 3.0, a string is a text.
     const empty = A.init("ff");
     origin = changesOf(empty, A.change(empty, { time: 0 }, (doc) => { [doc.text, doc.list] = [A.Text ? new A.Text() : "", []]; }));
@@ -104,6 +107,9 @@ class AutomergeReplica {
   list_nest(value, pick) { return this.edit((doc) => this.put(doc.list, this.create(value, pick), pick)); }
   list_set(value, pick) { return this.doc.list.length > 0 && this.edit((doc) => { doc.list[pick(doc.list.length)] = value; }); }
   list_delete(_, pick) { return this.doc.list.length > 0 && this.edit((doc) => this.drop(doc.list, pick)); }
+  map_edits(value, pick) { return this.edit((doc) => setSeveral(value, pick, (key, item) => { doc[key] = item; }, (key) => key in doc && delete doc[key])); }
+  text_edits(value, pick) { return !A.Text && this.edit((doc) => spliceText(this.doc.text, value, pick, (...edit) => A.splice(doc, ["text"], ...edit))); }
+  list_edits(value, pick) { return this.edit((doc) => spliceSeveral(doc.list.length, value, pick, (at, count, items) => doc.list.splice(at, count, ...items))); }
   snapshot() { return { saved: A.save(this.doc) }; }
   batch() { return this.own.length > 1 && { changes: this.own }; }
   difference() {

@@ -5,11 +5,11 @@ let L, Doc;
 class LoroReplica {
   static operations = ["set", "overwrite", "remove", "insert", "append", "delete", "snapshot", "batch"];
   static groups = [
-    ["set", "overwrite", "remove", "nest", "nested_put", "nested_nest", "nested_remove", "increment"],
-    ["insert", "append", "delete", "mark", "unmark"],
-    ["list_insert", "list_nest", "list_delete", "nested_put", "nested_nest", "nested_remove"],
-    ["movable_insert", "movable_nest", "movable_delete", "movable_set", "movable_move", "nested_put", "nested_remove"],
-    ["tree_create", "tree_move", "tree_edit", "tree_delete"],
+    ["set", "overwrite", "remove", "map_edits", "nest", "nested_put", "nested_nest", "nested_remove", "increment"],
+    ["insert", "append", "delete", "text_edits", "mark", "unmark"],
+    ["list_insert", "list_nest", "list_delete", "list_edits", "nested_put", "nested_nest", "nested_remove"],
+    ["movable_insert", "movable_nest", "movable_delete", "movable_set", "movable_move", "movable_edits", "nested_put", "nested_remove"],
+    ["tree_create", "tree_move", "tree_edit", "tree_delete", "tree_fill"],
   ];
   static moreOperations = [...this.groups.flat(), "undo", "redo", "difference", "fork", "revisit", "revert", "trim"];
   static snapshots = ["snapshot"];
@@ -17,6 +17,7 @@ class LoroReplica {
   static differences = ["difference"];
   // A trimmed document takes no update, and shows no version, from before its start.
   static refusals = ["shallow history"]; // only for trim
+  static localEffects = listPlainEdits(this.moreOperations);
   static idempotent = true;
   static jumps = 0; // only the undo manager depends on the clock
   static async setup() {
@@ -78,6 +79,9 @@ class LoroReplica {
     const containers = [this.map, this.list(), this.movable()].flatMap((root) => this.descend(root));
     return containers.length > 0 && this.edit(() => change(pick(containers)));
   }
+  editSeveral(list, value, pick) {
+    return this.edit(() => spliceSeveral(list.length, value, pick, (at, count, items) => (count ? list.delete(at, count) : items.forEach((item, i) => list.insert(at + i, item)))));
+  }
   put(container, value, pick) {
     if (container.kind() === "Map") container.set(pick(["x", "y"]), value);
     else if (container.kind() === "Text") container.insert(pickPosition(container.toString(), pick), value);
@@ -131,6 +135,16 @@ class LoroReplica {
   movable_move(_, pick) {
     const { length } = this.movable();
     return length > 1 && this.edit(() => this.movable().move(pick(length), pick(length, length - 1)));
+  }
+  map_edits(value, pick) { return this.edit(() => setSeveral(value, pick, (key, item) => this.map.set(key, item), (key) => this.map.delete(key))); }
+  text_edits(value, pick) {
+    return this.edit(() => spliceText(this.text.toString(), value, pick, (at, count, string) => (count ? this.text.delete(at, count) : this.text.insert(at, string))));
+  }
+  list_edits(value, pick) { return this.editSeveral(this.list(), value, pick); }
+  movable_edits(value, pick) { return this.editSeveral(this.movable(), value, pick); }
+  tree_fill(_, pick) { // Gives a node many children, which a library may store in another way than a few.
+    const nodes = this.nodes(), parent = pick([undefined, ...nodes]);
+    return nodes.length < 20 && this.edit(() => Array.from({ length: 20 }, () => this.tree().createNode(parent?.id)));
   }
   tree_create(_, pick) {
     const parent = pick([undefined, ...this.nodes()]);

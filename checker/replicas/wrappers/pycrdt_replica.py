@@ -17,6 +17,63 @@ except ImportError as error:
 NESTED = ("nested_put", "nested_nest", "nested_remove")
 
 
+def list_splices(length, value, pick):
+    """Yield up to four edits of a sequence of this length: (start, end, the letters that replace this part)."""
+    for number in range(1 + pick(4, 1)):
+        position, kind = divmod(pick(60), 4)  # one choice, since they are few
+        start = position % (length + 1)
+        end = min(start + (0, 0, 1, 2)[kind], length)
+        letters = "" if start < end else f"{value[:2]}-{number}" if kind == 1 else str(number)
+        yield start, end, letters
+        length += len(letters) - (end - start)
+
+
+def set_several(mapping, value, pick):
+    """Set or remove a key up to four times."""
+    for number in range(1 + pick(4, 1)):
+        key, is_removal = pick([("x", False), ("y", False), ("x", True), ("y", True)])
+        if not is_removal:
+            mapping[key] = f"{value}{number}"
+        elif key in mapping:
+            del mapping[key]
+
+
+def list_plain_edits():
+    """Return the local effects of the operations: the same edits on a plain dict or list. A text is its letters."""
+
+    def on(field, edit):
+        def apply(view, value, pick, after):
+            data = view["map"] if field == "map" else list(view.get(field, ()))
+            edit(data, value, pick)
+            # Each library has its own rules for marks, so those are taken as they have come.
+            view |= {field: "".join(data) if field == "text" else data, "marks": after.get("marks")}
+            return {name: part for name, part in view.items() if part or name in ("map", "text")}
+
+        return apply
+
+    def delete_range(letters, _, pick):
+        first = pick(len(letters))
+        del letters[first : first + 1 + pick(len(letters) - first)]
+
+    def splice(items, value, pick):
+        for start, end, letters in list_splices(len(items), value, pick):
+            items[start:end] = letters
+
+    return {
+        "set": on("map", lambda keys, value, _: keys.update({value: value})),
+        "overwrite": on("map", lambda keys, value, _: keys.update(x=value)),
+        "remove": on("map", lambda keys, _, pick: keys.pop(pick(sorted(keys, reverse=True)))),
+        "map_edits": on("map", set_several),
+        "insert": on("text", lambda text, value, pick: text.insert(pick(len(text) + 1, len(text) // 2), value)),
+        "append": on("text", lambda text, value, _: text.append(value)),
+        "delete": on("text", delete_range),
+        "text_edits": on("text", splice),
+        "list_insert": on("list", lambda items, value, pick: items.insert(pick(len(items) + 1), value)),
+        "list_delete": on("list", lambda items, _, pick: items.pop(pick(len(items)))),
+        "list_edits": on("list", splice),
+    }
+
+
 class PycrdtReplica:
     """An operation returns the update for the other replicas, or False if it is not possible now.
 
@@ -25,15 +82,16 @@ class PycrdtReplica:
 
     operations = ("set", "overwrite", "remove", "insert", "append", "delete", "snapshot", "batch")
     groups = (
-        ("set", "overwrite", "remove", "nest", *NESTED),
-        ("insert", "append", "delete", "mark", "unmark"),
-        ("list_insert", "list_nest", "list_delete", "list_move", *NESTED),
+        ("set", "overwrite", "remove", "map_edits", "nest", *NESTED),
+        ("insert", "append", "delete", "text_edits", "mark", "unmark"),
+        ("list_insert", "list_nest", "list_delete", "list_move", "list_edits", *NESTED),
         ("tree_create", "tree_edit", "tree_delete"),
     )
     more_operations = (*sum(groups, ()), "undo", "redo", "difference", "revisit")
     snapshots = ("snapshot",)
     batches = ("batch",)
     differences = ("difference",)
+    local_effects = list_plain_edits()
     idempotent = True
     jumps = 0
 
@@ -83,6 +141,25 @@ class PycrdtReplica:
             updates = [pycrdt.merge_updates(*updates)]
         self.own += updates[:1]  # only for batch
         return updates[0] if updates else None
+
+    def transact(self, change, *arguments):
+        with self.doc.transaction():
+            change(*arguments)
+
+    def splice_text(self, value, pick):
+        for first, last, letters in list_splices(len(str(self.text)), value, pick):
+            start, end = self.find_offset(self.text, first), self.find_offset(self.text, last)
+            if letters:
+                self.text[start:start] = letters
+            else:
+                del self.text[start:end]
+
+    def splice_list(self, value, pick):
+        for start, end, letters in list_splices(len(self.list), value, pick):
+            if start < end:
+                del self.list[start:end]
+            for position, letter in enumerate(letters, start):
+                self.list.insert(position, letter)
 
     def create(self, value, pick):
         return pick([pycrdt.Map({"x": value}), pycrdt.Array([value]), pycrdt.Text(value)])
@@ -185,6 +262,15 @@ class PycrdtReplica:
             and hasattr(self.list, "move")
             and self.edit(self.list.move, pick(length), pick(length, length - 1))
         )
+
+    def map_edits(self, value, pick):
+        return self.edit(self.transact, set_several, self.map, value, pick)
+
+    def text_edits(self, value, pick):
+        return self.edit(self.transact, self.splice_text, value, pick)
+
+    def list_edits(self, value, pick):
+        return self.edit(self.transact, self.splice_list, value, pick)
 
     def tree_create(self, value, pick):
         if self.tree is None:

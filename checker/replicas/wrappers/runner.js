@@ -94,7 +94,7 @@ function findMisspelt(Replica, operations) {
   const pair = (names, known, owner, test) =>
     names.filter((name) => !used.has(name) && !name.startsWith("_"))
       .flatMap((name) => known.filter((meant) => !(meant in owner) && test(name, meant)).map((meant) => [name, meant]));
-  const attributes = "moreOperations groups snapshots batches differences refusals idempotent channel sends jumps".split(" ");
+  const attributes = "moreOperations localEffects groups snapshots batches differences refusals idempotent channel sends jumps".split(" ");
   const methods = classes.flatMap((one) => Object.getOwnPropertyNames(one.prototype));
   return pair(classes.flatMap(Object.keys), attributes, Replica, isNear)[0] ?? pair(methods, ["reload", "sync"], Replica.prototype, hasSameLetters)[0];
 }
@@ -116,7 +116,11 @@ class Server {
     for (const field of ["snapshots", "batches", "differences", "groups", "channel", "sends", "jumps", "idempotent"]) reply[field] = Replica[field];
     reply.operations = Replica.operations ?? this.replica.operations ?? [];
     reply.more_operations = Replica.moreOperations;
-    const missing = [...reply.operations, ...(reply.more_operations ?? []), "receive", "view"].find((name) => !this.has(name));
+    if (Replica.localEffects) {
+      if (Object.values(Replica.localEffects).some((one) => typeof one !== "function")) throw new TypeError("localEffects must map names of operations to functions");
+      reply.local_effects = Object.keys(Replica.localEffects);
+    }
+    const missing = [...reply.operations, ...(reply.more_operations ?? []), ...(reply.local_effects ?? []), "receive", "view"].find((name) => !this.has(name));
     if (missing) throw new TypeError(`${Replica.name} has no method ${missing}`);
     reply.misspelt = findMisspelt(Replica, [...reply.operations, ...(reply.more_operations ?? [])]);
     return reply;
@@ -149,7 +153,12 @@ class Server {
       }
     }
     if (this.has("sync") && this.has("state")) reply.state = pack(await replica.state());
-    reply.view = pack(await replica.view());
+    const before = this.view, effect = input.type === "operation" && this.Replica.localEffects?.[input.name];
+    reply.view = this.view = pack(await replica.view());
+    if (effect) { // It gets the same choices as the operation. `pack` also copies.
+      const expected = pack(await effect(before, input.value, picks(...(input.choices ?? [])), pack(reply.view)));
+      if (canonical(expected) !== canonical(reply.view)) reply.expected = expected;
+    }
     return reply;
   }
 }
@@ -165,10 +174,10 @@ function canonical(value) {
 async function playRun(Replica, { processes, steps }, outcomes) {
   const control = globalThis[Symbol.for("precede.control")]; // gives each replica its own clock and random numbers
   const servers = [], saved = [], updates = [], views = new Map();
-  function note(me, { view, update, refused }) {
+  function note(me, { view, update, refused, expected }) {
     const key = canonical(view);
     if (!views.has(key)) views.set(key, views.size);
-    outcomes.push([views.get(key), update != null, refused ?? null]);
+    outcomes.push([views.get(key), update != null, refused ?? null, expected !== undefined]);
     saved[me] = control?.save();
   }
   try {

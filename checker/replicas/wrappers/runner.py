@@ -4,6 +4,7 @@
 # and return an *update* for the other replicas. Its method `receive` takes such an update, and `view` returns the value
 # that the replica shows. With a method `sync`, it makes a packet for each peer after every step instead.
 # `reload` saves and loads it, and `refusals` lists its documented exceptions, which are no bugs.
+# `local_effects` has functions that compute the view after an operation from the view before it.
 #
 # `serve`, at the end, reads one input per line as JSON, lets a `Server` call the class, and writes the reply:
 #
@@ -178,7 +179,9 @@ def list_unused(replica_class, operations):
 
 def find_misspelt(replica_class, unused):
     """Return [name, intended name] if a name in `unused` looks like a misspelt part of the interface; else None."""
-    attributes = "more_operations groups snapshots batches differences refusals idempotent channel sends jumps"
+    attributes = (
+        "more_operations local_effects groups snapshots batches differences refusals idempotent channel sends jumps"
+    )
     for name, value in unused.items():
         is_method = hasattr(value, "__get__")
         for meant in ("reload", "sync") if is_method else attributes.split():
@@ -223,7 +226,12 @@ class Server:
         lists = ("more_operations", "snapshots", "batches", "differences")
         reply = {name: list_names(getattr(replica_class, name, ())) for name in lists}
         reply["operations"] = list_names(getattr(replica_class, "operations", getattr(replica, "operations", ())))
-        for name in (*reply["operations"], *reply["more_operations"], "receive", "view"):
+        self.effects = getattr(replica, "local_effects", {})
+        if not isinstance(self.effects, Mapping) or not all(map(callable, self.effects.values())):
+            raise TypeError("local_effects must be a dict from names of operations to functions")
+        if self.effects:
+            reply["local_effects"] = list(self.effects)
+        for name in (*reply["operations"], *reply["more_operations"], *self.effects, "receive", "view"):
             if not callable(getattr(replica, name, None)):
                 raise TypeError(f"{replica_class.__name__} has no method {name}")
         unused = list_unused(replica_class, (*reply["operations"], *reply["more_operations"]))
@@ -275,7 +283,19 @@ class Server:
         if syncs and callable(getattr(replica, "state", None)):
             reply["state"] = pack(self.call("state", replica.state), False)
         reply["view"] = pack(self.call("view", replica.view), False)
+        if kind == "operation" and event["name"] in self.effects:
+            reply.update(self.check_effect(event, reply["view"]))
+        self.view = reply["view"]
         return reply
+
+    def check_effect(self, event, view):
+        """Return {"expected": another view} if an operation has not had the effect that the class states; else {}."""
+        name, pick, copy = event["name"], picks(*event.get("choices", ())), pack(view, False)
+        expected = pack(
+            self.call(f"effect of {name}", self.effects[name], self.view, event["value"], pick, copy), False
+        )
+        is_same = json.dumps(expected, sort_keys=True) == json.dumps(view, sort_keys=True)
+        return {} if is_same else {"expected": expected}
 
 
 def play_run(replica_class, run, outcomes):
@@ -283,7 +303,7 @@ def play_run(replica_class, run, outcomes):
 
     `run["steps"]` has (replica, input, milliseconds by which its clock jumps); a receipt names the "step" whose update
     it takes. For each `init` and step, `outcomes` gets None if it was not possible, and else [number of the view,
-    whether there is an update, the refusal or None]. Equal views get equal numbers.
+    whether there is an update, the refusal or None, whether its effect was wrong]. Equal views get equal numbers.
     """
     control = sys.modules.get("precede_streams")  # gives each replica its own clock and random numbers
     # By replica: its server, and the state of its clock and random numbers. By step: its update. By view: its number.
@@ -295,7 +315,7 @@ def play_run(replica_class, run, outcomes):
             outcomes.append(None)
         else:
             view = views.setdefault(json.dumps(reply["view"], sort_keys=True), len(views))
-            outcomes.append([view, reply.get("update") is not None, reply.get("refused")])
+            outcomes.append([view, reply.get("update") is not None, reply.get("refused"), "expected" in reply])
             saved[me] = control and control.save_process()
         return reply.get("update")
 

@@ -5,15 +5,16 @@ let Y, canFormat;
 class YjsReplica {
   static operations = ["set", "overwrite", "remove", "insert", "append", "delete", "snapshot", "batch"];
   static groups = [
-    ["set", "overwrite", "remove", "nest", "nested_put", "nested_nest", "nested_remove"],
-    ["insert", "append", "delete", "mark", "unmark"],
-    ["list_insert", "list_nest", "list_delete", "nested_put", "nested_nest", "nested_remove"],
+    ["set", "overwrite", "remove", "map_edits", "nest", "nested_put", "nested_nest", "nested_remove"],
+    ["insert", "append", "delete", "text_edits", "mark", "unmark"],
+    ["list_insert", "list_nest", "list_delete", "list_edits", "nested_put", "nested_nest", "nested_remove"],
     ["tree_create", "tree_edit", "tree_delete"],
   ];
   static moreOperations = [...this.groups.flat(), "undo", "redo", "difference", "revisit"];
   static snapshots = ["snapshot"];
   static batches = ["batch"];
   static differences = ["difference"];
+  static localEffects = listPlainEdits(this.moreOperations);
   static idempotent = true;
   static jumps = 0; // only the undo manager reads the clock
   static async setup() {
@@ -93,6 +94,13 @@ class YjsReplica {
   list_insert(value, pick) { return this.edit(() => this.put(this.list, value, pick)); }
   list_nest(value, pick) { return this.edit(() => this.put(this.list, this.create(value, pick), pick)); }
   list_delete(_, pick) { return this.list.length > 0 && this.edit(() => this.drop(this.list, pick)); }
+  map_edits(value, pick) { return this.edit(() => setSeveral(value, pick, (key, item) => this.map.set(key, item), (key) => this.map.delete(key))); }
+  text_edits(value, pick) {
+    return this.edit(() => spliceText(this.text.toString(), value, pick, (at, count, string) => (count ? this.text.delete(at, count) : this.text.insert(at, string))));
+  }
+  list_edits(value, pick) {
+    return this.edit(() => spliceSeveral(this.list.length, value, pick, (at, count, items) => (count ? this.list.delete(at, count) : this.list.insert(at, items))));
+  }
   tree_create(value, pick) {
     const parent = pick(this.elements());
     return this.edit(() => parent.insert(pick(parent.length + 1), [pick(2) ? new Y.XmlText(value) : new Y.XmlElement("p")]));
@@ -111,7 +119,12 @@ class YjsReplica {
     const isVersion2 = pick(2) && "convertUpdateFormatV2ToV1" in Y;
     return isVersion2 ? Y.convertUpdateFormatV2ToV1(Y.encodeStateAsUpdateV2(this.doc)) : Y.encodeStateAsUpdate(this.doc);
   }
-  batch() { return this.own.length > 1 && "mergeUpdates" in Y && Y.mergeUpdates(this.own); }
+  batch(_, pick) {
+    if (this.own.length < 2 || !("mergeUpdates" in Y)) return false;
+    const all = Y.mergeUpdates(this.own), stored = pick([null, ...this.own]);
+    // A server without a document has stored one update, and asks for what that lacks.
+    return stored ? Y.mergeUpdates([stored, Y.diffUpdate(all, Y.encodeStateVectorFromUpdate(stored))]) : all;
+  }
   difference(_, pick) {
     const since = this.reported;
     this.reported = Y.encodeStateVector(this.doc);

@@ -7,8 +7,8 @@ but ...".
 
 A `History` is the inputs that one replica has had: `me` is the replica, `reply` its answer to the last input, and
 `parent` the history before that. The built-in properties are NO_FAILURE (no replica crashes), CONVERGENCE (replicas
-with the same updates have the same view) and STABLE_RELOAD (saving and loading keeps the view). Any other is a user's
-*invariant*.
+with the same updates have the same view), STABLE_RELOAD (saving and loading keeps the view) and LOCAL_EFFECT (an
+operation does what the replica states). Any other is a user's *invariant*.
 """
 
 from __future__ import annotations
@@ -20,7 +20,14 @@ from precede.checker.core.trace import Trace, Violation
 from precede.checker.programs.protocol import JUMP_NAMES
 from precede.checker.replicas.execution import Execution, ImpossibleMove
 from precede.checker.replicas.histories import History, Replicas
-from precede.checker.replicas.invariants import CONVERGENCE, NO_FAILURE, STABLE_RELOAD, describe_difference
+from precede.checker.replicas.invariants import (
+    CONVERGENCE,
+    LOCAL_EFFECT,
+    NO_FAILURE,
+    STABLE_RELOAD,
+    ReplicaStep,
+    describe_difference,
+)
 from precede.checker.replicas.problem import ReplicaProblem
 from .findings import Finding
 
@@ -66,6 +73,12 @@ def _explain(problem: ReplicaProblem, name: str, finding: Finding, ends: list[Hi
         difference = _describe_last_step(last)
         explanation = f"a reload changes the view of replica {last.me}: {difference}"
         return Violation(name, explanation) if difference else None
+    if name == LOCAL_EFFECT:
+        if last.reply.expected is None:
+            return None
+        difference = describe_difference((last.reply.view, last.reply.expected), ("after it", "on plain data"))
+        explanation = f"{ReplicaStep.from_history(last).name} has a wrong effect at replica {last.me}: {difference}"
+        return Violation(name, explanation, about_last_step=True)
     return _explain_invariant(problem, name, finding, ends)
 
 

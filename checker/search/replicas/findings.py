@@ -16,7 +16,9 @@ from operator import add, le, sub
 from typing import NamedTuple, TypeVar
 
 from precede.checker.replicas.execution import Move
-from precede.checker.replicas.invariants import NO_FAILURE, ReplicaStep
+from precede.checker.replicas.histories import History
+from precede.checker.replicas.invariants import LOCAL_EFFECT, NO_FAILURE, ReplicaStep
+from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.support.progress import counted, join_with_and
 
 UNBOUNDED = 10**6
@@ -85,6 +87,8 @@ class Findings:
         """The steps of a random search."""
         self.reloads = 0
         """How often a view was compared before and after a reload."""
+        self.effects = 0
+        """How often the view after an operation was compared with its stated effect."""
         self.operations: set[str] = set()
         """The operations that were possible in some run."""
         self.has_changed_view = False  # whether any operation has done so
@@ -118,8 +122,19 @@ class Findings:
         """
         if steps < min(self.limit, self.length(name)):
             self.best[name] = Finding(build_moves(), replicas, operations)
-            lengths = map(self.length, [NO_FAILURE] if NO_FAILURE in self.best else self._properties)
+            # LocalEffect seldom fails too, so it alone does not keep the search going after another violation.
+            awaited = [one for one in self._properties if one != LOCAL_EFFECT or one in self.best]
+            lengths = map(self.length, [NO_FAILURE] if NO_FAILURE in self.best else awaited)
             self.limit = max(lengths, default=UNBOUNDED)
+
+    def check_effect(
+        self, problem: ReplicaProblem, history: History, steps: int, build_moves: Callable[[], Sequence[Move]]
+    ) -> None:
+        """Check LocalEffect for the last input of a history, which ends a run of `steps` steps."""
+        if problem.local_effect and ReplicaStep.from_history(history).name in problem.interface.local_effects:
+            self.effects += 1
+            if history.reply.expected is not None:
+                self.add(LOCAL_EFFECT, steps, (history.me,), build_moves)
 
     def length(self, name: str) -> int:
         """Return the steps of the shortest known violation of a property; `UNBOUNDED` without one."""

@@ -31,7 +31,7 @@ from precede.checker.programs.failures import NONDETERMINISM_ADVICE, RESET_ADVIC
 from precede.checker.render.report import result_lines
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.replicas.histories import Replicas
-from precede.checker.replicas.invariants import NO_FAILURE, STABLE_RELOAD
+from precede.checker.replicas.invariants import LOCAL_EFFECT, NO_FAILURE, STABLE_RELOAD
 from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.support.errors import ModelError
 from precede.checker.support.portable import peak_memory
@@ -146,7 +146,8 @@ def build_outcome(exploration: Exploration) -> ReplicaOutcome:
     stopped = exploration.stopped
     # The search looks only at runs shorter than `limit`. If a finding has set it, longer runs were not covered.
     if stopped is None and findings.limit == max(map(findings.length, runs), default=None):
-        stopped = Stopped("a replica has failed" if NO_FAILURE in runs else "every property is violated")
+        ending = "every property is violated" if runs.keys() >= set(problem.properties) else "a violation was found"
+        stopped = Stopped("a replica has failed" if NO_FAILURE in runs else ending)
     if stopped is None and not runs:
         replicas.recheck_isolation()
     # Remarks on what could not be controlled in the program may forbid a "holds"; see `programs.control`.
@@ -209,6 +210,8 @@ def _find_evidence(problem: ReplicaProblem, name: str, findings: Findings) -> Ev
         return Evidence(0, "no operation ever changed a view", "let the view show what the operations change")
     if name == STABLE_RELOAD:
         return Evidence(findings.reloads, "no reload was ever possible", "let reload return without a refusal")
+    if name == LOCAL_EFFECT:
+        return Evidence(findings.effects, "no operation with a stated effect was possible", "choose other --operations")
     invariant = next((one for one in problem.invariants if one.name == name), None)
     if (invariant is None or invariant.sees_operations) and (blind_spot := findings.describe_blind_spot()):
         reason = f"declared refusals prevented every comparison of views after {blind_spot}"
@@ -228,6 +231,8 @@ def list_notes(problem: ReplicaProblem, findings: Findings, is_complete: bool) -
     bounds, replicas = problem.bounds, problem.replicas
     if is_complete and (unused := [name for name in bounds.operations if name not in findings.operations]):
         yield f"never possible within this bound: {join_with_and(unused)}"
+    if is_complete and problem.convergence and not (problem.interface.local_effects or problem.invariants):
+        yield 'only agreement was checked, not that an operation does what it should: state that in "local_effects"'
     if problem.interface.sync and replicas.roots[0].reply.state is not None:
         yield 'this assumes that the "state" of a replica holds all that decides its behaviour'
     if bounds.losses and not problem.interface.sync:

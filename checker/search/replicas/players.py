@@ -7,11 +7,11 @@ sees. A *plan* lists steps, such as operations and receipts of their updates, so
 one process and answers with one line:
 
     > {"type":"run","processes":2,"steps":[[1,{"type":"operation",...},0],[2,{"type":"receive","from":1,"step":0},0]]}
-    < {"outcomes":[[0,false,null],[0,false,null],[1,true,null],[1,false,null]]}
+    < {"outcomes":[[0,false,null,false],[0,false,null,false],[1,true,null,false],[1,false,null,false]]}
 
 A step is [replica, input, jump of its clock]; a receipt names the step whose update it gets. There is an outcome for
-each `init` and each step: [number of the view, whether it sent an update, refusal], or null if it was not possible. An
-"error" belongs to the first step without an outcome.
+each `init` and each step: [number of the view, whether it sent an update, refusal, whether its effect was wrong], or
+null if it was not possible. An "error" belongs to the first step without an outcome.
 
 `StepPlayer` uses the ordinary protocol, with one process for each replica. It is slower, but serves every program, sync
 protocols (in which any step may send packets), and invariants, which need the views themselves.
@@ -56,6 +56,7 @@ class Played(NamedTuple):
     error: str | None = None  # any other error
     history: History | None = None  # the replica's inputs so far
     is_quiescent: bool = False
+    has_wrong_effect: bool = False  # the view is not the one that the replica states for this operation
 
 
 class Run(NamedTuple):
@@ -187,8 +188,8 @@ def _apply(execution: Execution, step: Step, move: Move) -> Played | None:
         return Played(step, move, is_quiescent=execution.is_quiescent)
     history = execution.histories[move.replica]
     reply = history.reply
-    sent = reply.update is not None
-    return Played(step, move, reply.view, sent, reply.refused, reply.error, history, execution.is_quiescent)
+    sent, is_wrong = reply.update is not None, reply.expected is not None
+    return Played(step, move, reply.view, sent, reply.refused, reply.error, history, execution.is_quiescent, is_wrong)
 
 
 class BatchPlayer:
@@ -271,7 +272,7 @@ def _decode_run(plan: Plan, reply: dict[str, Any]) -> Run:
     outcomes = reply["outcomes"]
     if len(outcomes) < plan.processes:
         raise ValueError("a replica failed at its start")
-    run = Run([view for view, _, _ in outcomes[: plan.processes]], [])
+    run = Run([view for view, *_ in outcomes[: plan.processes]], [])
     senders, position = _Senders(), plan.processes
     for step in plan.steps:
         move = senders.convert(step)
@@ -283,8 +284,8 @@ def _decode_run(plan: Plan, reply: dict[str, Any]) -> Run:
             break
         outcome, position = outcomes[position], position + 1
         if move and outcome is not None:
-            view, sent, refused = outcome
-            run.steps.append(played := Played(step, move, view, sent, refused))
+            view, sent, refused, *is_wrong = outcome  # the runners of earlier releases check no effects
+            run.steps.append(played := Played(step, move, view, sent, refused, has_wrong_effect=any(is_wrong)))
             senders.note(played)
     return run
 

@@ -5,6 +5,7 @@ the run, and reports the view after each step (`Played`). `find_failure` returns
 
 - NO_FAILURE: no replica raises an error, other than a *refusal* that it has declared;
 - STABLE_RELOAD: saving and loading does not change a view;
+- LOCAL_EFFECT: an operation changes its replica's view as the replica states;
 - CONVERGENCE: replicas with the same updates have the same view;
 - the user's invariants.
 
@@ -19,7 +20,7 @@ from typing import NamedTuple
 
 from precede.checker.core.external import excerpt
 from precede.checker.replicas.execution import insert_duplicates
-from precede.checker.replicas.invariants import CONVERGENCE, NO_FAILURE, STABLE_RELOAD, ReplicaStep
+from precede.checker.replicas.invariants import CONVERGENCE, LOCAL_EFFECT, NO_FAILURE, STABLE_RELOAD, ReplicaStep
 from precede.checker.replicas.knowledge import Content, Knowledge
 from precede.checker.replicas.problem import ReplicaProblem
 from .findings import Finding, Findings
@@ -80,6 +81,10 @@ class _Monitor:
             self._refusing.add(me)
             self._problem.replicas.refusals.add(excerpt(played.refused, 200))
         self._learn(played, changes_view)
+        if self._problem.local_effect and played.step.name in self._problem.interface.local_effects:
+            self._counts.effects += 1
+            if played.has_wrong_effect:
+                return _Violation(LOCAL_EFFECT, (me,))
         is_settled = self._knowledge[me].is_complete and me not in self._refusing
         if played.step.kind == "reload" and self._problem.checks_reloads and is_settled:
             self._counts.reloads += 1

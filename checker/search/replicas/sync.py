@@ -165,7 +165,7 @@ class SyncSearch:
                     )
                 if reply.skip or reply.error is not None or reply is UNANSWERED:
                     continue
-                if self._problem.invariants:
+                if self._problem.invariants or self._problem.local_effect:
                     self._check_step(edge.history, depth, partial(self._trace, edge.state, edge.move))
                 if edge.move.kind == "reload" and self._problem.checks_reloads:
                     self._check_reload(edge, edge.history, depth)
@@ -242,6 +242,7 @@ class SyncSearch:
         return replace_item(channels, index, tuple(sorted(channel)) if self._bounds.channel == "unordered" else channel)
 
     def _check_step(self, history: History, depth: int, build_moves: Callable[[], list[Move]]) -> None:
+        self._findings.check_effect(self._problem, history, depth, build_moves)
         for invariant in self._problem.invariants:
             if invariant.is_local and not invariant.holds_after(history):
                 self._findings.add(invariant.name, depth, (history.me,), build_moves)

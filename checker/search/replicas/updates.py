@@ -245,6 +245,9 @@ class UpdateSearch:
                 self._check_convergence(cut, groups)
         if self._problem.checks_reloads:
             self._check_reloads(cut, branches)
+        if cut.moves:  # they end with an operation
+            history = cut.histories[cut.moves[-1].replica - 1]
+            self._findings.check_effect(self._problem, history, cut.steps, lambda: _linearise(cut))
         for invariant in self._problem.invariants:
             if invariant.sees_operations:
                 self._check_operations(invariant, cut, branches)

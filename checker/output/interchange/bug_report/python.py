@@ -48,7 +48,7 @@ from .pruning import drop_idle_branches, drop_idle_pins, drop_lines_for_others, 
 _FUNCTION = re.compile(r"^def (?P<name>\w+)\(.*\n(?:    .*\n|\n)*", re.MULTILINE)
 _METHOD = re.compile(r"^    def (?!__)(?P<name>\w+)\(.*\n(?:        .*\n|\n(?!\n))*", re.MULTILINE)
 _DECLARATION = re.compile(
-    r"^(?:    (?!refusals)\w+|[A-Z]+) = (?:\(\n(?:        .*\n)+    \)|\(.*\)|\w+)\n", re.MULTILINE
+    r"^(?:    (?!refusals)\w+|[A-Z]+) = (?:\(\n(?:        .*\n)+    \)|\(.*\)|\w+|list_plain_edits\(\))\n", re.MULTILINE
 )
 _IMPORT = re.compile(r"^import (?P<name>\w+)\n", re.MULTILINE)
 _VARIABLE = re.compile(r"^(?P<name>elapsed) = 0.*\n", re.MULTILINE)
@@ -115,7 +115,8 @@ def _simplify_wrapper(code: str, users: str, detail: Detail, idle: Set[str]) -> 
     code = re.sub(r"\b(\w+) = (.*)\n +return \1\n", r"return \2\n", code)  # `x = f(); return x` becomes `return f()`
     code = re.sub(r'(?<=:\n)    """[^"]*"""\n\n', "", code)  # the docstring of the class
     code = re.sub(r"\n{3,}(?= )", "\n\n", _DECLARATION.sub("", code)).replace(":\n\n    def ", ":\n    def ")
-    return drop_unused(code, _METHOD, r"\b(?:self|replica\d*)\.{}\b", users)
+    code = drop_unused(code, _METHOD, r"\b(?:self|replica\d*)\.{}\b", users)
+    return drop_unused(code, _FUNCTION, r"\b{}\b")
 
 
 class _Module:
