@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from math import inf
 from typing import NamedTuple
 
 from precede.checker.core.bounds import ReplicaBounds
@@ -25,7 +26,7 @@ from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.stop_reason import Stopped
 from .confirmation import confirm_finding
 from .findings import Finding, Findings
-from .plans import Swarm, list_features
+from .plans import JUMP, VALUES, Swarm, list_features
 from .players import BatchPlayer, choose_player
 from .run_monitor import Failure, find_failure
 from .shrinking import Shrinker, classify
@@ -49,21 +50,29 @@ class Counterexample(NamedTuple):
         """The property, or for NoFailure the class of the error (`classify`)."""
         return classify(self.name, self.trace.replica_error if self.name == NO_FAILURE else None)
 
-    def describe(self) -> str:
-        """Say in one line what is violated, and what that takes."""
-        assert self.trace.violation is not None
+    def summarize(self) -> str:
+        """Say what is violated, and what that takes."""
         features = sorted(self.features, key=lambda feature: (" " in feature, feature))  # the operations first
         needs = f", with {join_with_and(features)}" if features else ""
-        return f"{self.name} in {counted(len(self.trace.steps), 'step')}{needs}: {self.trace.violation.explanation}"
+        return f"{self.name} in {counted(len(self.trace.steps), 'step')}{needs}"
+
+    def describe(self) -> str:
+        """Return the summary with the explanation, in one line."""
+        assert self.trace.violation is not None
+        return f"{self.summarize()}: {self.trace.violation.explanation}"
 
 
 @dataclass(frozen=True)
 class SamplingOptions:
-    """`runs` limits the number of runs; None leaves that to the other limits. `log` gets a line for each violation."""
+    """`runs` limits the number of runs; None leaves that to the other limits. `log` gets a line for each violation.
+
+    The search gives up after `seconds` if it has found nothing by then.
+    """
 
     seed: int = 0
     runs: int | None = None
     log: Callable[[str], None] = lambda text: None
+    seconds: float = inf
 
 
 class Sampler:
@@ -84,10 +93,33 @@ class Sampler:
         """The number of runs at the last new kind of violation."""
 
     @property
+    def clusters(self) -> list[list[Counterexample]]:
+        """The violations by their probable cause, each list with its simplest first: failures first, then by length."""
+        clusters: list[list[Counterexample]] = []
+        for one in sorted(self._found.values(), key=lambda one: (len(self._find_cause(one)), len(one.trace.steps))):
+            if cluster := next((cluster for cluster in clusters if self._explains(cluster[0], one)), None):
+                cluster.append(one)
+            else:
+                clusters.append([one])
+        return sorted(clusters, key=lambda cluster: (cluster[0].name != NO_FAILURE, len(cluster[0].trace.steps)))
+
+    @property
     def counterexamples(self) -> list[Counterexample]:
-        """The violations of different kinds: failures first, then by length."""
-        found = sorted(self._found.values(), key=lambda one: (one.name != NO_FAILURE, len(one.trace.steps)))
-        return found[:MAX_COUNTEREXAMPLES]
+        """One violation for each probable cause."""
+        return [cluster[0] for cluster in self.clusters]
+
+    def _find_cause(self, counterexample: Counterexample) -> frozenset[str]:
+        """Return the general features, without pauses and unusual values, which mostly just prepare the data."""
+        return counterexample.features - self._swarm.grouped - {JUMP, VALUES}
+
+    def _explains(self, simple: Counterexample, other: Counterexample) -> bool:
+        """Guess whether two violations are one bug. A bug in undo, say, shows with every kind of data."""
+        cause = self._find_cause(simple)
+        if simple.name != other.name or not cause or not self._swarm.grouped:
+            return False
+        if simple.name == NO_FAILURE:  # the errors differ, so it takes more: the same general operations
+            return cause == self._find_cause(other) and cause.issubset(self.problem.bounds.operations)
+        return cause <= self._find_cause(other)
 
     def add_known(self, counterexample: Counterexample) -> None:
         """Take over a violation, and look for others."""
@@ -97,12 +129,13 @@ class Sampler:
         known = self._found.get(key)
         if known is None:
             self._last_news = self.runs
-            self._options.log(f"found a violation of {counterexample.describe()}")
+            if not any(self._explains(one, counterexample) for one in self._found.values()):
+                self._options.log(f"found a violation of {counterexample.describe()}")
         if known is None or len(counterexample.trace.steps) < len(known.trace.steps):
             self._found[key] = counterexample
 
     def _identify(self, counterexample: Counterexample) -> object:
-        """Guess which violations are one bug: the same error, or the same general features with one group's data."""
+        """Return the kind of a violation: its error, or its general features with the group of its data."""
         if counterexample.name == NO_FAILURE:
             return counterexample.kind
         data = counterexample.features & self._swarm.grouped
@@ -121,7 +154,9 @@ class Sampler:
                     monitor.reason = Stopped(f"only {counted(limit, 'random run')} were tried (--walks)")
                 elif self._found and self.runs - self._last_news >= patience:
                     monitor.reason = Stopped(f"{counted(patience, 'further run')} showed no other violation")
-                elif len(self._found) >= MAX_COUNTEREXAMPLES:
+                elif not self._found and monitor.seconds >= self._options.seconds:
+                    monitor.reason = Stopped("the time for random runs ran out")
+                elif len(self.clusters) >= MAX_COUNTEREXAMPLES:
                     monitor.reason = Stopped(f"{MAX_COUNTEREXAMPLES} different violations were found")
                 else:
                     self._play_batch(batch if limit is None else min(batch, limit - self.runs), monitor)

@@ -35,12 +35,11 @@ from .outcome import (
     list_notes,
     note_refusals,
 )
-from .plans import Plan, Step, list_features
-from .sampling import Counterexample, Sampler, SamplingOptions
+from .sampling import Sampler, SamplingOptions
 
-EXHAUSTIVE_SHARE = 0.1
-"""The share of the time that `--sends auto` gives to exhaustive search. One more operation takes tens of times as long,
-so a larger share would seldom complete a larger bound."""
+EXHAUSTIVE_SHARE = 0.25
+"""The share of the time that `--sends auto` keeps for exhaustive search. One more operation takes tens of times as
+long, so a larger share would seldom complete a larger bound."""
 
 Show = Callable[[str], None]
 
@@ -63,45 +62,48 @@ def check_random_runs(problem: ReplicaProblem, limits: Limits, options: Sampling
 def check_within_limits(
     exhaustive: ReplicaProblem, sampled: ReplicaProblem, limits: Limits, options: SamplingOptions, show: Show
 ) -> ReplicaOutcome:
-    """Complete the bounds that are cheap, and spend the rest of the limits on random runs.
+    """Try random runs, which find most bugs sooner. If they show none, complete the bounds that are cheap.
 
     `exhaustive` and `sampled` are the same problem, with the bounds for each search. Without a violation, the verdict
     is that of the largest completed bound. Raises ProgramError or PropertyError.
     """
     if limits.seconds is None and limits.states is None:
         limits = replace(limits, seconds=AUTO_SECONDS)
-    memory = limits.memory_bytes or current_memory() + int(AUTO_MEMORY_SHARE * free_memory())
-    # The exhaustive search, in its share of the time.
-    share = replace(limits, seconds=limits.seconds and limits.seconds * EXHAUSTIVE_SHARE, memory_bytes=memory)
-    with LimitMonitor(share, None) as first:
-        growth = grow_bounds(exhaustive, share, partial(_show_stage, show))
-        first.finished = True
-    if is_interrupt(first.reason) and (growth.stopped or growth.violation):
-        return _with_result(_report_growth(exhaustive, growth), auto_stopped=first.reason, seconds=first.seconds)
-    stage = growth.violation or growth.largest or growth.stopped
-    assert stage is not None
-    outcome = build_outcome(stage)
-    if reason_of(outcome.result.stopped) is StopReason.TIME_LIMIT:  # that limit is not the one which the user gave
-        ending = Stopped("the time for the exhaustive search ran out", StopReason.TIME_LIMIT)
-        outcome = _with_result(outcome, stopped=ending)
-    # The random search. It is told of a known violation, so that it looks for different ones.
+    if limits.seconds is not None:
+        options = replace(options, seconds=limits.seconds * (1 - EXHAUSTIVE_SHARE))
     sampler = Sampler(sampled, options)
-    if growth.violation and outcome.trace and outcome.trace.violation:
-        name = outcome.trace.violation.property
-        sampler.add_known(Counterexample(name, outcome.trace, _list_features(growth.violation, name)))
-    second = first if is_interrupt(first.reason) else _sample(sampler, replace(limits, spent=first.seconds), show)
+    first = _sample(sampler, limits, show)
+    if sampler.counterexamples or is_interrupt(first.reason):
+        ending = "a violation was found" if sampler.counterexamples else first.reason
+        return _with_result(_report_sample(sampler, first.reason, first.seconds), auto_stopped=ending)
+    memory = limits.memory_bytes or current_memory() + int(AUTO_MEMORY_SHARE * free_memory())
+    share = replace(limits, seconds=limits.seconds and limits.seconds * EXHAUSTIVE_SHARE, memory_bytes=memory)
+    with LimitMonitor(share, None) as second:
+        growth = grow_bounds(exhaustive, share, partial(_show_stage, show))
+        second.finished = True
     seconds = first.seconds  # the time since the first search began, so it covers both
-    # If the random search has found a new violation, its result is reported; otherwise it only adds a note.
-    if [one.trace for one in sampler.counterexamples] not in ([], [outcome.trace]):
-        largest = growth.largest and build_outcome(growth.largest).result
-        found = _report_sample(sampler, second.reason, seconds)
-        return _with_result(found, completed=largest, auto_stopped="a violation was found")
+    if is_interrupt(second.reason) and (growth.stopped or growth.violation):
+        return _with_result(_report_growth(exhaustive, growth), auto_stopped=second.reason, seconds=seconds)
+    outcome = build_outcome(_select_stage(growth))
     runs = f"{counted(sampler.runs, 'random run')} of up to {sampled.bounds.sends} operations"
-    note = f"{runs} showed no {'other ' if growth.violation else ''}violation, which proves nothing about other runs"
-    if sampler.unconfirmed:
-        note = f"{runs} were tried, which proves nothing about other runs"
+    note = f"{runs} {'were tried' if sampler.unconfirmed else 'showed no violation'}, which proves nothing about other runs"
     notes = (*outcome.result.notes, note, *note_refusals(sampled.replicas), *_note_unconfirmed(sampler))
     return _with_result(outcome, auto_stopped=_explain_end(growth), seconds=seconds, notes=tuple(dict.fromkeys(notes)))
+
+
+def _select_stage(growth: Growth) -> Exploration:
+    """Return the stage that gives `--sends auto` its verdict.
+
+    A single operation meets no other, so that bound does not "hold" unless the options allow no more.
+    """
+    deeper = Growth([stage for stage in growth.finished if stage.problem.bounds.sends > 1])
+    stage = growth.violation or deeper.largest or growth.largest or growth.stopped
+    assert stage is not None
+    if reason_of(stage.stopped) is StopReason.TIME_LIMIT:  # that limit is not the one which the user gave
+        return replace(stage, stopped=Stopped("the time for the exhaustive search ran out", StopReason.TIME_LIMIT))
+    if stage is growth.largest and not deeper.finished and growth.stopped and (cause := growth.stopped.stopped):
+        return replace(stage, stopped=Stopped("only the runs of one operation were completed", cause.reason))
+    return stage
 
 
 def _explain_end(growth: Growth) -> str:
@@ -165,6 +167,11 @@ def _report_sample(sampler: Sampler, stopped: Stopped | None, seconds: float) ->
     problem, found = sampler.problem, sampler.counterexamples
     runs = {one.name: one.trace for one in reversed(found)}
     notes = [f"violation {number}: {one.describe()}" for number, one in enumerate(found[1:], 2)]
+    notes += [
+        f"probably the same bug as violation {number}: {other.summarize()}"
+        for number, (_, *others) in enumerate(sampler.clusters, 1)
+        for other in others
+    ]
     notes += [f"{counted(sampler.runs, 'random run')} were tried; a random search never shows that a property holds"]
     notes += [*list_notes(problem, sampler.counts, is_complete=False), *_note_unconfirmed(sampler)]
     result = ReplicaResult(
@@ -182,22 +189,6 @@ def _note_unconfirmed(sampler: Sampler) -> list[str]:
         return []
     violations = counted(sampler.unconfirmed, "violation")
     return [f"{violations} in random runs did not recur in a new process; do the replicas share a global variable?"]
-
-
-def _list_features(stage: Exploration, name: str) -> frozenset[str]:
-    """Return the features of the counterexample that an exhaustive search has found for a property."""
-    finding = stage.findings.best[name]
-    # `list_features` takes a `Plan`, so convert the moves to one. A move names an operation by its replica and its
-    # number there; a plan gives all operations consecutive `labels`. The value "a" stands for any ordinary one.
-    labels: dict[tuple[int, object], int] = {}
-    steps = []
-    for move in finding.moves:
-        if move.kind == "operation":
-            label = labels[move.replica, [sender for sender, _ in labels].count(move.replica)] = len(labels)
-            steps.append(Step(move.kind, move.replica, label, str(move.what), "a", jump=move.jump))
-        elif move.kind != "duplicate" or stage.problem.interface.sync:
-            steps.append(Step(move.kind, move.replica, labels.get((move.sender, move.what), 0)))
-    return list_features(Plan(stage.problem.bounds.processes, tuple(steps)), stage.problem.interface.sync)
 
 
 def _show_stage(show: Show, problem: ReplicaProblem, progress: Progress) -> None:
