@@ -67,6 +67,16 @@ def run_replay(file: str | Path | Trace, subject: str | Program | None) -> Repla
     return replay(trace, subject)
 
 
+def run_regression_test(file: str | Path | Trace, subject: str | Program | None) -> ReplayResult:
+    """Like `run_replay`, with a result that fails while the trace's violation recurs."""
+    from precede.checker.core.trace.replay import RegressionResult
+
+    trace = load_trace(file)
+    if trace.violation is None:
+        raise UsageError("--expect-fixed needs a counterexample, but this trace has no violation")
+    return RegressionResult.from_replay(run_replay(trace, subject))
+
+
 def run_validation(
     file: str | Path | Trace, time_limit: float | None, progress: ProgressLine | None = None
 ) -> ValidationResult:
@@ -93,14 +103,18 @@ def replay(
     model: str | type[Model] | Model | None = None,
     program: str | Path | Sequence[str | Path] | None = None,
     answer_limit: float | None = None,
+    expect_fixed: bool = False,
 ) -> ReplayResult:
     """Execute a trace, or the one in a file, again. The verdict is `agree` if the model still does the same.
 
     The options are those of `precede trace replay`. Code is never run because a trace names it: a trace of your own
     model needs `model`, and that of a program needs `program`. A mistake raises a `PrecedeError`.
+
+    With `expect_fixed`, the verdict is `violated` while the trace's violation recurs, `holds` once this run is free of
+    it, and `incomplete` if the run cannot tell.
     """
     with library_call(), open_subject(model, program=program, answer_limit=answer_limit) as subject:
-        return run_replay(file, subject)
+        return (run_regression_test if expect_fixed else run_replay)(file, subject)
 
 
 @explain_arguments

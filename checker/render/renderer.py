@@ -16,7 +16,7 @@ import textwrap
 from precede.checker.core.trace.data import Trace, TraceStep
 from precede.checker.core.trace.signals import name_packet
 from precede.checker.core.trace.text import describe_loop, heading_lines, violation_heading
-from precede.checker.core.trace.values import diff_values, format_record
+from precede.checker.core.trace.values import format_record
 from precede.checker.support.errors import UsageError
 from .labels import Label, PlacedLabels, fit_layout, place_labels
 from .layout import (
@@ -355,6 +355,6 @@ def _step_tooltip(trace: Trace, i: int) -> str:
     for new in step.states:
         own = f"{trace.names.process(new.process)}, " if len(step.states) > 1 else ""
         is_reset = new.down or step.kind == "restart"
-        changes = [] if is_reset else diff_values(trace.state_before(i, new.process), new.state, trace.first_index)
+        changes = [] if is_reset else trace.list_changes(i, new)
         lines += [f"{own}{field}: {change}" for field, change in changes]
     return "\n".join(lines)

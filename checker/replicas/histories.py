@@ -46,6 +46,10 @@ MAX_PENDING = 600
 MAX_SPURIOUS_FAILURES = 3
 RECHECK_SAMPLE_SIZE = 100
 SHARED_STATE_ADVICE = "replicas must share nothing, such as a global variable, an attribute of the class or a file"
+OWN_ID_ADVICE = (
+    "if a replica takes its id from the process id or from native random numbers, derive the id from `me` instead, or "
+    "use --search random; for a process id, --workers 1 may do"
+)
 UNANSWERED = Reply(b"")
 
 
@@ -195,7 +199,8 @@ class Replicas:
             for history in (prefix for end in sample for prefix in end.prefixes()):
                 if not is_same_json(history.reply.line, line := child.request(history.line)):
                     what = NondeterministicReply(history.reply.line, line).what
-                    raise ProtocolViolation(f"{what}, in a process of its own", SHARED_STATE_ADVICE)
+                    advice = f"{SHARED_STATE_ADVICE}, and must derive an id from `me`, not from the process id"
+                    raise ProtocolViolation(f"{what}, in a process of its own", advice)
         except ProtocolViolation as violation:
             raise self._build_error(violation, history) from None
         finally:
@@ -299,7 +304,10 @@ class Replicas:
 
     def _build_error(self, violation: ProtocolViolation, history: History) -> ProgramError:
         subject = self.source.name if self.source.model == CLASS_MODEL else "the program"
-        return ProgramError(f"{subject} {violation.what}; {violation.advice} (after: {history.describe()})")
+        advice = violation.advice
+        if isinstance(violation, NondeterministicReply):
+            advice = f"{advice}; {OWN_ID_ADVICE}"
+        return ProgramError(f"{subject} {violation.what}; {advice} (after: {history.describe()})")
 
 
 class LiveReplicas(Replicas):

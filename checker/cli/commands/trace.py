@@ -23,7 +23,7 @@ import click
 from precede.checker.api.output_files import probe_page
 from precede.checker.api.shrinking import ShrinkOptions, run_shrink
 from precede.checker.api.tlc_check import SpecOptions
-from precede.checker.api.trace_replay import run_replay, run_validation
+from precede.checker.api.trace_replay import run_regression_test, run_replay, run_validation
 from precede.checker.core.loading import load_model
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.trace.values import printable
@@ -153,15 +153,20 @@ def _write_figure(trace: Trace | TlaTrace, format: str, output: str, heading: bo
 @trace.command()
 @trace_file
 @model_option
+@click.option(
+    "--expect-fixed",
+    is_flag=True,
+    help="For CI: exit with 12 while the violation recurs, with 0 once it is gone, and with 3 if the run cannot tell.",
+)
 @json_option
-def replay(file: Path, model: str | Program | None, json_target: str | None) -> int:
+def replay(file: Path, model: str | Program | None, expect_fixed: bool, json_target: str | None) -> int:
     """Execute a trace again and say whether the model still does the same: 0 it does, 12 it does not.
 
     Code named in a trace file is never run by itself: a trace of your own model needs --model, and that of a
     program --program.
     """
     probe_targets(json_target)
-    return report(run_replay(file, model), None, json_target)
+    return report((run_regression_test if expect_fixed else run_replay)(file, model), None, json_target)
 
 
 @trace.command()

@@ -23,7 +23,7 @@ from ..external import NO_FAILURE, Recording
 from ..result import Event, FaultEvent, JointEvent, Schedule
 from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind, format_message_id
 from . import legacy_text
-from .values import Value, stored_classes
+from .values import Value, diff_values, diff_views, stored_classes
 
 __all__ = [
     "MAX_STEPS",
@@ -403,6 +403,11 @@ class Trace:
     def _repr_html_(self) -> str:
         """Render the run in a notebook, as an interactive viewer."""
         return html_renderers[-1](self)
+
+    def list_changes(self, number: int, new: TraceState) -> list[tuple[str, str]]:
+        """Return (field, description) for each change by which step `number` (from 0) leads to the state `new`."""
+        old = self.state_before(number, new.process)
+        return diff_views(old, new.state) if self.is_of_replicas else diff_values(old, new.state, self.first_index)
 
     def state_before(self, number: int, process: int) -> Value:
         """Return the state of a process just before step `number` (counted from 0)."""

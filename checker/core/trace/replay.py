@@ -15,7 +15,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
-from precede.checker.support.errors import HOLDS, VIOLATED, ConfigurationError, SpecificationError, UsageError
+from precede.checker.support.errors import (
+    HOLDS,
+    INCOMPLETE,
+    VIOLATED,
+    ConfigurationError,
+    SpecificationError,
+    UsageError,
+)
 from precede.checker.support.formats import REPLAY
 from precede.checker.support.verdicts import Verdict
 from precede.models.wrapped import wrapped
@@ -72,6 +79,25 @@ class ReplayResult(JobResult):
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede trace replay --json`."""
         return REPLAY.document(**asdict(self))
+
+
+class RegressionResult(ReplayResult):
+    """A replay as a regression test. `exit_code` is 12 while the violation recurs, 0 once it is gone, and else 3."""
+
+    @classmethod
+    def from_replay(cls, result: ReplayResult) -> RegressionResult:
+        """Decide the test from the replay of a trace that has a violation."""
+        code, text = {"there": VIOLATED, "gone": HOLDS}.get(result.violation, INCOMPLETE), result.explanation
+        if code == INCOMPLETE and result.same:
+            code, text = VIOLATED, f"{text}, but the run that violated it is unchanged"
+        elif code == INCOMPLETE:
+            text += "; run `precede check` again"
+        return cls(**asdict(result) | {"explanation": text, "exit_code": code})
+
+    @property
+    def verdict(self) -> str:
+        """`holds` if this one run no longer violates its property; otherwise `violated` or `incomplete`."""
+        return {HOLDS: Verdict.HOLDS, VIOLATED: Verdict.VIOLATED}.get(self.exit_code, Verdict.INCOMPLETE)
 
 
 @dataclass

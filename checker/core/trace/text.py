@@ -22,7 +22,7 @@ from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, d
 from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
 from .lifetimes import in_transit_at_end
 from .signals import name_packet
-from .values import Value, diff_values, format_fields, format_record, format_value, printable
+from .values import Value, format_fields, format_record, format_value, printable
 
 PAPER_NUMBERING = "Vectors and matrices are indexed from 1, as in the paper."
 _INDEXED_CHANGE = re.compile(r" +[\w.]+(\[\d+\])+: ")
@@ -188,7 +188,7 @@ def _new_state_lines(trace: Trace, number: int, step: TraceStep, only_changes: b
         if state.down:
             lines.append(f"       its state is lost{', except for what `recover` returns' if step.called else ''}")
         elif only_changes and step.kind != "restart":
-            changes = diff_values(trace.state_before(number - 1, state.process), state.state, trace.first_index)
+            changes = trace.list_changes(number - 1, state)
             lines += [title] if title and changes else []
             lines += [f"       {printable(field)}: {change}" for field, change in changes]
         else:

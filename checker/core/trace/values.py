@@ -241,6 +241,20 @@ def diff_values(before: Value, after: Value, first_index: int = 1) -> list[tuple
     return _diff_parts(_as_record(before), _as_record(after), first_index)
 
 
+def diff_views(before: Value, after: Value) -> list[tuple[str, str]]:
+    """Like `diff_values`, for the JSON that a replica shows. A list is written whole, so that positions show."""
+    return diff_values(_format_lists(before), _format_lists(after))
+
+
+def _format_lists(value: Value) -> Value:
+    """Replace each list in a program's encoded JSON by its text, such as [a,b]."""
+    if isinstance(value, list):
+        return {"text": f"[{_join_values(value, lambda item: format_named(_format_lists(item)))}]"}
+    if _is_map(value):
+        return {"map": [[key, _format_lists(part)] for key, part in value["map"]]}
+    return {name: _format_lists(part) for name, part in value.items()} if _is_record(value) else value
+
+
 def printable(text: str) -> str:
     """Replace line breaks and other control characters, which could drive a terminal or break an XML file."""
     return "".join(c if c.isprintable() else "�" for c in text)

@@ -221,6 +221,10 @@ REPLAY = Format(
             "there, gone, not judged or none recorded",
         ),
         "explanation": (str, "all of this in a sentence"),
-        "exit_code": (int, "0 when the replay is the same and the violation is not gone, 12 otherwise"),
+        "exit_code": (
+            int,
+            "0 when the replay is the same and the violation is not gone, 12 otherwise; with --expect-fixed, "
+            "0 when it is gone, 12 while it recurs, and else 3",
+        ),
     },
 )
