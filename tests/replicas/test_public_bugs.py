@@ -306,3 +306,42 @@ def test_an_exported_test_shows_each_further_bug_of_the_results_page(install, pa
     program = [sys.executable, "-S"] if script.endswith(".py") else ["node"]
     done = subprocess.run([*program, shutil.copy(CASES / script, install(package))], capture_output=True, text=True)
     assert (done.returncode, "AssertionError" in done.stderr) == (code, code == 1)
+
+
+@pytest.mark.parametrize(
+    ("script", "shown", "saved"), [("counter", "2", "1"), ("item", '[""]', '["e"]')], ids=["counter", "item"]
+)
+def test_the_live_bugs_of_automerge_leave_the_saved_document_right(install, script, shown, saved):
+    copy = shutil.copy(CASES / f"automerge_stale_{script}.cjs", install("@automerge/automerge@3.5.0"))
+    done = subprocess.run(["node", copy], capture_output=True, text=True)
+    assert (done.returncode, done.stdout) == (1, f"shown: {shown}, after save and load: {saved}\n")
+
+
+def test_the_unused_containers_of_the_wrapper_do_not_hide_a_pending_update_of_loro(install):
+    command = install("loro-crdt@1.16.4", "loro")
+    found = check(program=command, operations="append,delete,snapshot", writers=1, answer_limit=60)
+    assert found.properties["Convergence"].trace_length == 5
+
+
+SEVERAL_EDITS = {
+    "yjs-297": ("yjs", "yjs@13.5.5", "yjs@13.5.9", "list_insert,list_delete,list_edits"),
+    "yjs-308": ("yjs", "yjs@13.5.9", "yjs@13.6.33", "set,batch"),
+    "loro-635": ("loro", "loro-crdt@1.3.2", "loro-crdt@1.20.0", "tree_fill,tree_move"),
+}
+
+
+@pytest.mark.parametrize(("wrapper", "faulty", "fixed", "operations"), SEVERAL_EDITS.values(), ids=SEVERAL_EDITS)
+def test_random_runs_find_a_bug_that_needs_several_edits_in_one_update(install, wrapper, faulty, fixed, operations):
+    command, fixed_command = install(faulty, wrapper), install(fixed, wrapper)
+    found = check(
+        program=command, search="random", walks=64, sends=10, reload=0, operations=operations, answer_limit=60
+    )
+    assert (run_script(found, command), run_script(found, fixed_command)) == (1, 0)
+
+
+@pytest.mark.parametrize("wrapper", RUNS)
+def test_the_edits_of_a_wrapper_have_their_stated_effects(install, wrapper):
+    operations = "set,remove,map_edits,insert,delete,text_edits,list_insert,list_delete,list_edits"
+    options = {"search": "random", "walks": 32, "channel": "causal", "answer_limit": 60}
+    result = check(program=install(RUNS[wrapper][0], wrapper), operations=operations, **options)
+    assert result.trace is None and result.properties["LocalEffect"].evaluated > 100, result

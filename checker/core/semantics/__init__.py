@@ -25,9 +25,12 @@ from .event_text import describe, format_message_or_signal
 from .local_steps import Copy, Effect, Transit, after_internal, after_receive, after_send
 from .system import FAULT_KINDS, ImpossibleStep, System
 
-__all__ = ["Copy", "ImpossibleStep", "Run", "StepTaken", "Transit"]
+__all__ = ["HELD_BACK", "Copy", "ImpossibleStep", "Run", "StepTaken", "Transit"]
 
 Choice = TypeVar("Choice")
+
+HELD_BACK = "its delivery condition does not hold"
+"""The `ImpossibleStep.reason` for a packet that the channel offers, but the model does not take yet."""
 
 
 class StepTaken(NamedTuple):
@@ -122,9 +125,7 @@ class Run(System):
             raise _impossible(label, f"there, {format_message_or_signal(transit.message)} is in transit")
         if reason := self._why_not_receive(transit):
             raise _impossible(label, reason)
-        step = _choose_step(
-            self._receive_steps(transit), event.alternative, label, "its delivery condition does not hold"
-        )
+        step = _choose_step(self._receive_steps(transit), event.alternative, label, HELD_BACK)
         del self.in_transit[transit.number]
         message = transit.sent.message if transit.sent else None
         effect = after_receive(self.locals[p], step, transit, self.batches)

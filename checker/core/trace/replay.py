@@ -35,7 +35,7 @@ from ..loading.user_code import format_exception, raise_if_stop, redirect_stdout
 from ..model_calls import ModelCalls
 from ..properties import LIVENESS, select_properties
 from ..scenario import parse_scenario
-from ..semantics import ImpossibleStep, Run
+from ..semantics import HELD_BACK, ImpossibleStep, Run
 from ..semantics.event_text import format_message_id
 from ..semantics.monitor import Monitor
 from ..semantics.violations import DELIVERY_STEP_PROPERTIES, LoopMonitor, is_violated_in_state
@@ -55,7 +55,8 @@ class ReplayResult(JobResult):
     `same`: every step was enabled and gave the same packets, deliveries, waits and state. `step` is the number of the
     first step that differs (0: an initial state), and `difference` describes it. `violation` is the status of the
     recorded violation: "there", "gone", "not judged" (a user property, or a run that could not be finished) or "none
-    recorded". `exit_code` is 0 if the replay is the same and the violation is not gone, 12 otherwise.
+    recorded". `exit_code` is 0 if the replay is the same and the violation is not gone, 12 otherwise. `is_prevented`
+    says that the run ends before its wrong delivery, because the model now holds a message back.
     """
 
     same: bool
@@ -65,6 +66,7 @@ class ReplayResult(JobResult):
     violation: str
     explanation: str
     exit_code: int = HOLDS
+    is_prevented: bool = False
     trace = None
 
     @property
@@ -78,7 +80,7 @@ class ReplayResult(JobResult):
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede trace replay --json`."""
-        return REPLAY.document(**asdict(self))
+        return REPLAY.document(**{name: value for name, value in asdict(self).items() if name != "is_prevented"})
 
 
 class RegressionResult(ReplayResult):
@@ -88,7 +90,9 @@ class RegressionResult(ReplayResult):
     def from_replay(cls, result: ReplayResult) -> RegressionResult:
         """Decide the test from the replay of a trace that has a violation."""
         code, text = {"there": VIOLATED, "gone": HOLDS}.get(result.violation, INCOMPLETE), result.explanation
-        if code == INCOMPLETE and result.same:
+        if result.is_prevented:
+            code, text = HOLDS, f"{text}; the model now holds back a message, which prevents the wrong delivery"
+        elif code == INCOMPLETE and result.same:
             code, text = VIOLATED, f"{text}, but the run that violated it is unchanged"
         elif code == INCOMPLETE:
             text += "; run `precede check` again"
@@ -111,6 +115,7 @@ class _ReplayState:
     step: int | None = None
     difference: str | None = None
     finished: bool = True
+    is_prevented: bool = False  # as in `ReplayResult`
     violated: frozenset[str] = frozenset()
     is_state_violated: bool | None = None
     """Whether the recorded property is violated in the state where the trace says so; None if a state cannot tell."""
@@ -203,6 +208,8 @@ def _replay_and_compare(trace: Trace, run: Run) -> _ReplayState:
         except ImpossibleStep as error:
             state.note_difference(number, str(error))
             state.finished = False
+            is_still_right = property in DELIVERY_STEP_PROPERTIES and property not in state.violated
+            state.is_prevented = is_still_right and error.reason == HELD_BACK
             return state
         if number <= trace.violated_after:
             state.violated |= step.wrong | monitor.wrong_after(run, before, step)
@@ -258,7 +265,9 @@ def _build_result(trace: Trace, state: _ReplayState, violation: str, is_changed:
             "not judged": f"; {property} could not be evaluated on this run",
         }[violation]
     code = HOLDS if is_same and violation != "gone" else VIOLATED
-    return ReplayResult(is_same, len(trace.steps), state.step, state.difference, violation, text, code)
+    return ReplayResult(
+        is_same, len(trace.steps), state.step, state.difference, violation, text, code, state.is_prevented
+    )
 
 
 def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedModel:

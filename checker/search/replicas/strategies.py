@@ -86,7 +86,8 @@ def check_within_limits(
         return _with_result(_report_growth(exhaustive, growth), auto_stopped=second.reason, seconds=seconds)
     outcome = build_outcome(_select_stage(growth))
     runs = f"{counted(sampler.runs, 'random run')} of up to {sampled.bounds.sends} operations"
-    note = f"{runs} {'were tried' if sampler.unconfirmed else 'showed no violation'}, which proves nothing about other runs"
+    finding = "were tried" if sampler.unconfirmed else "showed no violation"
+    note = f"{runs} {finding}, which proves nothing about other runs"
     notes = (*outcome.result.notes, note, *note_refusals(sampled.replicas), *_note_unconfirmed(sampler))
     return _with_result(outcome, auto_stopped=_explain_end(growth), seconds=seconds, notes=tuple(dict.fromkeys(notes)))
 

@@ -172,6 +172,12 @@ def plan_conclusion(trace: Trace) -> Conclusion:
     return Conclusion("recorded", tuple(views), f"these views violate {violation.property}")
 
 
+def list_used_replicas(trace: Trace) -> list[int]:
+    """Return the replicas that take a step, or whose view the test reads; at least one. Raises UsageError."""
+    acting = {call.move.replica for call in list_calls(trace)}
+    return sorted(acting | {view.replica for view in plan_conclusion(trace).views}) or [1]
+
+
 def list_clock_settings(calls: Sequence[Call], detail: Detail) -> Iterator[str]:
     """Yield for each call the statement that sets the variable `elapsed` before it, or "" if it needs none."""
     clocks: Counter[int] = Counter()  # in milliseconds, by replica

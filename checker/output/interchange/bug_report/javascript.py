@@ -40,6 +40,7 @@ from .calls import (
     View,
     list_calls,
     list_clock_settings,
+    list_used_replicas,
     plan_conclusion,
     read_declarations,
     write_header,
@@ -247,6 +248,7 @@ def _list_statements(trace: Trace, code: str, is_sync: bool) -> Iterator[str]:
 def _list_plain_statements(trace: Trace, code: str, detail: Detail, has_clock: bool) -> Iterator[str]:
     """Yield the steps and the assertion of a plain test. `has_clock` says that it has the variable `elapsed`."""
     count, is_minimal, calls = trace.bounds.processes, detail is Detail.MINIMAL, list_calls(trace)
+    used = list_used_replicas(trace)
     has_choices = any(any(call.move.choices) for call in calls)
     wait = "await " if re.search(r"\b(?:async(?! setup)|Promise)\b", code) else ""
 
@@ -263,13 +265,13 @@ def _list_plain_statements(trace: Trace, code: str, detail: Detail, has_clock: b
         return [f"{setting};", statement] if setting and has_clock else [statement]
 
     *steps, last = [*map(write, calls, list_clock_settings(calls, detail))] or [[]]
-    replicas = [f"replica{me} = new Replica({me}{'' if is_minimal else f', {count}'})" for me in range(1, count + 1)]
+    replicas = [f"replica{me} = new Replica({me}{'' if is_minimal else f', {count}'})" for me in used]
     yield f"const {', '.join(replicas)};"
     conclusion = plan_conclusion(trace)
     yield from conclusion.insert_views([line for step in steps for line in step], last, define)
     variables, bug = ", ".join(view.variable for view in conclusion.views), json.dumps(conclusion.bug)
     if conclusion.kind == "failure":
-        yield from () if is_minimal else (f"{wait}replica{me}.view();" for me in range(1, count + 1))
+        yield from () if is_minimal else (f"{wait}replica{me}.view();" for me in used)
         return
     yield f'console.log("views:", JSON.stringify([{variables}]));'
     if conclusion.kind == "difference":

@@ -38,6 +38,7 @@ from .calls import (
     View,
     list_calls,
     list_clock_settings,
+    list_used_replicas,
     plan_conclusion,
     read_declarations,
     write_header,
@@ -65,7 +66,8 @@ def write_python_test(trace: Trace, source: ClassSource, detail: Detail, idle: S
     # Choose the template and write the steps.
     if detail.is_plain:
         template = (FOLDER / "report_plain.py.txt").read_text("utf-8")
-        template = drop_idle_pins(select_lines(template, "#", {"seed": detail is Detail.PLAIN}), idle)
+        needs_seed = detail is Detail.PLAIN and _may_depend_on_seed(code)
+        template = drop_idle_pins(select_lines(template, "#", {"seed": needs_seed}), idle)
         template = drop_unused(template, _VARIABLE, r"\b{}\b")
         statements = _list_plain_statements(trace, module, detail, "elapsed" in template)
     else:
@@ -89,6 +91,12 @@ def write_python_test(trace: Trace, source: ClassSource, detail: Detail, idle: S
     header = write_header(trace, libraries, "#", "python3")
     text = fill_template(template, f"{code.rstrip()}\n", steps).replace("\n\n\n\nclass ", "\n\n\nclass ")
     return BugTest(f"{header}\n{module.futures}{text}", "python", libraries, detail)
+
+
+def _may_depend_on_seed(code: str) -> bool:
+    """Return whether code may see random numbers or the order of a set: it imports something, or can make a set."""
+    has_set = any(isinstance(node, ast.Set | ast.SetComp) for node in ast.walk(ast.parse(code)))
+    return has_set or re.search(r"import|\b(?:set|frozenset|hash|keys|items)\b", code) is not None
 
 
 def _select_harness(trace: Trace, code: str, detail: Detail) -> str:
@@ -238,6 +246,7 @@ def _list_statements(trace: Trace, module: _Module) -> Iterator[str]:
 def _list_plain_statements(trace: Trace, module: _Module, detail: Detail, has_clock: bool) -> Iterator[str]:
     """Yield the steps and the assertion of a plain test. `has_clock` says that it has the variable `elapsed`."""
     count, is_minimal, calls = trace.bounds.processes, detail is Detail.MINIMAL, list_calls(trace)
+    used = list_used_replicas(trace)
     has_choices = any(any(call.move.choices) for call in calls)
 
     def define(view: View) -> str:
@@ -255,15 +264,13 @@ def _list_plain_statements(trace: Trace, module: _Module, detail: Detail, has_cl
 
     *steps, last = [*map(write, calls, list_clock_settings(calls, detail))] or [[]]
     yield "sys.excepthook = sys.__excepthook__  # From here on, an exception is the bug."
-    created = {
-        f"replica{me}": module.write_call(module.name, "__init__", [str(me), str(count)]) for me in range(1, count + 1)
-    }
+    created = {f"replica{me}": module.write_call(module.name, "__init__", [str(me), str(count)]) for me in used}
     yield f"{', '.join(created)} = {', '.join(created.values())}"
     conclusion = plan_conclusion(trace)
     yield from conclusion.insert_views([line for step in steps for line in step], last, define)
     variables = [view.variable for view in conclusion.views]
     if conclusion.kind == "failure":
-        yield from () if is_minimal else (f"replica{me}.view()" for me in range(1, count + 1))
+        yield from () if is_minimal else (f"replica{me}.view()" for me in used)
     else:
         yield f'print("views:", json.dumps([{", ".join(variables)}]))'
     if conclusion.kind == "difference":

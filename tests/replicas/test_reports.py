@@ -1,0 +1,97 @@
+"""What a check of replicas and its replay tell the user: exit codes for CI, remedies, and one report for each cause."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from precede import check, replay
+from precede.checker.cli import run
+from precede.checker.support.errors import PrecedeError, UsageError
+from tests.common.fixtures import toy_replicas as toys
+
+pytestmark = pytest.mark.slow
+CASES = Path(__file__).parents[1] / "cases" / "replicas"
+
+
+def test_a_replay_for_ci_fails_until_the_repair():
+    broken, repaired = (f"{CASES}/last_arrival.py:{name}" for name in ("Broken", "Repaired"))
+    check(replica=broken, sends=2, trace="bug.json")
+    models = broken, repaired, f"{CASES}/process_ids.py:Uuid"  # the last lacks the operation
+    for flags, codes in ([], [0, 12, 12]), (["--expect-fixed"], [12, 0, 3]):
+        assert [run(["trace", "replay", "bug.json", "--model", model, *flags]) for model in models] == codes
+
+
+def test_an_exported_test_has_no_seed_and_no_replica_that_its_run_does_not_use():
+    check(replica=f"{CASES}/last_arrival.py:Broken", sends=2, trace="bug.json")
+    assert run(["trace", "export", "bug.json", "-o", "t.py"]) == 0
+    text = Path("t.py").read_text()
+    assert "assert view1 == view2" in text and "seed" not in text.lower() and "replica3" not in text
+
+
+def test_a_replay_for_ci_also_takes_the_counterexample_of_a_model():
+    trace = check("null", sends=2, property="CausalOrder").trace
+    assert [replay(trace, model=model, expect_fixed=True).exit_code for model in ("null", "rst")] == [12, 0]
+    with pytest.raises(UsageError, match="has no violation"):
+        replay(replace(trace, violation=None), expect_fixed=True)
+
+
+@pytest.mark.parametrize("name", ["Pid", "NativeRandom"])
+def test_a_replica_that_chooses_its_own_id_is_told_the_remedy(name):
+    with pytest.raises(PrecedeError, match=r"derive (the|an) id from `me`"):
+        check(replica=f"{CASES}/process_ids.py:{name}", sends=2, writers=3)
+
+
+@pytest.mark.parametrize("name", ["Uuid", "AtImport"])
+def test_an_id_from_controlled_random_numbers_is_accepted(name):
+    assert check(replica=f"{CASES}/process_ids.py:{name}", sends=2).holds
+
+
+@pytest.mark.parametrize(("name", "shown"), [("EmptyString", '""'), ("EmptyList", "[]")])
+def test_an_empty_value_looks_the_same_in_the_explanation_and_in_its_step(name, shown):
+    result = check(replica=f"{CASES}/empty_value.py:{name}", sends=1)
+    assert f"{shown} at replica" in result.trace.violation.explanation and f"note: new: {shown}" in result
+
+
+def test_sends_auto_does_not_hold_after_only_one_operation():
+    result = check(replica=toys.Log, sends="auto", reload=0, operations="add", max_states=3)
+    assert result.exit_code == 3 and "only the runs of one operation were completed" in result
+    assert check(replica=toys.Log, sends="auto", writers=1, sends_per_process=1, walks=1).holds
+
+
+class TwoCauses:
+    """Both `forget` and `double` change only their own replica, whichever kind of data it has."""
+
+    operations = ("tag", "note", "forget", "double")
+    groups = (("tag",), ("note",))
+
+    def __init__(self):
+        self.items = []
+
+    def tag(self, value):
+        self.items.append(value)
+        return [value]
+
+    note = tag
+
+    def forget(self):
+        self.items = []
+        return []
+
+    def double(self):
+        self.items *= 2
+        return []
+
+    def receive(self, update):
+        self.items += update
+
+    def view(self):
+        return sorted(self.items)
+
+
+def test_one_cause_with_two_kinds_of_data_is_reported_once(monkeypatch):
+    # Here `tag` can stand in for `note`, which is not so for the kinds of data of a library.
+    monkeypatch.setattr("precede.checker.search.replicas.shrinking.Shrinker._replace_operations", lambda self: ())
+    result = check(replica=TwoCauses, search="random", sends=4, walks=320, trace="t.json")
+    assert sorted(path.name for path in Path().glob("t*.json")) == ["t-2.json", "t.json"]
+    assert str(result).count("probably the same bug") == 2
