@@ -333,9 +333,9 @@ SEVERAL_EDITS = {
 @pytest.mark.parametrize(("wrapper", "faulty", "fixed", "operations"), SEVERAL_EDITS.values(), ids=SEVERAL_EDITS)
 def test_random_runs_find_a_bug_that_needs_several_edits_in_one_update(install, wrapper, faulty, fixed, operations):
     command, fixed_command = install(faulty, wrapper), install(fixed, wrapper)
-    found = check(
-        program=command, search="random", walks=64, sends=10, reload=0, operations=operations, answer_limit=60
-    )
+    # A batch must overtake the updates in it, which few runs try.
+    size = {"walks": 640, "sends": 4, "writers": 1} if "batch" in operations else {"walks": 64, "sends": 10}
+    found = check(program=command, search="random", reload=0, operations=operations, answer_limit=60, **size)
     assert (run_script(found, command), run_script(found, fixed_command)) == (1, 0)
 
 

@@ -96,7 +96,7 @@ class RegressionResult(ReplayResult):
             code, text = VIOLATED, f"{text}, but the run that violated it is unchanged"
         elif code == INCOMPLETE:
             text += "; run `precede check` again"
-        return cls(**asdict(result) | {"explanation": text, "exit_code": code})
+        return cls(**asdict(replace(result, explanation=text, exit_code=code)))
 
     @property
     def verdict(self) -> str:
