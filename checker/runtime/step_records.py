@@ -7,7 +7,7 @@ All processes have the model's numbers, 1 to n.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Set
+from collections.abc import Set
 from pathlib import Path
 from typing import Any
 from zlib import crc32
@@ -24,7 +24,8 @@ StepRecord = dict[str, Any]
 Cause = tuple[Message, int | None] | Arrival | None
 """A message that is sent, with the event on which it depends; a packet that is taken; or None for an internal step."""
 
-_UNORDERED_TAGS = {tag for tag, cls in enumerate(STANDARD_SHAPES, FROZENSET) if issubclass(cls, Set | Mapping)}
+_SET_TAGS = {tag for tag, cls in enumerate(STANDARD_SHAPES, FROZENSET) if issubclass(cls, Set)}
+_DICT_TAGS = {tag for tag, cls in enumerate(STANDARD_SHAPES, FROZENSET) if issubclass(cls, dict)}
 _all_integers = frozenset({int}).issuperset
 
 
@@ -83,7 +84,10 @@ def _write_canonically(tree: Any) -> str:
         ((tag, parts),) = tree.items()
         if tag == ALIAS:
             return "alias"
-        is_unordered = tag in _UNORDERED_TAGS
+        if tag in _DICT_TAGS:
+            first = len(parts) % 2  # keys and values alternate, in a defaultdict after its factory
+            parts = (*parts[:first], *zip(parts[first::2], parts[first + 1 :: 2], strict=True))
+        is_unordered = tag in _SET_TAGS or tag in _DICT_TAGS
     elif kind is tuple or kind is list or kind is frozenset:
         parts, is_unordered = tree, kind is frozenset
     else:

@@ -5,7 +5,9 @@ incomplete.
 """
 
 import json
+from collections import Counter, OrderedDict, defaultdict
 from contextlib import closing
+from functools import partial
 
 import pytest
 
@@ -47,6 +49,25 @@ class Names(Model):
 
     def receive(self, state, packet):
         return Step(state, delivered=[packet.message])
+
+
+class Pairs(Model):
+    """Delivers two messages at a time. Its set of strings has no effect."""
+
+    direct = False
+
+    def start(self, me, n):
+        return {"flags": {"up"}, "held": []}
+
+    def build_header(self):
+        return None
+
+    def send(self, state, message):
+        return Step(state, [Packet(message.sender, to, message, self.build_header()) for to in message.dests])
+
+    def receive(self, state, packet):
+        held = [*state["held"], packet.message]
+        return Step(state | {"held": []}, delivered=held) if len(held) == 2 else Step(state | {"held": held})
 
 
 class LoggedGroup(Group):
@@ -139,6 +160,33 @@ def test_the_logs_do_not_follow_another_model(capsys, tmp_path, ran, model):
     record_run(tmp_path, ran)
     code, report = run_audit(capsys, tmp_path, "--model", model)
     assert code == 12 and f"the nodes ran {ran.upper()}()" in report["executions"][0]["model"]["explanation"]
+
+
+def send_pair():
+    group = LoggedGroup(Pairs)
+    group.send(1, 2)
+    group.send(1, 2)
+    group.run_until_quiet()
+    return group
+
+
+@pytest.mark.parametrize("mapping", [dict, Counter, OrderedDict, partial(defaultdict, int)])
+def test_a_dict_in_a_header_is_compared_by_its_pairs(tmp_path, monkeypatch, mapping):
+    monkeypatch.setattr(Pairs, "build_header", lambda self: mapping({1: 5, 2: 0}))
+    send_pair().write_logs(tmp_path)
+    monkeypatch.setattr(Pairs, "build_header", lambda self: mapping({2: 0, 1: 5}))
+    assert replay(tmp_path, Pairs)["verdict"] == "follows"
+    monkeypatch.setattr(Pairs, "build_header", lambda self: mapping({1: 0, 2: 5}))
+    assert "other control information" in replay(tmp_path, Pairs)["explanation"]
+
+
+def test_a_set_of_strings_does_not_excuse_another_order_of_deliveries(tmp_path):
+    group = send_pair()
+    group.events[2].reverse()
+    group.steps[2][-1]["delivers"].reverse()
+    group.write_logs(tmp_path)
+    found = replay(tmp_path, Pairs)
+    assert found["verdict"] == "not judged" and "in the model it delivers 1.1, 1.2" in found["explanation"]
 
 
 def test_an_early_delivery_that_both_files_agree_on_is_refused_by_the_model(tmp_path):

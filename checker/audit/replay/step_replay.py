@@ -9,7 +9,7 @@ Processes have the model's numbers, from 1. `execution` has the events of the lo
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict, deque
+from collections import defaultdict, deque
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, closing
 from itertools import takewhile
@@ -202,13 +202,8 @@ class _StepReplay:
         effects = [_normalise(describe_effects(outcome)) for outcome in offered]
         delivered, packets = _normalise(record)
         matching = [outcome for outcome, own in zip(offered, effects, strict=True) if own == (delivered, packets)]
-        if len(matching) != 1 and self._may_differ_in_set_order(node):
-            # The alternatives, or the deliveries of one, may have come in another order in the node.
-            matching = matching or [
-                outcome
-                for outcome, (own_delivered, own_packets) in zip(offered, effects, strict=True)
-                if own_packets == packets and Counter(own_delivered) == Counter(delivered)
-            ]
+        if len(matching) != 1:
+            self._note_unstable_sets(node)
         if not matching:
             raise self._explain_mismatch(node, offered)
         distinct: list[Outcome] = []
@@ -219,11 +214,10 @@ class _StepReplay:
         node.candidates = distinct
         return distinct[0]
 
-    def _may_differ_in_set_order(self, node: _Node) -> bool:
-        """Return whether the node ran this very model, and has had a set that Python may order differently here."""
+    def _note_unstable_sets(self, node: _Node) -> None:
+        """Record whether the node ran this very model, and has had a set that Python may order differently here."""
         if self.is_same_algorithm and not node.depends_on_set_order and not is_built_in(self.model):
             node.depends_on_set_order = has_unstable_order(self.codec.decode(node.process.pack_state()))
-        return node.depends_on_set_order
 
     def _list_alternatives(self, node: _Node) -> list[Outcome]:
         """Return the steps that the model has for the recorded cause."""
