@@ -140,6 +140,13 @@ def format_table(
     return lines
 
 
+def describe_proof_scope(bounds: Bounds) -> str:
+    """Describe the runs that a proof under these assumptions covers."""
+    faults = f"any number of crashes{describe_send_atomicity(bounds)}" if bounds.crashes else "no faults"
+    channel = CHANNEL_TEXT[bounds.channel]
+    return f"any number of processes and {bounds.dests}s, {channel}, no self-addressed messages, {faults}"
+
+
 def describe_bounds(bounds: Bounds, scenario: str | None = None) -> str:
     """Describe the runs that a verdict covers: "3 processes with at most 4 multicasts, unordered channels, ..."."""
     if isinstance(bounds, ReplicaBounds):

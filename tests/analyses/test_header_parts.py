@@ -92,6 +92,19 @@ def test_a_key_whose_presence_says_something_is_no_candidate():
     assert {part.path for part in parts} == {"control", "control(with n)['n']", "control(with n, urgent)['n']"}
 
 
+@pytest.mark.parametrize(
+    "encode", [tuple, dict.fromkeys, lambda ks: [(k, 0) for k in ks], lambda ks: {(k, 0) for k in ks}]
+)
+def test_a_removed_field_says_nothing_even_if_its_samples_were_the_processes(encode):
+    def build_packet(numbers):
+        return Packet(1, 2, Message(1, 1, frozenset({2})), {"members": encode(numbers), "other": 0})
+
+    headers = infer_headers((build_packet(range(n)), n) for n in (3, 4))
+    parts = [part for part in list_parts(headers) if part.path == "control['members']"]
+    reduce_packet = build_reduced_model(load_model("null"), headers, parts).reduce_packet
+    assert reduce_packet(build_packet([0, 1, 2])) == reduce_packet(build_packet([0, 1, 9]))
+
+
 REMOVABLE = {
     "styles.py:HoldBack": {"control.hops", "control.clock[receiver]"},
     "styles.py:Records": {
@@ -143,8 +156,8 @@ def test_a_matrix_is_proved_without_its_diagonal_a_row_and_a_column(capsys):
 def test_of_two_copies_only_one_goes():
     result = minimal(f"{CASES}/styles.py:Twice", sends=2)
     parts = {part.path: part for part in result.parts}
-    assert [part.path for part in result.removable] == ["control['backup']", "control['clock'][receiver]"]
-    assert parts["control['clock'][k]"].once_gone == ("control['backup']",)
+    assert [part.path for part in result.removable] == ["control['backup'][*]", "control['clock'][receiver]"]
+    assert parts["control['clock'][k]"].once_gone == ("control['backup'][*]",)
     assert (parts["control['origin']"].need, parts["control['origin']"].repeats) == ("needed", "packet.sender")
 
 
@@ -171,6 +184,27 @@ def test_a_model_that_is_wrong_only_beyond_the_bound_gets_its_counterexample():
     result = minimal("chains-two", sends=2)
     assert (result.exit_code, result.parts) == (12, [])
     assert (result.fault.property, result.fault.bounds.processes) == ("CausalOrder", 4)
+
+
+@pytest.mark.slow
+def test_no_proof_counts_if_a_sender_may_block_beyond_all_runs():
+    result = minimal(f"{CASES}/hidden_uses.py:Window", sends=2)
+    assert not result.proved and "`send` may refuse" in result.why_unproved
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", ["SmallWindow", "MediumWindow"])
+def test_a_send_that_is_refused_only_beyond_the_bound_is_noted(model):
+    problem = build_problem(f"{CASES}/hidden_uses.py:{model}", sends=2)
+    result = HeaderAnalysis(problem, None, lambda text: None).decide()
+    assert result.delays_sends and "control[1]" not in [part.path for part in result.removable]
+
+
+@pytest.mark.slow
+def test_the_report_names_the_constant_and_the_scope_of_the_proof():
+    report = " ".join(str(minimal(f"{CASES}/hidden_uses.py:Weighted", sends=2)).split())
+    assert "(weight) never needed (read as 1)" in report and report.count("read as") == 1
+    assert "any number of processes and broadcasts, unordered channels, no self-addressed messages, no faults" in report
 
 
 def test_a_stopped_analysis_calls_nothing_redundant():

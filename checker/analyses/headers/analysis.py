@@ -46,6 +46,8 @@ GROWTH = "size"
 """Stands for the violated property in such a failure."""
 PROOF_SENDS = 2
 """The bound of the prover's own searches. It is small, since larger ones have been made by then."""
+MAY_BLOCK = "`send` may refuse a message, and the prover does not cover SendProgress"
+"""Why a proof does not count: a model that never sends again would satisfy all other properties."""
 
 Parts = tuple[Part, ...]
 Test = Callable[[LoadedModel], Failure | None]
@@ -190,6 +192,7 @@ class HeaderAnalysis:
         while failed := next((test for test in tests if self._test(test, self.removed)), None):
             self._blame(failed, self.removed)
             self._select()
+        result.delays_sends |= tester.refuses_sends
         result.properties, result.evidence = tester.properties, list(tester.evidence.values())
         result.parts = [self._describe(part, Need.NOT_WITHIN_BOUND) for part in self.removed]
         result.parts += [self._describe_kept(part, *self._recall(part)) for part in self._list_kept()]
@@ -261,7 +264,9 @@ class HeaderAnalysis:
         return others, failure
 
     def _describe(self, part: Part, need: Need) -> PartResult:
-        return PartResult(part.path, self._names.get(part.shape), need, part.shape.repeats if part.is_whole else None)
+        repeats = part.shape.repeats if part.is_whole else None
+        read_as = ", ".join(f"{value!r} at {path}" if path else repr(value) for path, value in part.constants if value)
+        return PartResult(part.path, self._names.get(part.shape), need, repeats, read_as=read_as or None)
 
     def _describe_kept(self, part: Part, others: Parts, failure: Failure) -> PartResult:
         need = Need.NEEDED if failure.is_conclusive else Need.UNDECIDED
@@ -296,8 +301,9 @@ class HeaderAnalysis:
         """Mark the parts whose removal is proved. Return False if the attempt has refuted one instead."""
         result = self.result
         unprovable = [name for name in self.required if name not in PROVABLE]
-        if self.result.delays_sends and "SendProgress" in self.tester.properties:
-            unprovable.append("SendProgress")  # a model that never sends again would satisfy all the rest
+        if self.removed and result.delays_sends:
+            result.why_unproved = MAY_BLOCK
+            return True
         if self.removed and (unprovable or not self.tester.accepts_any_size):
             subject = unprovable[0] if unprovable else "a model that needs a certain number of processes"
             result.why_unproved = f"the prover does not cover {subject}"
@@ -329,13 +335,18 @@ class HeaderAnalysis:
         bounds = replace(tester.bounds, processes=3, sends=min(PROOF_SENDS, tester.bounds.sends))
         problem = Problem(ModelCalls(loaded, bounds), bounds, self._list_goals())
         try:
-            outcome = prove_model(problem, seeds=1, seconds=tester.seconds_left(), on_text=tester.show)
+            outcome = prove_model(
+                problem, seeds=1, seconds=tester.seconds_left(), on_text=tester.show, keep_induction=True
+            )
         except ModelError as error:
             return convert_error(error, bounds)
         raise_if_interrupted(outcome.stopped)
         if outcome.verdict == Verdict.PROVED:
-            self._proofs[type(loaded.model)] = None
-            self.result.hypotheses = list(outcome.hypotheses)
+            if outcome.induction and outcome.induction.is_send_always_enabled():
+                self._proofs[type(loaded.model)] = None
+                self.result.hypotheses = list(outcome.hypotheses)
+            else:
+                self._proofs[type(loaded.model)] = MAY_BLOCK
             return None
         tester.seconds_left()
         if outcome.violated:

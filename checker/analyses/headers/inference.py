@@ -98,7 +98,7 @@ def _choose_shape(samples: Sequence[Sample], at: _Position) -> Shape:
     if all(isinstance(value, Real | np.bool_) for value in values):
         smallest = min(values)
         default = smallest.item() if isinstance(smallest, np.generic) else smallest
-        return Scalar(default, at.is_indexed, is_key=not at.is_in_entry and _equals_index(samples))
+        return Scalar(default, at.is_indexed)
     if len(forms := _list_forms(values)) > 1:
         inside = at._replace(is_in_variant=True)
         cases = {form: _infer([s for s in samples if form.matches(s.value)], inside) for form in forms}
@@ -121,9 +121,10 @@ def _choose_shape(samples: Sequence[Sample], at: _Position) -> Shape:
     return Scalar(None)
 
 
-def _equals_index(samples: Sequence[Sample]) -> bool:
+def _match_index(samples: Sequence[Sample]) -> tuple[int, int] | None:
+    """Return the position of an index that all these numbers equal, and the offset to add to them."""
     choices = product(range(len(samples[0].indices)), (0, 1))
-    return any(all(s.value + offset == s.indices[position] for s in samples) for position, offset in choices)
+    return next(((i, offset) for i, offset in choices if all(s.value + offset == s.indices[i] for s in samples)), None)
 
 
 def _list_forms(values: Sequence[Any]) -> list[Form]:
@@ -195,6 +196,8 @@ def _infer_record(samples: Sequence[Sample], selectors: Sequence[Selector], at: 
     columns = {selector: [s.descend(selector.read(s.value)) for s in samples] for selector in selectors}
     fields = {selector: _infer(column, at.enter_field(str(selector))) for selector, column in columns.items()}
     for selector, shape in fields.items():
+        if isinstance(shape, Scalar) and isinstance(shape.default, Real) and not at.is_in_entry:
+            shape.key = _match_index(columns[selector])
         if not at.is_indexed and shape.repeats is None:
             others = ((fields[other].path, columns[other]) for other in selectors if other != selector)
             shape.repeats = next(_find_derivations(columns[selector], others), None)

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from itertools import combinations
 
-from .shapes import RECEIVER, SENDER, Collection, Entry, Headers, Record, Roles, Shape, Vector
+from .shapes import RECEIVER, SENDER, Collection, Entry, Headers, Record, Roles, Scalar, Shape, Variants, Vector
 
 ANY, SAME = "*", "j"
 """Beside the roles, a pattern may have these: any process, and any process that is the same at both indices."""
@@ -42,14 +42,44 @@ class Part:
 
     @cached_property
     def cells(self) -> frozenset[Cell]:
-        """The sampled cells that it covers. Records, vectors and collections have only those of their contents."""
-        shapes = (shape for shape in self.shape.walk() if not isinstance(shape, Record | Vector | Collection))
+        """The sampled cells that it covers."""
+        shapes = filter(self._erases, self.shape.walk())
         return frozenset((shape, roles) for shape in shapes for roles in shape.roles if self._matches(roles))
+
+    @property
+    def constants(self) -> list[tuple[str, object]]:
+        """What the receiver reads in its place: each constant, with its path below the part."""
+        left_out = {
+            inner
+            for shape in self.shape.walk()
+            if isinstance(shape, Entry | Variants) or is_outer_table(shape)
+            for inner in shape.walk()
+        }
+        return [
+            (re.sub(r"<\d+>", ANY, shape.path.removeprefix(self.shape.path)), shape.default)
+            for shape in self.shape.walk()
+            if isinstance(shape, Scalar) and shape not in left_out and self._erases(shape)
+        ]
+
+    def _erases(self, shape: Shape) -> bool:
+        """Return whether a shape inside the part loses information of its own. The k of one pair (k, count) stays."""
+        if _is_key(shape):
+            return shape is self.shape or not self.pattern
+        return is_outer_table(shape) or not isinstance(shape, Record | Vector | Collection)
 
     def _matches(self, roles: Roles) -> bool:
         pairs = list(zip(self.pattern, roles, strict=False))
         same = {role for wanted, role in pairs if wanted == SAME}
         return len(same) <= 1 and all(wanted in (ANY, SAME, role) for wanted, role in pairs)
+
+
+def is_outer_table(shape: Shape) -> bool:
+    """Return whether it is a collection with fixed keys that has no index itself. Its removal takes the keys too."""
+    return isinstance(shape, Collection) and not isinstance(shape.item, Entry) and () in shape.roles
+
+
+def _is_key(shape: Shape) -> bool:
+    return isinstance(shape, Scalar) and shape.key is not None
 
 
 def collect_cells(parts: Iterable[Part]) -> frozenset[Cell]:
@@ -66,7 +96,9 @@ def list_parts(headers: Headers) -> list[Part]:
     shapes = [shape for root in headers for shape in root.walk() if shape.is_removable and shape.roles]
     items = {shape.item for root in headers for shape in root.walk() if isinstance(shape, Vector | Collection)}
     indexed = [shape for shape in shapes if shape in items]
-    whole = _drop_duplicates(Part(shape, _fill_pattern(shape, {})) for shape in shapes)
+    # To remove all pairs (k, count) but keep each k is to remove the counts, and should be named so.
+    pairs = {shape for shape in indexed if any(map(_is_key, shape.walk()))}
+    whole = _drop_duplicates(Part(shape, _fill_pattern(shape, {})) for shape in shapes if shape not in pairs)
     whole = sorted(reversed(whole), key=lambda part: -sum(shape.roles[roles] for shape, roles in part.cells))
     kinds = _list_diagonals, _list_lines, _list_single_cells
     partial = (Part(shape, _fill_pattern(shape, roles)) for kind in kinds for shape in indexed for roles in kind(shape))

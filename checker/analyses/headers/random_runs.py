@@ -42,6 +42,7 @@ class RandomRun(NamedTuple):
     packets: list[Packet | Signal]
     violations: dict[str, Schedule]
     error: ModelError | None
+    refuses_sends: bool
 
 
 def choose_sizes(loaded: LoadedModel, bounds: Bounds) -> list[Bounds]:
@@ -74,8 +75,8 @@ def take_random_runs(
         script: Script = ()
         if seed % WALK_INTERVAL:
             script, biases = draw_chain(loaded.model, bounds, rng), biases._replace(sends=0)
-        monitor = _ProbingMonitor(properties)
-        walk, error = Walk(_SingleCalls(loaded, bounds), bounds, monitor, biases, rng), None
+        calls, monitor = _SingleCalls(loaded, bounds), _ProbingMonitor(properties)
+        walk, error = Walk(calls, bounds, monitor, biases, rng), None
         try:
             walk.execute(script)
         except _Idle:
@@ -87,7 +88,7 @@ def take_random_runs(
         if monitor.early_receipt:
             length, receipt = monitor.early_receipt
             violations["CausalOrder"] = (*schedule[:length], receipt)
-        yield RandomRun(bounds, schedule, monitor.packets, violations, error)
+        yield RandomRun(bounds, schedule, monitor.packets, violations, error, calls.has_refused_send)
 
 
 class _Idle(Exception):
@@ -99,6 +100,7 @@ class _SingleCalls(ModelCalls):
 
     def __init__(self, loaded: LoadedModel, bounds: Bounds) -> None:
         super().__init__(loaded, bounds)
+        self.has_refused_send = False
         self._results: dict[tuple[object, ...], tuple[Any, tuple[Any, ...]]] = {}
         """Results by method and addresses of the arguments. Holding these snapshots keeps their addresses taken."""
 
@@ -107,7 +109,9 @@ class _SingleCalls(ModelCalls):
         key = method, *(argument if type(argument) is Message else id(argument) for argument in arguments)
         if key not in self._results:
             self._results[key] = validate(self._evaluate(method, arguments), *arguments), arguments
-        return self._results[key][0]
+        result, _ = self._results[key]
+        self.has_refused_send |= method == "send" and not result
+        return result
 
 
 class _ProbingMonitor(Monitor):

@@ -25,7 +25,7 @@ import numpy as np
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.protocols import find_hooks
 from precede.models import Model, Packet, Signal, Step
-from .parts import ANY, SAME, Part
+from .parts import ANY, SAME, Part, collect_cells, is_outer_table
 from .shapes import RECEIVER, SENDER, Collection, Entry, Form, Headers, Record, Scalar, Shape, Variants, Vector
 
 MODULE_PREFIX = "precede_reduced_"
@@ -120,14 +120,16 @@ class _Writer:
 
     def __init__(self, parts: Sequence[Part]) -> None:
         self.parts = parts
+        self._erased = {shape for shape, _ in collect_cells(parts)}
         self.globals: dict[str, Any] = {}
         self.functions: list[str] = []
         self._numbers = count(1)
 
     def reduce(self, shape: Shape, value: str, indices: tuple[str, ...], is_removed: bool = False) -> str:
         """Return the value without the parts. `is_removed` says that one of them encloses it."""
-        if is_removed and isinstance(shape, Scalar) and shape.is_key:
-            return value
+        if is_removed and isinstance(shape, Scalar) and shape.key and shape not in self._erased:
+            position, offset = shape.key  # the value itself may differ from its index in a run that was not sampled
+            return f"{indices[position]} - 1" if offset else indices[position]
         if is_removed or any(part.shape is shape and part.is_whole for part in self.parts):
             return self._rebuild(shape, value, indices, True)
         inner = {inner for child in shape.children for inner in child.walk()}
@@ -204,6 +206,8 @@ class _Writer:
         if isinstance(shape.item, Entry):
             condition = "True" if is_removed else self._write_condition(shape.item, indices)
             new, test = self.reduce(shape.item.content, item, indices), f" if not ({condition})" if condition else ""
+        elif is_removed and is_outer_table(shape):
+            new, test = item, " if False"
         else:
             new, test = self.reduce(shape.item, item, indices, is_removed), ""
         if is_dict:

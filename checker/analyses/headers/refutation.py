@@ -104,6 +104,8 @@ class Tester:
         """What is being tested, for the progress line."""
         self.evidence: dict[str, str] = {}
         """For each kind of test, what the last model to pass it was tested on."""
+        self.refuses_sends = False
+        """Whether the original model has refused a send in a random or a long run."""
         self._deadline = None if seconds is None else time.monotonic() + seconds
         self._limits, self._on_text = problem.limits or Limits(), on_text
         self._refuting_seeds: list[int] = []
@@ -158,6 +160,7 @@ class Tester:
         """Yield a random run for each seed."""
         for number, run in enumerate(take_random_runs(loaded, self.sizes, properties, seeds), 1):
             self.report(f"{number} of {len(seeds)} random runs")
+            self.refuses_sends |= run.refuses_sends and loaded is self.original
             yield run
 
     def screen(self, loaded: LoadedModel) -> Failure | None:
@@ -202,8 +205,12 @@ class Tester:
             bounds = replace(self.bounds, processes=size.processes, sends=size.messages) if is_short else self.bounds
             explanation = f"{found.violation}, in a run of {size}"
             return Failure(property_name(found.violation.item), explanation, bounds, found.schedule if is_short else ())
-        if (stalled := [run for run in found.runs if run.stopped in STALLS]) and loaded is not self.original:
+        stalled = [run for run in found.runs if run.stopped in STALLS]
+        if loaded is self.original:
+            self.refuses_sends |= found.refuses_sends
+        elif stalled or (found.refuses_sends and not self.refuses_sends):
             usual = run_long(ModelCalls(self.original, self.bounds), properties, on_progress=self.report)
+            self.refuses_sends |= usual.refuses_sends
             excused = {(run.workload, run.stopped) for run in usual.runs}
             if new := next((run for run in stalled if (run.workload, run.stopped) not in excused), None):
                 explanation = f"{new.stopped}, in a run of {new}"

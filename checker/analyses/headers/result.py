@@ -18,7 +18,7 @@ from precede.checker.core.job_result import JobResult
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.trace.values import encode, format_record
-from precede.checker.render.report import describe_bounds, format_table
+from precede.checker.render.report import describe_bounds, describe_proof_scope, format_table
 from precede.checker.support.formats import MINIMAL_HEADER
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, require_evidence, verdict_exit_code
@@ -53,7 +53,7 @@ class PartResult:
     """One part of the header. `name` is the variable that holds it in the model's code, if its `path` has no name.
 
     `repeats` is an expression that it equalled in all sampled packets. `failure` is what goes wrong without it and the
-    parts `once_gone`.
+    parts `once_gone`. `read_as` names the constants that replace it, unless they are 0, None or empty.
     """
 
     path: str
@@ -62,6 +62,7 @@ class PartResult:
     repeats: str | None = None
     failure: Failure | None = None
     once_gone: tuple[str, ...] = ()
+    read_as: str | None = None
 
     @property
     def label(self) -> str:
@@ -180,8 +181,9 @@ class HeaderResult(JobResult):
             yield f"  ({', '.join(symbols)})"
 
     def _format_need(self, part: PartResult) -> str:
-        if part.need is Need.NOT_WITHIN_BOUND:
-            return f"not needed up to {self._bound}"
+        if part in self.removable:
+            text = part.need.value if part.need is Need.NEVER else f"not needed up to {self._bound}"
+            return f"{text} (read as {part.read_as})" if part.read_as else text
         if part.need is not Need.NEEDED:
             return part.need.value
         text = f"needed if you remove {' and '.join(part.once_gone)}" if part.once_gone else "needed"
@@ -194,7 +196,7 @@ class HeaderResult(JobResult):
         if self.proved:
             is_partial = any(part.need is Need.NOT_WITHIN_BOUND for part in self.parts)
             scope = ', if only those go that are "never needed"' if is_partial else ""
-            yield f"  proved for any number of processes and sends{scope}: {', '.join(self.proved)}"
+            yield f"  proved for {describe_proof_scope(self.bounds)}{scope}: {', '.join(self.proved)}"
             yield from (f"    assumed: {hypothesis}" for hypothesis in self.hypotheses)
         if self.why_unproved:
             yield f"  not proved{' for all of them' if self.proved else ''}: {self.why_unproved}"

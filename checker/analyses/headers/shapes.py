@@ -94,11 +94,11 @@ class Scalar(Shape):
     default: Any
     is_indexed: bool = False
     """Whether it stands in a vector or a collection, where a sparse encoding would omit the default."""
-    is_key: bool = False
-    """Whether it is the k of a pair (k, count) that is there for every k. The removal of that pair then keeps it."""
+    key: tuple[int, int] | None = None
+    """For the k of a pair (k, count) that is there for every k: which index it is, and that index minus k."""
 
     def _count(self, value: Any, removed: Container[Shape]) -> int:
-        return 0 if self.is_key else int(not self.is_indexed or self.default is None or value != self.default)
+        return 0 if self.key else int(not self.is_indexed or self.default is None or value != self.default)
 
 
 @dataclass(eq=False)

@@ -13,6 +13,7 @@ from typing import Any
 from ..notation.vocabulary import Vocabulary
 from ..smtlib import Query, render_terms
 from ..trusted.requirements import Requirements
+from ..trusted.smt.solver import is_valid
 from ..trusted.symexec.translation.algorithm import Action
 from ..trusted.symexec.translation.handlers import Handler, Move, SymbolicProtocol
 from ..trusted.theories.order_free import OrderFreeConditions
@@ -55,6 +56,13 @@ class Induction:
         if isinstance(encoding, SymbolicProtocol):
             return [(handler, move) for handler in encoding.handlers for move in handler.moves]
         return [(action, action) for action in encoding.actions]
+
+    def is_send_always_enabled(self) -> bool:
+        """Return whether Z3 proves that `send` returns a step in every state, reachable or not."""
+        encoding = self.strategy.encoding
+        return is_valid(
+            encoding.handler("send").enabled if isinstance(encoding, SymbolicProtocol) else encoding.send.guard
+        )
 
     def export_query(self, condition: Condition, conjuncts: Sequence[Conjunct], verdict: str) -> Query:
         """Return a verification condition as a query that `--smt2` can write."""

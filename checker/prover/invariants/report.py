@@ -16,10 +16,9 @@ from collections.abc import Iterator, Sequence
 
 from rich.text import Text
 
-from precede.checker.core.bounds import describe_send_atomicity
 from precede.checker.core.departures import readings_suffix
 from precede.checker.render import report
-from precede.checker.render.report import CHANNEL_TEXT, describe_bounds, format_table, warning_lines
+from precede.checker.render.report import describe_bounds, describe_proof_scope, format_table, warning_lines
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict
@@ -112,9 +111,7 @@ def _format_verdicts(outcome: ProofRecord) -> Iterator[str | Text]:
         yield from warning_lines(outcome.warnings)
     else:
         word = "proved" if outcome.verdict == Verdict.PROVED else "open: neither proved nor refuted"
-        scope = f"any number of processes and {bounds.dests}s, {CHANNEL_TEXT[bounds.channel]}"
-        scope += ", no self-addressed messages, "
-        scope += f"any number of crashes{describe_send_atomicity(bounds)}" if bounds.crashes else "no faults"
+        scope = describe_proof_scope(bounds)
         if outcome.question.calls.model.semantic:
             scope += ", ordering only messages that depend on each other"
         scope += "" if outcome.has_causal_order_lemma else report.unchecked_order_suffix(outcome.names)

@@ -146,6 +146,7 @@ def _execute(
             failure.report = record_failure(calls, workload.processes, tuple(run.schedule), properties, error)
         raise failure from error
     result.runs.append(size())
+    result.refuses_sends |= run.has_refused_send
     result.evaluated.update(run.monitor.evaluated)
     result.judged_signals.update(run.monitor.judged_signals)
     result.skipped_signals.update(run.monitor.skipped_signals)

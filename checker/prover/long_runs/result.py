@@ -58,6 +58,8 @@ class LongRuns:
     judged_signals: Counter[str] = field(default_factory=Counter)
     skipped_signals: Counter[str] = field(default_factory=Counter)
     """By property of packets, on how many signals it gave an answer, and on how many it could not be evaluated."""
+    refuses_sends: bool = False
+    """Whether the model refused a send in some run, if only for a while."""
 
     @property
     def violating_run(self) -> RunSize:

@@ -71,6 +71,7 @@ class Simulator:
         self.reversing: set[int] = set()
         self.backlog = 0
         """The most packets that were in transit on one channel."""
+        self.has_refused_send = False
         self._states: dict[int, Any] = {}
         self._inboxes: dict[int, dict[int, list[Packet | Signal]]] = {p: {} for p in self.processes}
         """For each receiver and sender, the packets in transit, oldest first."""
@@ -209,6 +210,7 @@ class Simulator:
     def _try_send(self, message: Message) -> bool:
         p = message.sender
         if not (steps := self._call_for_steps("send", self._states[p], message)):
+            self.has_refused_send = True
             return False
         alternative = self._choose(steps)
         step = steps[alternative]

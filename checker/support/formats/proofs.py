@@ -165,6 +165,7 @@ MINIMAL_HEADER = Format(
             "never needed (proved), not needed within the bound, needed, keeps the rest small, or undecided",
         ),
         "parts[].repeats": (str | None, "an expression that it equalled in all samples; or null"),
+        "parts[].read_as": (str | None, "the constants that replace it; null if they are 0, None or empty"),
         "parts[].once_gone": (list[str], "the paths of other parts that are missing too in its failure"),
         "parts[].failure": (dict | None, "what goes wrong without it; null if it can go"),
         **nest_fields("parts[].failure", _FAILURE_FIELDS),
