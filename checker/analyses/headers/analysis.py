@@ -46,7 +46,7 @@ GROWTH = "size"
 """Stands for the violated property in such a failure."""
 PROOF_SENDS = 2
 """The bound of the prover's own searches. It is small, since larger ones have been made by then."""
-MAY_BLOCK = "`send` may refuse a message, and the prover does not cover SendProgress"
+MAY_BLOCK = "`send` may refuse a message as far as the prover can tell, and no proof covers SendProgress"
 """Why a proof does not count: a model that never sends again would satisfy all other properties."""
 
 Parts = tuple[Part, ...]
