@@ -15,6 +15,7 @@ from precede.checker.analyses.headers.analysis import HeaderAnalysis
 from precede.checker.analyses.headers.inference import infer_headers
 from precede.checker.analyses.headers.parts import list_parts
 from precede.checker.analyses.headers.reduction import build_reduced_model
+from precede.checker.analyses.headers.result import Need
 from precede.checker.cli import run
 from precede.checker.core.loading import load_model
 from precede.checker.core.problem_options import build_problem
@@ -150,6 +151,34 @@ def test_a_matrix_is_proved_without_its_diagonal_a_row_and_a_column(capsys):
     assert (distance["packets"], distance["required"]["mean"]) == (96, 54 / 96)
     # An answer to a broadcast, on its way back to the sender: four counters, and nothing to wait for.
     assert (distance["excess"]["entries"], distance["excess"]["facts"], len(distance["excess"]["steps"])) == (4, 0, 3)
+
+
+@pytest.fixture
+def numbered_matrix():
+    """Return the analysis of a header (M[sender][receiver], M) before any search, and its parts by path."""
+    analysis = HeaderAnalysis(build_problem(f"{CASES.parent}/prove/reused_parameter.py:Matrix", sends=1), None, print)
+    analysis.headers = infer_headers(
+        (Packet(i, j, Message(i, 1, frozenset({j})), (cells[i, j], to_rows(cells))), n)
+        for n, i, j, cells in draw_matrices()
+    )
+    return analysis, {part.path: part for part in list_parts(analysis.headers)}
+
+
+def test_a_part_is_not_said_to_repeat_one_that_is_removed(numbered_matrix):
+    analysis, parts = numbered_matrix
+    cell = "control[1][sender][receiver]"
+    for removed, repeats in {cell: None, "control[1][sender]": None, "control[1][j][j]": cell}.items():
+        analysis.removed = (parts[removed],)
+        assert analysis._describe(parts["control[0]"], Need.NEEDED).repeats == repeats
+
+
+@pytest.mark.slow
+def test_a_refusal_of_the_prover_has_its_line(numbered_matrix):
+    analysis, parts = numbered_matrix
+    analysis.removed, analysis.tester.properties = (parts["control[1][j][j]"],), ("CausalOrder",)
+    analysis._prove_removed()
+    assert "reused_parameter.py, line 20 is outside" in analysis.result.why_unproved
+    assert analysis.result.why_unproved.endswith("run `precede prove` for advice")
 
 
 @pytest.mark.slow

@@ -32,10 +32,10 @@ from .inference import infer_headers
 from .names import find_names
 from .parts import SAME, Part, collect_cells, is_inside_entry, list_parts
 from .random_runs import list_walk_seeds
-from .reduction import ReducedModel, build_reduced_model
+from .reduction import MODULE_PREFIX, ReducedModel, build_reduced_model
 from .refutation import MAX_STATES, PROMPTNESS, Failure, Tester, convert_error, find_failure
 from .result import HeaderResult, Need, PartResult
-from .shapes import Entry, Scalar, Shape
+from .shapes import SENDER, Entry, Scalar, Shape
 
 SAMPLED_RUNS = 40
 """The number of random runs from whose packets the shape of the header is inferred."""
@@ -61,6 +61,14 @@ def list_required_properties(model: Model) -> tuple[str, ...]:
     """Return the properties that make a model correct. Total order can take the place of causal order."""
     names = model.claims if "TotalOrder" in model.claims else default_properties(model)
     return tuple(name for name in names if name not in ("Minimality", PROMPTNESS))
+
+
+def _describe_refusal(construct: str, place: tuple[str, int] | None) -> str:
+    """Say why the prover refuses a reduced model. A line of the generated code would mean nothing to the user."""
+    if place and MODULE_PREFIX not in place[0]:
+        file, line = place
+        return f"{file}, line {line} is outside the provable subset: {construct}; run `precede prove` for advice"
+    return f"the code is outside the provable subset: {construct}"
 
 
 class HeaderAnalysis:
@@ -251,10 +259,21 @@ class HeaderAnalysis:
         kept: list[Part] = []
         refuted = [part for part in self._candidates if part in self._refuted and part.cells - gone]
         for part in sorted(refuted, key=lambda part: len(part.cells)):
-            if (part.is_whole and part.shape.repeats) or not any(other.cells - gone <= part.cells for other in kept):
+            if self._find_repeated(part) or not any(other.cells - gone <= part.cells for other in kept):
                 kept.append(part)
         shapes = [shape for root in self.headers for shape in root.walk()]
         return sorted(kept, key=lambda part: (shapes.index(part.shape), refuted.index(part)))
+
+    def _find_repeated(self, part: Part) -> str | None:
+        """Return the expression that a part repeats, unless it reads a cell that is removed."""
+        if part.shape.source:
+            shape, roles = part.shape.source
+            read = [Part(shape, roles)]
+            if self.tester.bounds.self_addressed != "forbidden":  # the receiver may be the sender
+                read.append(Part(shape, (SENDER,) * len(roles)))
+            if collect_cells(read) & collect_cells(self.removed):
+                return None
+        return part.shape.repeats if part.is_whole else None
 
     def _recall(self, part: Part) -> tuple[Parts, Failure]:
         """Return the other parts that were gone when this one was refuted, and the failure."""
@@ -264,7 +283,7 @@ class HeaderAnalysis:
         return others, failure
 
     def _describe(self, part: Part, need: Need) -> PartResult:
-        repeats = part.shape.repeats if part.is_whole else None
+        repeats = self._find_repeated(part)
         read_as = ", ".join(f"{value!r} at {path}" if path else repr(value) for path, value in part.constants if value)
         return PartResult(part.path, self._names.get(part.shape), need, repeats, read_as=read_as or None)
 
@@ -353,6 +372,6 @@ class HeaderAnalysis:
             trace, name, explanation = outcome.trace, outcome.violated[0], outcome.explanation or ""
             schedule = tuple(step.event for step in trace.steps) if trace else ()
             return Failure(name, explanation, trace.bounds if trace else bounds, schedule)
-        obstacle = outcome.outside and f"the code is outside the provable subset: {outcome.outside.what}"
+        obstacle = outcome.outside and _describe_refusal(outcome.outside.what, outcome.outside.place)
         self._proofs[type(loaded.model)] = obstacle or outcome.stopped or "no inductive invariant was found"
         return None

@@ -6,6 +6,7 @@ from a counter. The shape only decides which reduced models are tried. Each of t
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
@@ -24,6 +25,7 @@ from .shapes import (
     Headers,
     Index,
     Record,
+    Roles,
     Scalar,
     Selector,
     Shape,
@@ -199,8 +201,8 @@ def _infer_record(samples: Sequence[Sample], selectors: Sequence[Selector], at: 
         if isinstance(shape, Scalar) and isinstance(shape.default, Real) and not at.is_in_entry:
             shape.key = _match_index(columns[selector])
         if not at.is_indexed and shape.repeats is None:
-            others = ((fields[other].path, columns[other]) for other in selectors if other != selector)
-            shape.repeats = next(_find_derivations(columns[selector], others), None)
+            others = ((fields[other], columns[other]) for other in selectors if other != selector)
+            shape.repeats, shape.source = next(_find_derivations(columns[selector], others), (None, None))
     return Record(type(samples[0].value), fields, at.is_indexed)
 
 
@@ -312,11 +314,13 @@ DERIVATIONS: dict[str, Expression] = {
 """How one field is commonly computed from another, as functions of a sample of that other field."""
 
 
-def _find_derivations(samples: Sequence[Sample], others: Iterable[tuple[str, Sequence[Sample]]]) -> Iterator[str]:
-    """Yield expressions over the other fields of a record that equal this field in all samples."""
-    for path, sources in others:
+def _find_derivations(
+    samples: Sequence[Sample], others: Iterable[tuple[Shape, Sequence[Sample]]]
+) -> Iterator[tuple[str, tuple[Shape, Roles]]]:
+    """Yield expressions over the other fields of a record that equal this field in all samples, with their sources."""
+    for shape, sources in others:
         if found := _find_equal(samples, DERIVATIONS.items(), sources):
-            yield found.format(path)
+            yield found.format(shape.path), (shape, tuple(re.findall(r"\[(\w+)\]", found)))
 
 
 def _find_equal(

@@ -64,6 +64,8 @@ class Shape:
     """False if its removal would save nothing, or would leave its information in the surrounding structure."""
     repeats: str | None = None
     """An expression that the receiver could evaluate, and that had the same value in all samples."""
+    source: tuple[Shape, Roles] | None = None
+    """The other field that this expression reads, and the roles of the indices at which it does."""
 
     @property
     def children(self) -> tuple[Shape, ...]:
