@@ -471,6 +471,7 @@ class _ProofAttempt:
 
     def _recheck_by_exploration(self, strategy: Strategy[Any], conjuncts: list[Conjunct]) -> bool:
         """Evaluate the invariant on the Python model in every run within the bound, without Z3 or the translation."""
+        local = list(filter(strategy.is_local, conjuncts))
 
         def holds(holder: str, **subject: Any) -> bool:
             interpretations = strategy.build_interpretations(**subject)
@@ -478,7 +479,7 @@ class _ProofAttempt:
             return all(
                 sample.evaluate(conjunct.formula)
                 for sample in interpretations
-                for conjunct in conjuncts
+                for conjunct in local
                 if conjunct.holder == holder
             )
 
@@ -490,7 +491,7 @@ class _ProofAttempt:
                 self.outcome.stopped = error_text
                 return False
         # Then those about a single state or copy, which the model checker takes as two properties.
-        if not any(map(strategy.is_local, conjuncts)):
+        if not local:
             return True
         problem = strategy.problem
         if problem.bounds.sends > self.bounds.sends:  # the bound was lowered after the strategy was made
