@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
 import sys
 import tempfile
 import time
@@ -23,6 +22,7 @@ from typing import NamedTuple
 
 import psutil
 
+from precede.checker.support.subprocesses import PIPE, ManagedProcess, TimeoutExpired
 from .audit_benchmark import AuditTiming
 from .audit_workloads import write_event_lines, write_offset_lines
 
@@ -76,13 +76,13 @@ def measure_local_audits(case: str, sizes: Sequence[int], progress: Callable[[st
 def _run_python(arguments: list[str], timing: AuditTiming) -> str:
     """Run Python, fill in its times and its peak of memory, and return its output."""
     before = os.times()
-    with subprocess.Popen([sys.executable, *arguments], stdout=subprocess.PIPE, encoding="utf-8") as child:
+    with ManagedProcess([sys.executable, *arguments], stdout=PIPE, encoding="utf-8") as child:
         process = psutil.Process(child.pid)
         while True:
             try:
                 output, _ = child.communicate(timeout=SAMPLE_SECONDS)
                 break
-            except subprocess.TimeoutExpired:
+            except TimeoutExpired:
                 with suppress(psutil.Error):
                     timing.driver_memory = max(timing.driver_memory, process.memory_info().rss)
                     timing.cpu_seconds = sum(process.cpu_times()[:2])

@@ -61,9 +61,7 @@ class MinimalityOptions:
     more: int = option(
         1, "For declared facts: the most further sends when Z3 continues a run, 1 to 3.", Integer(1, 3), "N"
     )
-    sample: int | None = option(
-        None, "For declared facts: examine only N causal pasts, drawn at random.", Integer(1), "N"
-    )
+    sample: int | None = option(None, "For declared facts: only N random causal pasts.", Integer(1), "N")
     seed: int = option(0, "Seed of --sample.", SEED, "N")
     time_limit: float | None = option_like(LimitOptions, "time_limit")
 

@@ -39,10 +39,6 @@ _WITHOUT_TLS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")
 """What OpenSSL says when the other side answers in plain text."""
 
 
-class _OtherEpoch(ConnectionError):
-    """A peer has not made a change of the members that this node has, or the reverse. That usually passes."""
-
-
 class Network:
     """The connections of one node. It calls `on_change` when the core has had an input or a connection has changed, and
     `on_failure` with an error after which the node cannot go on. A peer may be silent for `timeout` seconds."""
@@ -281,7 +277,8 @@ class Network:
                     f"process {peer} has begun epoch {epoch} since this backup was made. Start the node with its "
                     "latest state, or let the others replace it with change_members"
                 )
-            raise _OtherEpoch(f"it is in epoch {epoch}, and this node in epoch {self._core.epoch}")
+            # This is no refusal: it passes when both have made the change.
+            raise ConnectionError(f"it is in epoch {epoch}, and this node in epoch {self._core.epoch}")
         members = self._endpoints.describe_members()
         # During a change, a member may have been restarted with the new addresses. The requests are compared instead.
         if hello.members != members and not self._core.requested_change:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import shutil
 import socket
-import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -18,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.subprocesses import ManagedProcess
 from .benchmark import PAYLOAD, Plan, Times, count_deliveries
 
 HOST = "127.0.0.1"
@@ -52,7 +52,7 @@ def _start_server(folder: Path) -> Iterator[int]:
     command = ["redis-server", "--bind", HOST, "--port", str(port)]
     command += ["--save", "", "--appendonly", "yes", "--appendfsync", "always"]
     log = folder / "redis.log"
-    with log.open("w") as output, subprocess.Popen(command, cwd=folder, stdout=output, stderr=output) as server:
+    with log.open("w") as output, ManagedProcess(command, cwd=folder, stdout=output, stderr=output) as server:
         try:
             deadline = time.monotonic() + START_SECONDS
             while "Ready to accept connections" not in log.read_text():
