@@ -89,7 +89,7 @@ def _run_python(arguments: list[str], timing: AuditTiming) -> str:
     after, timing.seconds = os.times(), time.time() - timing.start
     exact = after.children_user + after.children_system - before.children_user - before.children_system
     timing.cpu_seconds = exact or timing.cpu_seconds  # Windows does not count children
-    return output
+    return str(output)
 
 
 def table_rows(timings: Sequence[AuditTiming]) -> list[list[str]]:
