@@ -390,6 +390,10 @@ class Core:
         """Whether this node has taken a frame of any peer, before or after a restart."""
         return self._epoch.membership.knows_a_peer or self.last_change is not None
 
+    def knows(self, peer: int) -> bool:
+        """Return whether this node has heard of the peer's state, and so would refuse another node in its place."""
+        return self._epoch.membership.knows(peer)
+
     def build_greeting(self, peer: int, wants_answer: bool = False) -> bytes:
         """Return a frame without packets. A transport can exchange these first, to refuse a peer before it is used.
         With `wants_answer`, it serves as a heartbeat."""

@@ -188,6 +188,10 @@ class Driver:
         """Wait while the state is a backup that a peer may yet refuse."""
         await self.wait_until(lambda: not self.is_unverified)
 
+    def pause_at_next_call(self) -> None:
+        """Make the next send or receipt let the event loop run."""
+        self._calls = CALLS_BETWEEN_PAUSES - 1
+
     def count_call(self) -> bool:
         """Count a send or receipt, and return whether its task must now let the event loop run."""
         self._calls += 1

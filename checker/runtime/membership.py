@@ -47,6 +47,10 @@ class Membership:
         end = self._roster.ranks[member] * INSTANCE_BYTES
         return self.instances[end - INSTANCE_BYTES : end]
 
+    def knows(self, member: int) -> bool:
+        """Return whether this is a member whose instance is known."""
+        return member in self._roster.ranks and self.find_instance(member) != _UNKNOWN
+
     def may_be(self, member: int, instance: bytes) -> bool:
         """Return whether this is a member, and no other instance of it is known."""
         return member in self._roster.ranks and self.find_instance(member) in (instance, _UNKNOWN)

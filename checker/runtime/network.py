@@ -281,7 +281,9 @@ class Network:
             raise ConnectionError(f"it is in epoch {epoch}, and this node in epoch {self._core.epoch}")
         members = self._endpoints.describe_members()
         # During a change, a member may have been restarted with the new addresses. The requests are compared instead.
-        if hello.members != members and not self._core.requested_change:
+        change = self._core.requested_change
+        may_differ = change and (self._core.knows(peer) or change.addresses in (hello.members, members))
+        if hello.members != members and not may_differ:
             raise PeerRefused(f"its list of peers is {hello.members!r:.500}, and that of this node {members!r}")
         if not self._core.accepts(hello.description):
             raise PeerRefused(f"it runs {hello.description!r:.500}, and this node {self._core.description!r}")

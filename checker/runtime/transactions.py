@@ -56,6 +56,7 @@ class Transactions:
     def __init__(self, driver: Driver, patience: float) -> None:
         self._driver, self._patience, self._lock = driver, patience, asyncio.Lock()
         self.current: Transaction | None = None
+        self._last_delivery: Delivery | None = None
         self._routes: set[Route] = set()
         """The routes of committed messages that may be beyond their limit."""
 
@@ -71,8 +72,12 @@ class Transactions:
         """Yield a transaction, and commit it unless the block raises."""
         await self._driver.wait_until_verified()
         self.require_outside()
-        # A loop of transactions must let other tasks run. After the commit, a cancellation would hide its success.
-        await asyncio.sleep(0)
+        # A loop of transactions must let other tasks run, and can be cancelled there. After the commit, that would hide
+        # its success, and between `receive` and the block it would skip the delivery. So `receive` pauses if it can.
+        if delivery is None or delivery is self._last_delivery:
+            await asyncio.sleep(0)
+        self._last_delivery = delivery
+        self._driver.pause_at_next_call()
         await self._wait_for_room(is_reply=delivery is not None)
         async with self._lock:
             self._require_unconfirmed(delivery)

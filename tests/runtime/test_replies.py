@@ -168,3 +168,22 @@ async def test_a_cancelled_transaction_has_not_committed(turns, ports):
         paying.cancel()
         await asyncio.wait([paying])
         assert one.statistics.sends == (0 if paying.cancelled() else 1)
+
+
+@in_event_loop
+async def test_cancelling_a_busy_loop_of_transactions_skips_no_delivery(ports):
+    handled = []
+
+    async def serve(node):
+        async for delivery in node:
+            async with node.transaction(delivery):
+                handled.append(delivery.position)
+
+    async with ports.node(1) as one, ports.node(2) as two:
+        for _ in range(9):
+            await one.send(b"")
+        await one.flush()
+        serving = asyncio.create_task(serve(two))
+        await asyncio.sleep(0), await asyncio.sleep(0)
+        serving.cancel()
+        assert handled and (await two.receive()).position == handled[-1] + 1
