@@ -14,10 +14,8 @@ from ..notation.vocabulary import Vocabulary
 from ..smtlib import Query, render_terms
 from ..trusted.requirements import Requirements
 from ..trusted.smt.solver import is_valid
-from ..trusted.smt.terms import exists
 from ..trusted.symexec.translation.algorithm import Action
 from ..trusted.symexec.translation.handlers import Handler, Move, SymbolicProtocol
-from ..trusted.symexec.translation.model_interface import DEPENDS_ON
 from ..trusted.theories.order_free import OrderFreeConditions
 from ..trusted.theories.theory import Condition, Conjunct, Theory
 from .base.houdini import InvariantSearch
@@ -62,9 +60,9 @@ class Induction:
     def is_send_always_enabled(self) -> bool:
         """Return whether Z3 proves that `send` returns a step in every state, reachable or not."""
         encoding = self.strategy.encoding
-        if isinstance(encoding, SymbolicProtocol):
-            return is_valid(encoding.handler("send").enabled)
-        return is_valid(exists([DEPENDS_ON], encoding.send.guard) if encoding.semantic else encoding.send.guard)
+        return is_valid(
+            encoding.handler("send").enabled if isinstance(encoding, SymbolicProtocol) else encoding.send.guard
+        )
 
     def export_query(self, condition: Condition, conjuncts: Sequence[Conjunct], verdict: str) -> Query:
         """Return a verification condition as a query that `--smt2` can write."""
