@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
@@ -17,7 +17,7 @@ from precede.checker.support.subprocesses import ManagedProcess, TimeoutExpired
 
 if TYPE_CHECKING:
     from pyspark import SparkContext
-    from pyspark.sql import SparkSession
+    from pyspark.sql import DataFrame, SparkSession
 
 SHUTDOWN_SECONDS = 20
 """How long Java may take to end by itself before it is killed."""
@@ -108,3 +108,21 @@ def _stop_java(gateway: Any) -> None:
     finally:
         SparkSession._instantiatedSession = SparkSession._activeSession = None
         SparkContext._active_spark_context = SparkContext._gateway = SparkContext._jvm = None
+
+
+def persist_as_rdd(frame: DataFrame) -> tuple[DataFrame, Callable[[], None]]:
+    """Return the rows of a DataFrame, kept on the executors' disks once computed, and a function that deletes them.
+
+    Unlike after `persist`, the query plan is a single node. Unlike after `localCheckpoint`, lost rows are recomputed.
+    """
+    from pyspark import StorageLevel
+    from pyspark.sql import DataFrame
+
+    spark = frame.sparkSession
+    rows = frame._jdf.javaRDD().persist(spark.sparkContext._getJavaStorageLevel(StorageLevel.DISK_ONLY))
+
+    def unpersist() -> None:
+        with suppress(Exception):  # the Java process may be gone
+            rows.unpersist(False)
+
+    return DataFrame(spark._jsparkSession.createDataFrame(rows, frame._jdf.schema()), spark), unpersist

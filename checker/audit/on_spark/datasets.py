@@ -1,0 +1,129 @@
+"""`distributed.datasets.Dataset` on Spark: a DataFrame with one row for each block, in Arrow's compressed IPC format.
+
+Spark never looks inside a block, so it spends no time on converting the rows of a log between Arrow's form and its own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from functools import reduce
+from itertools import groupby
+from operator import itemgetter
+from typing import TYPE_CHECKING
+
+import pyarrow as pa
+
+from precede.checker.spark.connect import is_connect
+from precede.checker.spark.internals import persist_as_rdd
+from precede.checker.spark.session import JobTag, collect_as_arrow
+from ..distributed.datasets import Block, Dataset, Mapper, Reducer, merge_blocks
+from .frames import Caches, create_frame, map_tables
+
+if TYPE_CHECKING:
+    from pyspark.sql import DataFrame
+
+BLOCKS = pa.schema([("stream", pa.string()), ("partition", pa.int32()), ("source", pa.int32()), ("data", pa.binary())])
+"""`source` is the partition that has produced the block."""
+BATCH_BYTES = 4 * 2**20
+MIN_COMPRESSED_ROWS = 200
+"""Each column is compressed apart, which does not pay for fewer rows."""
+PARTITIONS_PER_TASK = 4
+"""Starting a task in Python takes as long as the work on a partition often does. A task holds one at a time."""
+
+
+def encode_blocks(blocks: Iterable[Block], source: int) -> Iterator[pa.Table]:
+    """Yield tables of `BLOCKS`."""
+    rows, size = [], 0
+    for stream, partition, table in blocks:
+        codec = "lz4" if table.num_rows >= MIN_COMPRESSED_ROWS else None
+        sink, options = pa.BufferOutputStream(), pa.ipc.IpcWriteOptions(compression=codec, use_threads=False)
+        bare = pa.Table.from_arrays(table.columns, table.column_names)  # without the descriptions of the columns
+        with pa.ipc.new_stream(sink, bare.schema, options=options) as writer:
+            writer.write_table(bare)
+        data = sink.getvalue().to_pybytes()
+        rows.append({"stream": stream, "partition": partition, "source": source, "data": data})
+        if (size := size + len(data)) >= BATCH_BYTES:
+            yield pa.Table.from_pylist(rows, BLOCKS)
+            rows, size = [], 0
+    yield pa.Table.from_pylist(rows, BLOCKS)
+
+
+def _list_rows(batches: Iterable[pa.RecordBatch]) -> Iterator[tuple[str, int, bytes]]:
+    for batch in batches:
+        yield from zip(*(batch[name].to_pylist() for name in ("stream", "partition", "data")), strict=True)
+
+
+def _decode(row: tuple[str, int, bytes]) -> Block:
+    stream, partition, data = row
+    reader = pa.ipc.open_stream(data, options=pa.ipc.IpcReadOptions(use_threads=False))
+    return Block(stream, partition, reader.read_all())
+
+
+@dataclass(frozen=True)
+class SparkDataset(Dataset):
+    """A DataFrame of `BLOCKS`. See `Dataset` for the methods."""
+
+    frame: DataFrame
+    caches: Caches
+    unpersist: Callable[[], None] | None = None
+
+    def create(self, blocks: Iterable[Block]) -> Dataset:
+        """See `Dataset`."""
+        table = pa.concat_tables(encode_blocks(blocks, 0))
+        return SparkDataset(create_frame(self.frame.sparkSession, table), self.caches)
+
+    def select(self, *streams: str) -> Dataset:
+        """See `Dataset`."""
+        return SparkDataset(self.frame.where(self.frame["stream"].isin(*streams)), self.caches)
+
+    def union(self, *others: Dataset) -> Dataset:
+        """See `Dataset`."""
+        frames = [other.frame for other in others if isinstance(other, SparkDataset)]
+        assert len(frames) == len(others)
+        return SparkDataset(reduce(lambda first, second: first.unionByName(second), frames, self.frame), self.caches)
+
+    def map(self, function: Mapper) -> Dataset:
+        """See `Dataset`."""
+
+        def run(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
+            for block in map(_decode, _list_rows(batches)):
+                yield from encode_blocks(function(block), block.partition)
+
+        return SparkDataset(map_tables(self.frame, run, BLOCKS), self.caches)
+
+    def reduce(self, function: Reducer, partitions: int) -> Dataset:
+        """See `Dataset`."""
+
+        def run(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
+            for partition, rows in groupby(_list_rows(batches), itemgetter(1)):
+                yield from encode_blocks(function(partition, merge_blocks(map(_decode, rows))), partition)
+
+        configured = str(self.frame.sparkSession.conf.get("spark.sql.shuffle.partitions"))
+        tasks = max(partitions // PARTITIONS_PER_TASK, int(configured)) if configured.isdecimal() else partitions
+        # Spark 4.0 can only hash the numbers, which loads the tasks less evenly.
+        has_ids = not self.frame.sparkSession.version.startswith("4.0") and hasattr(self.frame, "repartitionById")
+        shuffle = self.frame.repartitionById if has_ids else self.frame.repartition
+        blocks = shuffle(min(tasks, partitions), "partition").sortWithinPartitions("partition", "source")
+        return SparkDataset(map_tables(blocks, run, BLOCKS), self.caches)
+
+    def cache(self) -> Dataset:
+        """See `Dataset`. The query plan starts anew here; it would otherwise double wherever a dataset is reused."""
+        from pyspark import StorageLevel
+
+        spark = self.frame.sparkSession
+        if is_connect(spark):  # a checkpoint cannot be computed again, so two executors keep it
+            return SparkDataset(self.frame.localCheckpoint(True, StorageLevel.DISK_ONLY_2), self.caches)
+        frame, unpersist = JobTag(spark.sparkContext).run(lambda: persist_as_rdd(self.frame))
+        self.caches.callback(unpersist)
+        return SparkDataset(frame, self.caches, unpersist)
+
+    def release(self) -> None:
+        """See `Dataset`. Spark Connect frees a checkpoint once nothing refers to it."""
+        if self.unpersist:
+            self.unpersist()
+
+    def collect(self) -> list[Block]:
+        """See `Dataset`."""
+        table = collect_as_arrow(self.frame).sort_by([("partition", "ascending"), ("source", "ascending")])
+        return list(map(_decode, _list_rows(table.to_batches())))
