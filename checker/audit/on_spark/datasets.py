@@ -17,7 +17,7 @@ import pyarrow as pa
 from precede.checker.spark.connect import is_connect
 from precede.checker.spark.internals import persist_as_rdd
 from precede.checker.spark.session import JobTag, collect_as_arrow
-from ..distributed.datasets import Block, Dataset, Mapper, Reducer, merge_blocks
+from ..distributed.datasets import Block, Dataset, Mapper, Reducer, merge_blocks, restore_columns
 from .frames import Caches, create_frame, map_tables
 
 if TYPE_CHECKING:
@@ -107,7 +107,7 @@ class SparkDataset(Dataset):
         blocks = shuffle(min(tasks, partitions), "partition").sortWithinPartitions("partition", "source")
         return SparkDataset(map_tables(blocks, run, BLOCKS), self.caches)
 
-    def cache(self) -> Dataset:
+    def cache(self) -> SparkDataset:
         """See `Dataset`. The query plan starts anew here; it would otherwise double wherever a dataset is reused."""
         from pyspark import StorageLevel
 
@@ -127,3 +127,14 @@ class SparkDataset(Dataset):
         """See `Dataset`."""
         table = collect_as_arrow(self.frame).sort_by([("partition", "ascending"), ("source", "ascending")])
         return list(map(_decode, _list_rows(table.to_batches())))
+
+
+def to_frame(dataset: Dataset, schema: pa.Schema) -> DataFrame:
+    """Return the stream "rows" of a dataset on Spark as Spark's own rows, with the columns of `schema`."""
+    rows = dataset.select("rows")
+    assert isinstance(rows, SparkDataset)
+
+    def convert(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
+        return (restore_columns(block.table, schema) for block in map(_decode, _list_rows(batches)))
+
+    return map_tables(rows.frame, convert, schema)

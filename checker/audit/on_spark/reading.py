@@ -1,7 +1,7 @@
 """Have Spark's executors parse logs. A `Parser` says what to make of lines and rows, and this module how they get
 there.
 
-`parse_logs` returns one cached DataFrame for all logs. It gets their contents to the executors in one of three ways:
+`parse_blocks` returns one cached `Dataset` for all logs. It gets their contents to the executors in one of three ways:
 
 - Logs at a URL, and a user's DataFrame, go through Spark's own readers, which have the cluster's credentials.
 - Other files are cut into *splits*, ranges that Python on an executor opens and reads by itself.
@@ -20,7 +20,8 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial, reduce
-from itertools import pairwise
+from itertools import groupby, pairwise
+from operator import itemgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
@@ -29,6 +30,7 @@ import pyarrow as pa
 
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import CP1252_FALLBACK
+from ..distributed.datasets import Block, Dataset, concatenate, drop_empty_columns, set_columns
 from ..readers import csv_blocks, ndjson, parquet_logs
 from ..readers.detection import CSV, JSON, NDJSON, SHIVIZ, TRACE
 from ..readers.encodings import Line, split_block
@@ -36,6 +38,7 @@ from ..readers.records import build_events_table
 from ..readers.sources import Log, ReadOptions, no_logs_error, read_log, skip_if_unreadable
 from ..tables import EVENTS
 from . import spark_readers, splits
+from .datasets import BLOCKS, SparkDataset, encode_blocks, to_frame
 from .frames import Caches, collect_rows, create_frame, is_empty, map_tables, run_tasks
 from .spark_readers import FILE, LINE
 from .splits import DOCUMENT, LINES, ROWS, LineCount, Split
@@ -43,12 +46,19 @@ from .splits import DOCUMENT, LINES, ROWS, LineCount, Split
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession
 
-ERROR = "error"
-"""The column in which an executor says why it cannot read a file."""
+BLOCK_ROWS, BLOCK_BYTES = 200_000, 48 * 2**20
+"""A task gathers parsed rows until it has so many, or they take so much memory."""
+FILE_BLOCKS = BLOCKS.append(pa.field("file", pa.int32()))
+"""Blocks with the number of their log, so that all can be dropped if it turns out to be damaged."""
+TASK = "precede_task"
+"""The column for the number of the task in which Spark has read a row."""
+ERRORS = "errors"
+"""The stream in which an executor says why it cannot read a file."""
 THIS_LOG = "(this log)"
 """Stands for the log in such a message, since the executor's name for it is absolute and need not be valid Unicode."""
 COUNTS = pa.schema([("split", pa.int64()), ("lines", pa.int64()), ("has_open_cell", pa.bool_())])
 """The result of counting the lines of a split, and whether a quoted cell of CSV goes on in another line."""
+Parsed = Iterable[pa.Table | Block]
 
 
 class Context(NamedTuple):
@@ -62,11 +72,7 @@ class Context(NamedTuple):
 
 
 class Parser(Protocol):
-    """Turns the parts of logs into tables with `schema`, which has a column `file`. It is sent to the executors."""
-
-    @property
-    def schema(self) -> pa.Schema:
-        """The columns of the results."""
+    """Turns the parts of logs into tables, and any blocks of its own streams. It is sent to the executors."""
 
     def has_lines(self, log: Log) -> bool:
         """Return whether a log that is no Parquet file can be parsed by `parse_text`."""
@@ -74,13 +80,13 @@ class Parser(Protocol):
     def list_columns(self, log: Log, stored: list[str]) -> list[str]:
         """Return the columns of a Parquet file or DataFrame that `parse_rows` needs."""
 
-    def parse_text(self, log: Log, blocks: Iterable[Line]) -> Iterable[pa.Table]:
+    def parse_text(self, log: Log, blocks: Iterable[Line]) -> Parsed:
         """Parse consecutive blocks of whole lines, each with the number of its first line."""
 
-    def parse_rows(self, log: Log, rows: pa.Table, lines: Any) -> Iterable[pa.Table]:
+    def parse_rows(self, log: Log, rows: pa.Table, lines: Any) -> Parsed:
         """Parse rows, which the array `lines` numbers."""
 
-    def parse_whole(self, log: Log) -> Iterable[pa.Table]:
+    def parse_whole(self, log: Log) -> Parsed:
         """Read and parse a whole log."""
 
 
@@ -120,24 +126,29 @@ class EventParser:
         return [read_log(log, self.options)]
 
 
-def parse_logs(context: Context, logs: Sequence[Log], parser: Parser) -> DataFrame:
+def parse_blocks(context: Context, logs: Sequence[Log], parser: Parser) -> Dataset:
     """Return the parsed logs, which the executors keep. An unreadable file in a folder is left out, with a note.
+
+    The parser's tables form the stream "rows", without their empty columns, and with a column `serial` that orders the
+    rows of one line. Each such block has rows of one log, and the number of its task as its partition. A task may have
+    any number of blocks, since a compressed file cannot be split. The parser's own blocks are passed on as they are.
 
     Raises EnvironmentProblem for any other unreadable file.
     """
-    from pyspark.sql import functions as F
-
     context.progress("Spark reads the logs")
-    parts = list(_plan_reading(context, logs, parser))
-    if not parts:
-        return create_frame(context.spark, parser.schema.empty_table())
-    parsed = context.caches.keep(reduce(lambda first, second: first.unionByName(second), parts))
-    failures = parsed.where(F.col(ERROR).isNotNull()).groupBy("file").agg(F.min(ERROR).alias(ERROR))
-    errors = {row["file"]: row[ERROR] for row in collect_rows(failures)}
+    parts = list(_plan_reading(context, logs, parser)) or [create_frame(context.spark, FILE_BLOCKS.empty_table())]
+    parsed = SparkDataset(reduce(lambda first, second: first.unionByName(second), parts), context.caches).cache()
+    failures = (row for block in reversed(parsed.select(ERRORS).collect()) for row in block.table.to_pylist())
+    errors = {row["file"]: row["text"] for row in failures}  # the first of each file
     for log in (log for log in logs if log.number in errors):
         with skip_if_unreadable(log.path, log.inside, context.options):
             raise EnvironmentProblem(errors[log.number].replace(THIS_LOG, str(log.path)))
-    return parsed.where(~F.col("file").isin(list(errors))).drop(ERROR)
+    return replace(parsed, frame=parsed.frame.where(~parsed.frame["file"].isin(list(errors))).drop("file"))
+
+
+def parse_logs(context: Context, logs: Sequence[Log], parser: Any) -> DataFrame:
+    """Return the result of `parse_blocks` as Spark's rows, for a parser that names their `schema`."""
+    return context.caches.keep(to_frame(parse_blocks(context, logs, parser), parser.schema))
 
 
 def require_logs(logs: Sequence[Log], options: ReadOptions) -> None:
@@ -147,14 +158,14 @@ def require_logs(logs: Sequence[Log], options: ReadOptions) -> None:
 
 
 def _plan_reading(context: Context, logs: Sequence[Log], parser: Parser) -> Iterator[DataFrame]:
-    """Yield DataFrames that together have the parsed logs, with the column `ERROR`."""
+    """Yield DataFrames that together have the parsed logs, as `FILE_BLOCKS`."""
     if context.frame is not None:
         [log] = logs
         rows = spark_readers.number_rows(context.frame, parser.list_columns(log, context.frame.columns), context.caches)
         yield _parse_rows(rows, logs, parser)
         return
     for log in (log for log in logs if log.path in context.options.piped):  # only the driver has their copies
-        tables = [_add_errors(table, parser.schema) for table in parser.parse_whole(log)]
+        tables = _encode(parser.parse_whole(log), log.number, task=0)
         yield create_frame(context.spark, pa.concat_tables(tables))
     rest = {log.number: log for log in logs if log.path not in context.options.piped}
     remote = [log for log in rest.values() if is_at_url(log)]
@@ -166,9 +177,10 @@ def _plan_reading(context: Context, logs: Sequence[Log], parser: Parser) -> Iter
         tasks = list(splits.group_by_size([split.size for split in parts]))
 
         def read(task: int) -> Iterator[pa.Table]:
-            return (table for index in tasks[task] for table in _parse_split(parts[index], parser))
+            for split in (parts[index] for index in tasks[task]):
+                yield from _encode(_parse_split(split, parser, task), split.log.number, task)
 
-        yield run_tasks(context.spark, len(tasks), read, _with_errors(parser.schema))
+        yield run_tasks(context.spark, len(tasks), read, FILE_BLOCKS)
 
 
 def is_at_url(log: Log) -> bool:
@@ -176,12 +188,36 @@ def is_at_url(log: Log) -> bool:
     return not isinstance(log.path, Path)
 
 
-def _with_errors(schema: pa.Schema) -> pa.Schema:
-    return schema.append(pa.field(ERROR, pa.string()))
+def gather_blocks(parsed: Parsed, task: int) -> Iterator[Block]:
+    """Yield the blocks of `parse_blocks`, given the results of a parser for some part of one log."""
+    tables: list[pa.Table] = []
+    serial = rows = size = 0
+
+    def take_block() -> Block:
+        table = concatenate(tables).combine_chunks()
+        tables.clear()
+        return Block("rows", task, table)
+
+    for result in parsed:
+        if isinstance(result, Block):
+            yield result
+            continue
+        for start in range(0, result.num_rows, BLOCK_ROWS):
+            part = result.slice(start, BLOCK_ROWS)
+            part = drop_empty_columns(set_columns(part, serial=np.arange(serial, serial + part.num_rows)))
+            tables.append(part)
+            serial, rows, size = serial + part.num_rows, rows + part.num_rows, size + part.nbytes
+            if rows >= BLOCK_ROWS or size >= BLOCK_BYTES:
+                yield take_block()
+                rows = size = 0
+    if tables:
+        yield take_block()
 
 
-def _add_errors(table: pa.Table, schema: pa.Schema) -> pa.Table:
-    return table.select(schema.names).cast(schema).append_column(ERROR, pa.nulls(table.num_rows, pa.string()))
+def _encode(parsed: Parsed, file: int, task: int) -> Iterator[pa.Table]:
+    """Yield tables of `FILE_BLOCKS`."""
+    for table in encode_blocks(gather_blocks(parsed, task), task):
+        yield set_columns(table, file=np.full(table.num_rows, file, np.int32))
 
 
 # Through Spark's own readers
@@ -211,35 +247,40 @@ def _use_spark_readers(spark: SparkSession, logs: list[Log], parser: Parser) -> 
 
 
 def _parse_rows(rows: DataFrame, logs: Sequence[Log], parser: Parser) -> DataFrame:
-    by_number = {log.number: log for log in logs}
+    def parse(log: Log, run: pa.Table) -> Parsed:
+        return parser.parse_rows(log, run.drop_columns([FILE, LINE, TASK]), run[LINE].to_numpy())
 
-    def parse(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
-        for file, run in _list_runs(batches):
-            tables = parser.parse_rows(by_number[file], run.drop_columns([FILE, LINE]), run[LINE].to_numpy())
-            yield from (_add_errors(table, parser.schema) for table in tables)
-
-    return map_tables(rows, parse, _with_errors(parser.schema))
+    return _parse_runs(rows, logs, parse)
 
 
 def _parse_lines(lines: DataFrame, logs: Sequence[Log], parser: Parser) -> DataFrame:
+    def parse(log: Log, run: pa.Table) -> Parsed:
+        block = b"\n".join([*run["value"].to_pylist(), b""]).decode(errors=CP1252_FALLBACK)
+        return parser.parse_text(log, [(run[LINE][0].as_py(), block)])
+
+    return _parse_runs(lines, logs, parse)
+
+
+def _parse_runs(frame: DataFrame, logs: Sequence[Log], parse: Callable[[Log, pa.Table], Parsed]) -> DataFrame:
+    """Return the `FILE_BLOCKS` of what Spark has read. `parse` gets consecutive lines or rows of one log."""
+    from pyspark.sql import functions as F
+
     by_number = {log.number: log for log in logs}
 
-    def parse(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
-        for file, run in _list_runs(batches):
-            block = b"\n".join([*run["value"].to_pylist(), b""]).decode(errors=CP1252_FALLBACK)
-            tables = parser.parse_text(by_number[file], [(run[LINE][0].as_py(), block)])
-            yield from (_add_errors(table, parser.schema) for table in tables)
+    def parse_all(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
+        for (file, task), runs in groupby(_list_runs(batches), itemgetter(0, 1)):
+            yield from _encode((result for *_, run in runs for result in parse(by_number[file], run)), file, task)
 
-    return map_tables(lines, parse, _with_errors(parser.schema))
+    return map_tables(frame.withColumn(TASK, F.spark_partition_id()), parse_all, FILE_BLOCKS)
 
 
-def _list_runs(batches: Iterator[pa.RecordBatch]) -> Iterator[tuple[int, pa.Table]]:
-    """Yield the runs of consecutive lines of one file, each with the index of that file."""
+def _list_runs(batches: Iterator[pa.RecordBatch]) -> Iterator[tuple[int, int, pa.Table]]:
+    """Yield the runs of consecutive lines of one file, each after the numbers of that file and of the task."""
     for batch in batches:
         file, line = batch[FILE].to_numpy(), batch[LINE].to_numpy()
         starts = np.flatnonzero((np.diff(file, prepend=-1) != 0) | (np.diff(line, prepend=0) != 1))
         for start, end in pairwise([*starts.tolist(), batch.num_rows]):
-            yield int(file[start]), pa.Table.from_batches([batch[start:end]])
+            yield int(file[start]), batch[TASK][start].as_py(), pa.Table.from_batches([batch[start:end]])
 
 
 # Through precede's readers
@@ -269,18 +310,18 @@ def _count_lines(spark: SparkSession, parts: list[Split]) -> list[LineCount]:
     return [LineCount(row["lines"], row["has_open_cell"]) for row in rows]
 
 
-def _parse_split(split: Split, parser: Parser) -> Iterator[pa.Table]:
-    """Yield the parsed rows of a split, and a row with an `ERROR` if its file is damaged."""
+def _parse_split(split: Split, parser: Parser, task: int) -> Parsed:
+    """Yield the parsed rows of a split, and a block of `ERRORS` if its file is damaged."""
     splits.require_visible(split)
     try:
         with skip_if_unreadable(split.source, False, ReadOptions()):
-            yield from (_add_errors(table, parser.schema) for table in read_split(split, parser))
+            yield from read_split(split, parser)
     except EnvironmentProblem as problem:
         message = str(problem).replace(str(split.source), THIS_LOG).encode(errors="replace").decode()
-        yield pa.Table.from_pylist([{"file": split.log.number, ERROR: message}], _with_errors(parser.schema))
+        yield Block(ERRORS, task, pa.table({"file": [split.log.number], "text": [message]}))
 
 
-def read_split(split: Split, parser: Parser) -> Iterator[pa.Table]:
+def read_split(split: Split, parser: Parser) -> Parsed:
     """Yield the parsed rows of a split. Raises EnvironmentProblem or OSError."""
     log = split.log
     if split.content == ROWS:
