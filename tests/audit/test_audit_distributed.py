@@ -8,20 +8,15 @@ from pathlib import Path
 
 import pandas as pd
 import pyarrow as pa
-import pyarrow.compute as pc
 import pytest
 from pyarrow import parquet
 
 import precede
 from precede.checker.analyses.audit_workloads import KEY_ATTRIBUTE, write_spans
-from precede.checker.audit.handlers.ordered_runs import ORDERED_RUN
-from precede.checker.audit.on_spark import job, key_windows, numbering, reading, span_groups, splits
-from precede.checker.audit.on_spark.frames import Caches
-from precede.checker.audit.tables import DELIVER, EVENTS, OTHER, RECEIVE, SEND
+from precede.checker.audit.on_spark import reading, span_groups, splits
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from tests.common.fixtures.random_logs import random_spans, with_wrong_clocks
 from tests.common.oracles.keyed_reference import check_keys, random_keyed_run, to_ndjson, to_otlp
-from tests.common.oracles.ordered_run_reference import list_ordered_runs
 from tests.common.support.audit_comparison import assert_same
 from tests.common.support.sampling import choose_seeds
 
@@ -34,21 +29,6 @@ KEY = "messaging.kafka.message.key"
 def small_tasks(monkeypatch):
     monkeypatch.setattr(splits, "SPLIT_BYTES", 150_000)
     monkeypatch.setattr(span_groups, "TASK_SPANS", 300)
-
-
-@pytest.fixture(autouse=True)
-def numbered(monkeypatch):
-    """Treat every execution as a large one. The list gets the columns that each audit replaces by numbers."""
-    chosen = []
-
-    def choose(*given):
-        found = numbering.choose_numbering(*given)
-        chosen.append(set(found.columns))
-        return found
-
-    monkeypatch.setattr(numbering, "MIN_EVENTS", 0)
-    monkeypatch.setattr(job, "choose_numbering", choose)
-    return chosen
 
 
 def test_random_spans_of_many_executions(spark, tmp_path):
@@ -75,37 +55,11 @@ def test_the_recorded_logs_of_other_tests(spark):
     assert {log["format"] for log in report["logs"]} >= {"OpenTelemetry", "NDJSON", "JSON", "CSV", "clocks"}
 
 
-def test_causality_through_another_key_is_kept(spark, tmp_path, numbered):
+def test_causality_through_another_key_is_kept(spark, tmp_path):
     planted = write_spans(tmp_path / "spans.json", 1_000_000)
     [execution] = assert_same(tmp_path / "spans.json", spark, key=KEY_ATTRIBUTE)["executions"]
     assert set(execution["keys"]["early"]) == planted and len(planted) == 100
     assert [link["message"].split()[0] for link in execution["causal_pair"]["chain"]] == ["payments"]
-    assert numbered == [set(numbering.COLUMNS)]
-
-
-def test_the_windows_give_the_ordered_runs_of_the_oracle(spark):
-    rng = random.Random(0)
-
-    def sometimes(value):
-        return value if rng.random() < 0.1 else None
-
-    rows = []
-    for number in range(3000):
-        message, time = number // 3 - rng.choice([0] * 9 + [20]), number + rng.choice([0.0, 0.0, 0.0, -30.0])
-        kind = rng.choice([DELIVER] * 8 + [RECEIVE, OTHER, SEND]) if number % 3 else SEND
-        row = {"execution": "run", "process": rng.choice(["mail-1", "mail-2", "billing"]), "kind": kind, "time": time}
-        row |= {"message": f"m{message}", "key": rng.choice([None, f"k{message % 7}"]), "end": sometimes(time + 21)}
-        rows.append(row | {"earliest_time": sometimes(time - 21), "latest_end": sometimes(time + 42)})
-    table = pa.Table.from_pylist(rows, EVENTS)
-    events = spark.createDataFrame(table.append_column("serial", pa.array(range(len(rows)))))
-    with Caches() as caches:
-        ordered_runs = (
-            key_windows.mark_ordered_runs(events, caches).toArrow().sort_by("serial")[ORDERED_RUN].to_pylist()
-        )
-    expected = list_ordered_runs(table.to_pylist(), lambda row: (row["process"][:4], row["kind"]))
-    assert [one is None for one in ordered_runs] == [one is None for one in expected]
-    assert len(set(zip(ordered_runs, expected, strict=True))) == len(set(ordered_runs)) == len(set(expected)) > 14
-    assert 300 < len(rows) - ordered_runs.count(None) < 1500
 
 
 def test_random_runs_have_the_keys_of_the_oracle(spark, tmp_path):
@@ -142,34 +96,7 @@ def test_random_runs_with_wrong_clocks(spark, tmp_path):
     assert {one["verdict"] for one in report["executions"]} >= {"causal", "none", "race", "incomplete"}
 
 
-def build_overtaking(first="create", second="cancel", keys=("a", "a"), topic="orders"):
-    """Return the records of two messages that are delivered in reverse order."""
-    messages = [{"id": id, "key": key, "topic": topic} for id, key in zip((first, second), keys, strict=True)]
-    sends = [{"process": "shop", "event": "send", "text": f"sends {one['id']}"} | one for one in messages]
-    return sends + [{"process": "mail", "event": "deliver", "text": "handles it"} | one for one in messages[::-1]]
-
-
-SPELLINGS = {
-    "long names": (build_overtaking("c" * 70, "d" * 70, topic="t" * 70), set(), 12),
-    "names like stand-ins": (build_overtaking("~1~", "~0~", ("~2~", "~2~"), "x~3"), set(), 12),
-    "keys that differ in case": (build_overtaking(keys=("ΟΔΟΣ İ", "οδοσ i")), {"key"}, 3),
-    "counters": (build_overtaking("1", "2"), {"message"}, 12),
-    "an id in a line without a kind": (
-        [*build_overtaking()[:2], *build_overtaking()[:1:-1], {"process": "mail", "text": "deliver\u00a0create"}],
-        {"message", "name", "text"},
-        3,
-    ),
-}
-
-
-@pytest.mark.parametrize(("records", "kept", "exit_code"), SPELLINGS.values(), ids=SPELLINGS)
-def test_strings_whose_spelling_matters_are_not_numbered(spark, tmp_path, numbered, records, kept, exit_code):
-    (tmp_path / "log.ndjson").write_text(to_ndjson(records))
-    assert assert_same(tmp_path / "log.ndjson", spark, key="key")["exit_code"] == exit_code
-    assert numbered == [set(numbering.COLUMNS) - kept]
-
-
-def test_numbers_change_no_stored_diagram_or_table(spark, tmp_path):
+def test_spark_changes_no_stored_diagram_or_table(spark, tmp_path):
     (log := tmp_path / "spans.json").write_text("".join(random_spans(6)))
     precede.audit(log, key=KEY, out=tmp_path / "local")
     precede.audit(log, key=KEY, out=tmp_path / "spark", spark=spark)
@@ -182,26 +109,6 @@ def test_numbers_change_no_stored_diagram_or_table(spark, tmp_path):
         for name in ("local", "spark")
     )
     assert distributed == local and len(local["diagrams"]) > 1 and local["shiviz"]
-
-
-def test_keys_in_upper_and_lower_case_have_one_number(spark):
-    letters = pa.array([chr(code) for code in range(0x20000) if code not in numbering.SURROGATES])
-    pairs = pa.table({"upper": letters, "lower": pc.utf8_lower(letters)}).filter(pc.field("upper") != pc.field("lower"))
-    upper, lower = (
-        numbering.Numbering(("key",)).apply(spark.createDataFrame(pa.table({"key": column}))).toArrow()["key"]
-        for column in pairs.combine_chunks().columns
-    )
-    assert upper.to_pylist() == lower.to_pylist() and len(upper.unique()) == len(pairs["lower"].unique()) > 1000
-
-
-def test_a_line_for_shiviz_is_not_cut_inside_a_stand_in(spark, tmp_path):
-    hosts = [f"cache-{number:03}" for number in range(26)]
-    records = [{"process": "db", "event": "send", "id": "a", "to": hosts, "text": "invalidate"}]
-    records += [{"process": host, "event": "deliver", "id": "a"} for host in hosts]
-    (log := tmp_path / "log.ndjson").write_text(to_ndjson(records))
-    precede.audit(log, out=tmp_path / "out", spark=spark)
-    [export] = (tmp_path / "out" / "shiviz").iterdir()
-    assert "cache-025: inva\n" in export.read_text()
 
 
 def write_formats(folder):

@@ -1,122 +1,124 @@
-"""The last step of an audit on Spark: check each *execution* (recorded run) in one task, with the code of a local
-audit.
+"""The last step of an audit on Spark: check each *execution* (recorded run), whole or in partitions.
 
-The input is a DataFrame of all events (schema `tables.EVENTS`). The output is one row for each execution
-(`tables.PARTS`), with its verdict and its findings. The driver gets only these rows, in batches that it can store.
+The input is a `Dataset` of all events (`tables.EVENTS`). The output is one row for each execution (`tables.PARTS`),
+with its verdict and its findings. The driver gets only these rows, in batches that it can store.
 
-Causality passes through all keys and processes of an execution, so one task must see all its events. For a large
-execution, Spark relieves that task in two ways. It checks the keys by their timestamps first (`key_windows`), and it
-replaces ids and texts by 64-bit *numbers* (`numbering`). The task uses a placeholder, a *stand-in*, for each number. If
-its result shows some, their strings are looked up, and the task runs again with those.
+Small executions go whole to tasks, which run the code of a local audit. A large one is a batch of its own, and is
+divided among tasks by `distributed.audit`. If that is impossible, one task gets it, up to `MAX_UNDIVIDED_EVENTS`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import Any
 
+import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
+from ..distributed import partitioning
+from ..distributed.datasets import Block, Dataset, Streams, restore_columns
+from ..execution import dictionary_encode
 from ..execution_audit import LONG_LOG_EVENTS, AuditOptions, audit
-from ..handlers.ordered_runs import ORDERED_RUN
 from ..tables import EVENTS, PARTS
-from .frames import Caches, collect_rows, create_frame, map_events, split_by
-from .key_windows import mark_ordered_runs
-from .numbering import Numbering, StandIns, is_large
-from .reading import Context
-
-if TYPE_CHECKING:
-    from pyspark.sql import DataFrame
+from .statistics import ExecutionSize
 
 MAX_BATCH_EVENTS = 8_000_000
 MAX_BATCH_EXECUTIONS = 5000
-TASK_EVENTS = 250_000
 TASK_EXECUTIONS = 50
-"""A task gets about this many events, or this many executions if that is less work."""
-RESULTS = PARTS.append(pa.field("shown", pa.list_(pa.int64())))
-"""What a task returns: a row of `PARTS`, and in `shown` the numbers whose stand-ins appear in it."""
+"""The most executions in one partition. Each takes some time, however small it is."""
+MAX_UNDIVIDED_EVENTS = 10_000_000
+"""The most events that one task gets if an execution cannot be divided. It then needs several gigabytes."""
+Row = dict[str, Any]
+"""A row of `PARTS`."""
+Executions = Sequence[ExecutionSize]
 
 
 def audit_executions(
-    context: Context, events: DataFrame, numbering: Numbering, options: AuditOptions, done: set[str]
-) -> Iterator[list[dict[str, Any]]]:
-    """Audit the executions not in `done`, given all numbered `EVENTS`, and yield batches of `PARTS` rows."""
-    counts = {row["execution"]: row["count"] for row in collect_rows(events.groupBy("execution").count())}
-    pending = sorted((name, count) for name, count in counts.items() if name not in done)
-    finished = len(counts) - len(pending)
-    events = _add_serial_numbers(events)
-    options = options._replace(is_long=sum(counts.values()) > LONG_LOG_EVENTS)
-    for names in _batch_executions(pending):
-        size = sum(counts[name] for name in names)
-        context.progress(f"{finished:,} of {len(counts):,} executions, now {len(names):,} with {size:,} events")
-        tasks = min(len(names), 2 + max(size // TASK_EVENTS, len(names) // TASK_EXECUTIONS))
-        with Caches() as caches:
-            batch = _select_executions(events, names)
-            if options.rules.key and is_large(max(counts[name] for name in names)):
-                batch = mark_ordered_runs(batch, caches)
-            rows = _audit_with_names(context, batch, tasks, numbering, options)
-        yield [{name: row[name] for name in PARTS.names} for row in sorted(rows, key=lambda row: row["execution"])]
-        finished += len(names)
+    events: Dataset, executions: Executions, options: AuditOptions, done: set[str], progress: Callable[[str], None]
+) -> Iterator[list[Row]]:
+    """Audit the executions not in `done`, given the cached stream "rows" with their `EVENTS`, and yield batches."""
+    options = options._replace(is_long=sum(one.events for one in executions) > LONG_LOG_EVENTS)
+    pending = [one for one in executions if one.name not in done]
+    batches = list(_group((one for one in pending if not _is_large(one)), MAX_BATCH_EVENTS, MAX_BATCH_EXECUTIONS))
+    batches += [[one] for one in pending if _is_large(one)]
+    finished = len(executions) - len(pending)
+    has_one_batch = len(batches) == 1 and not finished
+    for batch, own in zip(batches, [events] if has_one_batch else _separate(events, batches), strict=True):
+        size = sum(one.events for one in batch)
+        progress(f"{finished:,} of {len(executions):,} executions, now {len(batch):,} with {size:,} events")
+        yield _audit_whole(own, batch, options)
+        finished += len(batch)
 
 
-def _batch_executions(pending: Sequence[tuple[str, int]]) -> Iterator[list[str]]:
-    """Group the executions into batches, each of which is audited and stored as a unit."""
-    names: list[str] = []
+def _is_large(execution: ExecutionSize) -> bool:
+    """Return whether an execution is worth dividing, which takes many jobs."""
+    return execution.events > 2 * partitioning.PARTITION_EVENTS
+
+
+def _group(executions: Iterable[ExecutionSize], max_events: int, max_executions: int) -> Iterator[Executions]:
+    """Group consecutive executions. One with more than `max_events` stays alone."""
+    group: list[ExecutionSize] = []
     events = 0
-    for name, count in pending:
-        if names and (events + count > MAX_BATCH_EVENTS or len(names) >= MAX_BATCH_EXECUTIONS):
-            yield names
-            names, events = [], 0
-        names.append(name)
-        events += count
-    if names:
-        yield names
+    for execution in executions:
+        if group and (events + execution.events > max_events or len(group) >= max_executions):
+            yield group
+            group, events = [], 0
+        group.append(execution)
+        events += execution.events
+    if group:
+        yield group
 
 
-def _add_serial_numbers(events: DataFrame) -> DataFrame:
-    """Add a column that keeps the events of one line in order through the shuffles."""
-    from pyspark.sql import functions as F
-
-    return events.withColumn("serial", F.monotonically_increasing_id())
+def _number_groups(groups: Iterable[Executions]) -> dict[str, int]:
+    """Return the index of the group for each value of the column `execution`."""
+    return {name: index for index, group in enumerate(groups) for one in group for name in one.logged_names}
 
 
-def _select_executions(events: DataFrame, names: list[str]) -> DataFrame:
-    chosen = create_frame(events.sparkSession, pa.table({"execution": pa.array(names, pa.string())}))
-    return events.join(chosen.hint("broadcast"), "execution", "left_semi")
+def _scatter_executions(numbers: Mapping[str, int], block: Block) -> Iterator[Block]:
+    """Address each row to the number of its execution. Drop the executions that have none."""
+    if not (table := block.table).num_rows:
+        return
+    names, indices = dictionary_encode(table["execution"])
+    partition = np.array([numbers.get(name, -1) for name in names.to_pylist()], np.int64)[indices]
+    is_kept = partition >= 0
+    yield from partitioning.scatter("rows", table if is_kept.all() else table.filter(is_kept), partition[is_kept])
 
 
-def _audit_with_names(
-    context: Context, events: DataFrame, tasks: int, numbering: Numbering, options: AuditOptions
-) -> list[dict[str, Any]]:
-    """Return the `RESULTS` of some executions. Those whose result shows a number are audited again with its string."""
-    rows = _audit_batch(events, tasks, options, known={})
-    shown = {row["execution"]: numbers for row in rows if (numbers := row["shown"])}
-    if not shown:
-        return rows
-    context.progress("Spark looks up the names that the report shows")
-    strings = numbering.look_up(set().union(*shown.values()))
-    known = {name: {number: strings[number] for number in numbers} for name, numbers in shown.items()}
-    repeated = _audit_batch(_select_executions(events, list(shown)), tasks, options, known)
-    return [row for row in rows if row["execution"] not in shown] + repeated
+def _separate(events: Dataset, batches: Sequence[Executions]) -> Iterator[Dataset]:
+    """Yield the events of each batch. Each gets a stream, so that no task decodes the blocks of other batches."""
+    if not batches:
+        return
+    numbers = _number_groups(batches)
+
+    def separate(block: Block) -> Iterator[Block]:
+        for _, number, table in _scatter_executions(numbers, block):
+            yield Block(f"batch {number}", block.partition, table)
+
+    separated = events.map(separate).cache()
+    for number in range(len(batches)):
+        yield separated.select(f"batch {number}").map(lambda block: [block._replace(stream="rows")])
 
 
-def _audit_batch(
-    events: DataFrame, tasks: int, options: AuditOptions, known: Mapping[str, Mapping[int, str]]
-) -> list[dict[str, Any]]:
-    """Return the `RESULTS` of the executions in `events`. `known` has the strings of some numbers in each."""
-    from pyspark.sql import functions as F
+def _audit_whole(events: Dataset, executions: Executions, options: AuditOptions) -> list[Row]:
+    """Audit each execution in one task."""
+    groups = list(_group(executions, partitioning.PARTITION_EVENTS, TASK_EXECUTIONS))
 
-    def audit_each(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
-        for table in split_by(batches, "execution"):
-            name = table["execution"][0].as_py()
-            stand_ins = StandIns(known.get(name, {}))
-            table = stand_ins.insert(table)  # this frees the numbers
-            row = audit(name, table, options)
-            yield pa.Table.from_pylist([row | {"shown": stand_ins.find_shown(row)}], RESULTS)
+    def audit_group(partition: int, streams: Streams) -> Iterator[Block]:
+        group = groups[partition]
+        numbers = _number_groups([one] for one in group)
+        for _, index, table in _scatter_executions(numbers, Block("rows", partition, _sort(streams.pop("rows")))):
+            row = audit(group[index].name, restore_columns(table, EVENTS).select(EVENTS.names), options)
+            yield Block("results", partition, pa.Table.from_pylist([row], PARTS))
 
-    # The analysis needs the events of OpenTelemetry's spans sorted by the column `sequence`, and all others by line.
-    # Spark can sort on disk, and without a second copy.
-    order = ("execution", F.asc_nulls_last("sequence"), "file", "line", "serial")
-    columns = [*EVENTS.names, ORDERED_RUN] if ORDERED_RUN in events.columns else EVENTS.names
-    ordered = events.repartition(tasks, "execution").sortWithinPartitions(*order).select(*columns)
-    return collect_rows(map_events(ordered, audit_each, RESULTS))
+    results = events.map(partial(_scatter_executions, _number_groups(groups))).reduce(audit_group, len(groups))
+    rows = (row for block in results.collect() for row in block.table.to_pylist())
+    return sorted(rows, key=lambda row: row["execution"])
+
+
+def _sort(events: pa.Table) -> pa.Table:
+    """Sort as the analysis needs it: the events of spans by `sequence`, and then all others by their lines."""
+    keys = [(name, "ascending") for name in ("sequence", "file", "line", "serial") if name in events.column_names]
+    order = pc.sort_indices(events, keys).to_numpy()
+    return events if (order[:-1] < order[1:]).all() else events.take(order)

@@ -1,41 +1,42 @@
 """Run an audit on Spark: open the session, run the steps, and explain a failure in one line.
 
-`audit_on_spark` checks causal order. It parses the logs into a DataFrame of events (`tables.EVENTS`), replaces long
-strings by numbers, and audits each *execution* (recorded run) to a row of `tables.PARTS`. `open_sequence_check` does
+`audit_on_spark` checks causal order. It parses the logs into a `Dataset` of events (`tables.EVENTS`), which the
+executors keep, and audits each *execution* (recorded run) to a row of `tables.PARTS`. `open_sequence_check` does
 the same for --sequence, which checks that a consumer's offsets rise. Both fill in the `survey`, the counts of how much
 of each log was understood. Logs of *spans*, the timed operations in OpenTelemetry's traces, take steps of their own.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from functools import reduce
-from typing import TYPE_CHECKING, Any, NamedTuple
+from functools import partial
+from typing import Any
+
+import pyarrow as pa
 
 from precede.checker.spark.cluster_diagnostics import summarise_spark_error
 from precede.checker.spark.connect import is_connect
 from precede.checker.spark.session import dataframe_session
 from precede.checker.support.errors import EnvironmentProblem, UsageError
+from ..distributed.datasets import Block, Dataset, drop_empty_columns
 from ..execution_audit import AuditOptions
 from ..readers.detection import SPANS
 from ..readers.read_stats import LogSurvey
-from ..readers.sources import ReadOptions
+from ..readers.sources import Log, ReadOptions
 from ..sequences.rules import SequenceCounts, SequenceRules
-from ..tables import IGNORED
+from ..tables import EVENTS, IGNORED
 from .cluster import Cluster
+from .datasets import BLOCKS, SparkDataset, encode_blocks, to_frame
 from .executions import audit_executions
-from .frames import Caches
-from .numbering import Numbering, choose_numbering
-from .reading import Context, EventParser, parse_logs, require_logs
+from .frames import Caches, map_events
+from .numbering import Numbering
+from .reading import Context, EventParser, parse_blocks, require_logs
 from .sequence_columns import read_plain_rows
 from .sequence_records import select_parsed_records
 from .sequence_windows import check_records
-from .span_groups import InterpretedSpans, interpret_spans
-from .statistics import survey_events
-
-if TYPE_CHECKING:
-    from pyspark.sql import DataFrame
+from .span_groups import interpret_spans
+from .statistics import Report, report_block, sum_executions, sum_statistics
 
 SPARK_SETTINGS = {
     "spark.sql.execution.arrow.maxRecordsPerBatch": "10000",
@@ -86,15 +87,9 @@ def audit_on_spark(
     Raises EnvironmentProblem or UsageError.
     """
     with _open_context(cluster, survey.options, progress) as context:
-        parsed = _parse(context, survey)
-        numbering = choose_numbering(parsed.list_frames(), options)
-        events = parsed.build_events(context.caches, numbering)
-        options = options._replace(partly_read=survey.adopt(survey_events(survey.logs, events)))
-        events = events.where(f"kind != {IGNORED}")
-        # Files that each hold one process of the same run form one execution.
-        if survey.joined:
-            events = events.replace(list(survey.joined), list(survey.joined.values()), ["execution"])
-        yield from audit_executions(context, events, numbering, options, done)
+        events, reports = _parse(context, survey)
+        options = options._replace(partly_read=survey.adopt(sum_statistics(survey.logs, reports)))
+        yield from audit_executions(events, sum_executions(reports, survey.joined), options, done, progress)
 
 
 @contextmanager
@@ -105,8 +100,9 @@ def open_sequence_check(
     with _open_context(cluster, survey.options, progress) as context:
         # Spark's own functions can read most logs, which is much faster. Other logs are parsed in Python.
         if (plain := read_plain_rows(context, survey)) is None:
-            events = _parse(context, survey).build_events(context.caches, Numbering())
-            survey.adopt(survey_events(survey.logs, events))
+            blocks, reports = _parse(context, survey)
+            survey.adopt(sum_statistics(survey.logs, reports))
+            events = context.caches.keep(to_frame(blocks, EVENTS))
 
         def check(rules: SequenceRules) -> SequenceCounts:
             records = plain.select_records(rules) if plain else select_parsed_records(context, events, rules)
@@ -116,30 +112,34 @@ def open_sequence_check(
         yield check
 
 
-class _ParsedLogs(NamedTuple):
-    """The logs of spans, and the `EVENTS` of all others. Each is None if there are no such logs."""
-
-    spans: InterpretedSpans | None
-    others: DataFrame | None
-
-    def list_frames(self) -> list[DataFrame]:
-        """Return the cached rows."""
-        return [frame for frame in (self.spans.rows if self.spans else None, self.others) if frame is not None]
-
-    def build_events(self, caches: Caches, numbering: Numbering) -> DataFrame:
-        """Return the numbered `EVENTS` of all logs."""
-        parts = [self.spans.assemble(caches, numbering)] if self.spans else []
-        if self.others is not None:
-            parts.append(numbering.apply(self.others))
-        return reduce(lambda first, second: first.unionByName(second), parts)
-
-
-def _parse(context: Context, survey: LogSurvey) -> _ParsedLogs:
-    """Parse all logs, and give the survey's logs of spans their fields."""
-    logs, spans, events = list(survey.logs), None, None
+def _parse(context: Context, survey: LogSurvey) -> tuple[Dataset, list[Report]]:
+    """Return the `EVENTS` of all logs but skipped lines, and reports on them. Give the logs of spans their fields."""
+    logs, parts, reports = list(survey.logs), [], []
     if any(log.format == SPANS for log in logs):
-        spans, survey.logs = interpret_spans(context, logs)
+        spans, survey.logs = _interpret_spans(context, logs)
+        parts.append(spans)
+        reports += spans.select("rows").map(partial(report_block, survey.logs)).collect_reports()
     if others := [log for log in logs if log.format != SPANS]:
-        events = parse_logs(context, others, EventParser(context.options))
+        events = parse_blocks(context, others, EventParser(context.options), partial(_report_and_drop_skipped, logs))
+        parts.append(events)
+        reports += events.collect_reports()
     require_logs(logs, context.options)
-    return _ParsedLogs(spans, events)
+    return parts[0].union(*parts[1:]).select("rows"), [report for _, report in reports]
+
+
+def _report_and_drop_skipped(logs: Sequence[Log], block: Block) -> Iterator[Block]:
+    yield from report_block(logs, block)
+    is_kept = block.table["kind"].to_numpy() != IGNORED
+    if is_kept.any():
+        yield block if is_kept.all() else block._replace(table=block.table.filter(is_kept))
+
+
+def _interpret_spans(context: Context, logs: Sequence[Log]) -> tuple[Dataset, list[Log]]:
+    """Return the result of `interpret_spans` as blocks."""
+
+    def encode(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
+        return encode_blocks((Block("rows", 0, drop_empty_columns(pa.table(batch))) for batch in batches), 0)
+
+    spans, logs = interpret_spans(context, logs)
+    blocks = map_events(spans.assemble(context.caches, Numbering()), encode, BLOCKS)
+    return SparkDataset(blocks, context.caches).cache(), logs

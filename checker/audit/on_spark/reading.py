@@ -30,13 +30,12 @@ import pyarrow as pa
 
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import CP1252_FALLBACK
-from ..distributed.datasets import Block, Dataset, concatenate, drop_empty_columns, set_columns
+from ..distributed.datasets import Block, Dataset, Mapper, concatenate, drop_empty_columns, set_columns
 from ..readers import csv_blocks, ndjson, parquet_logs
 from ..readers.detection import CSV, JSON, NDJSON, SHIVIZ, TRACE
 from ..readers.encodings import Line, split_block
 from ..readers.records import build_events_table
 from ..readers.sources import Log, ReadOptions, no_logs_error, read_log, skip_if_unreadable
-from ..tables import EVENTS
 from . import spark_readers, splits
 from .datasets import BLOCKS, SparkDataset, encode_blocks, to_frame
 from .frames import Caches, collect_rows, create_frame, is_empty, map_tables, run_tasks
@@ -58,7 +57,11 @@ THIS_LOG = "(this log)"
 """Stands for the log in such a message, since the executor's name for it is absolute and need not be valid Unicode."""
 COUNTS = pa.schema([("split", pa.int64()), ("lines", pa.int64()), ("has_open_cell", pa.bool_())])
 """The result of counting the lines of a split, and whether a quoted cell of CSV goes on in another line."""
+COUNTED_SPLITS = 16
+"""A task counts the lines of about so many splits. Starting it takes longer than counting those of one."""
 Parsed = Iterable[pa.Table | Block]
+Encoder = Callable[[Parsed, int, int], Iterator[pa.Table]]
+"""Turns the results of a parser into `FILE_BLOCKS`, given the numbers of their log and their task."""
 
 
 class Context(NamedTuple):
@@ -95,7 +98,6 @@ class EventParser:
     """Parses all formats but spans into `EVENTS`."""
 
     options: ReadOptions
-    schema = EVENTS
 
     def has_lines(self, log: Log) -> bool:
         """See `Parser`."""
@@ -126,17 +128,19 @@ class EventParser:
         return [read_log(log, self.options)]
 
 
-def parse_blocks(context: Context, logs: Sequence[Log], parser: Parser) -> Dataset:
+def parse_blocks(context: Context, logs: Sequence[Log], parser: Parser, finish: Mapper | None = None) -> Dataset:
     """Return the parsed logs, which the executors keep. An unreadable file in a folder is left out, with a note.
 
     The parser's tables form the stream "rows", without their empty columns, and with a column `serial` that orders the
     rows of one line. Each such block has rows of one log, and the number of its task as its partition. A task may have
     any number of blocks, since a compressed file cannot be split. The parser's own blocks are passed on as they are.
+    `finish` replaces each block of rows in the task that has parsed it, which saves the pass of a `map`.
 
     Raises EnvironmentProblem for any other unreadable file.
     """
     context.progress("Spark reads the logs")
-    parts = list(_plan_reading(context, logs, parser)) or [create_frame(context.spark, FILE_BLOCKS.empty_table())]
+    parts = list(_plan_reading(context, logs, parser, partial(_encode, finish)))
+    parts = parts or [create_frame(context.spark, FILE_BLOCKS.empty_table())]
     parsed = SparkDataset(reduce(lambda first, second: first.unionByName(second), parts), context.caches).cache()
     failures = (row for block in reversed(parsed.select(ERRORS).collect()) for row in block.table.to_pylist())
     errors = {row["file"]: row["text"] for row in failures}  # the first of each file
@@ -157,19 +161,19 @@ def require_logs(logs: Sequence[Log], options: ReadOptions) -> None:
         raise no_logs_error(options)
 
 
-def _plan_reading(context: Context, logs: Sequence[Log], parser: Parser) -> Iterator[DataFrame]:
+def _plan_reading(context: Context, logs: Sequence[Log], parser: Parser, encode: Encoder) -> Iterator[DataFrame]:
     """Yield DataFrames that together have the parsed logs, as `FILE_BLOCKS`."""
     if context.frame is not None:
         [log] = logs
         rows = spark_readers.number_rows(context.frame, parser.list_columns(log, context.frame.columns), context.caches)
-        yield _parse_rows(rows, logs, parser)
+        yield _parse_rows(rows, logs, parser, encode)
         return
     for log in (log for log in logs if log.path in context.options.piped):  # only the driver has their copies
-        tables = _encode(parser.parse_whole(log), log.number, task=0)
+        tables = encode(parser.parse_whole(log), log.number, 0)
         yield create_frame(context.spark, pa.concat_tables(tables))
     rest = {log.number: log for log in logs if log.path not in context.options.piped}
-    remote = [log for log in rest.values() if is_at_url(log)]
-    for group, frame in _use_spark_readers(context.spark, spark_readers.choose_readable(context.spark, remote), parser):
+    remote = spark_readers.choose_readable(context.spark, [log for log in rest.values() if is_at_url(log)])
+    for group, frame in _use_spark_readers(context.spark, remote, parser, encode):
         yield frame
         for log in group:
             del rest[log.number]
@@ -178,7 +182,7 @@ def _plan_reading(context: Context, logs: Sequence[Log], parser: Parser) -> Iter
 
         def read(task: int) -> Iterator[pa.Table]:
             for split in (parts[index] for index in tasks[task]):
-                yield from _encode(_parse_split(split, parser, task), split.log.number, task)
+                yield from encode(_parse_split(split, parser, task), split.log.number, task)
 
         yield run_tasks(context.spark, len(tasks), read, FILE_BLOCKS)
 
@@ -214,16 +218,21 @@ def gather_blocks(parsed: Parsed, task: int) -> Iterator[Block]:
         yield take_block()
 
 
-def _encode(parsed: Parsed, file: int, task: int) -> Iterator[pa.Table]:
+def _encode(finish: Mapper | None, parsed: Parsed, file: int, task: int) -> Iterator[pa.Table]:
     """Yield tables of `FILE_BLOCKS`."""
-    for table in encode_blocks(gather_blocks(parsed, task), task):
+    blocks = gather_blocks(parsed, task)
+    if finish:
+        blocks = (new for block in blocks for new in (finish(block) if block.stream == "rows" else [block]))
+    for table in encode_blocks(blocks, task):
         yield set_columns(table, file=np.full(table.num_rows, file, np.int32))
 
 
 # Through Spark's own readers
 
 
-def _use_spark_readers(spark: SparkSession, logs: list[Log], parser: Parser) -> Iterator[tuple[list[Log], DataFrame]]:
+def _use_spark_readers(
+    spark: SparkSession, logs: list[Log], parser: Parser, encode: Encoder
+) -> Iterator[tuple[list[Log], DataFrame]]:
     """Yield groups of logs with their parsed rows. Leave out those that turn out to need precede's readers."""
     from pyspark.sql import functions as F
 
@@ -238,30 +247,32 @@ def _use_spark_readers(spark: SparkSession, logs: list[Log], parser: Parser) -> 
             texts[log.format == CSV].append(log)
     for (schema, columns), group in tables.items():
         if (rows := spark_readers.read_rows(spark, group, pa.schema(map(schema.field, columns)))) is not None:
-            yield group, _parse_rows(rows, group, parser)
+            yield group, _parse_rows(rows, group, parser, encode)
     for is_csv, group in texts.items():
         lines = spark_readers.read_lines(spark, group)
         # Spark reads line by line, so it cannot take CSV in which a quoted cell goes on in the next line.
         if not is_csv or is_empty(lines.where(F.col("value").rlike(splits.OPEN_CELL))):
-            yield group, _parse_lines(lines.withColumn("value", F.col("value").cast("binary")), group, parser)
+            yield group, _parse_lines(lines.withColumn("value", F.col("value").cast("binary")), group, parser, encode)
 
 
-def _parse_rows(rows: DataFrame, logs: Sequence[Log], parser: Parser) -> DataFrame:
+def _parse_rows(rows: DataFrame, logs: Sequence[Log], parser: Parser, encode: Encoder) -> DataFrame:
     def parse(log: Log, run: pa.Table) -> Parsed:
         return parser.parse_rows(log, run.drop_columns([FILE, LINE, TASK]), run[LINE].to_numpy())
 
-    return _parse_runs(rows, logs, parse)
+    return _parse_runs(rows, logs, parse, encode)
 
 
-def _parse_lines(lines: DataFrame, logs: Sequence[Log], parser: Parser) -> DataFrame:
+def _parse_lines(lines: DataFrame, logs: Sequence[Log], parser: Parser, encode: Encoder) -> DataFrame:
     def parse(log: Log, run: pa.Table) -> Parsed:
         block = b"\n".join([*run["value"].to_pylist(), b""]).decode(errors=CP1252_FALLBACK)
         return parser.parse_text(log, [(run[LINE][0].as_py(), block)])
 
-    return _parse_runs(lines, logs, parse)
+    return _parse_runs(lines, logs, parse, encode)
 
 
-def _parse_runs(frame: DataFrame, logs: Sequence[Log], parse: Callable[[Log, pa.Table], Parsed]) -> DataFrame:
+def _parse_runs(
+    frame: DataFrame, logs: Sequence[Log], parse: Callable[[Log, pa.Table], Parsed], encode: Encoder
+) -> DataFrame:
     """Return the `FILE_BLOCKS` of what Spark has read. `parse` gets consecutive lines or rows of one log."""
     from pyspark.sql import functions as F
 
@@ -269,7 +280,7 @@ def _parse_runs(frame: DataFrame, logs: Sequence[Log], parse: Callable[[Log, pa.
 
     def parse_all(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
         for (file, task), runs in groupby(_list_runs(batches), itemgetter(0, 1)):
-            yield from _encode((result for *_, run in runs for result in parse(by_number[file], run)), file, task)
+            yield from encode((result for *_, run in runs for result in parse(by_number[file], run)), file, task)
 
     return map_tables(frame.withColumn(TASK, F.spark_partition_id()), parse_all, FILE_BLOCKS)
 
@@ -303,10 +314,12 @@ def _split_logs(context: Context, logs: Sequence[Log], parser: Parser) -> list[S
 
 
 def _count_lines(spark: SparkSession, parts: list[Split]) -> list[LineCount]:
-    def count(index: int) -> list[pa.Table]:
-        return [pa.Table.from_pylist([{"split": index, **splits.count_lines(parts[index])._asdict()}], COUNTS)]
+    def count(task: int) -> Iterator[pa.Table]:
+        rows = [{"split": n, **splits.count_lines(parts[n])._asdict()} for n in range(task, len(parts), tasks)]
+        yield pa.Table.from_pylist(rows, COUNTS)
 
-    rows = sorted(collect_rows(run_tasks(spark, len(parts), count, COUNTS)), key=lambda row: row["split"])
+    tasks = min(len(parts), 2 + len(parts) // COUNTED_SPLITS)
+    rows = sorted(collect_rows(run_tasks(spark, tasks, count, COUNTS)), key=lambda row: row["split"])
     return [LineCount(row["lines"], row["has_open_cell"]) for row in rows]
 
 

@@ -13,6 +13,8 @@ from collections.abc import Iterable, Iterator
 from itertools import islice, pairwise
 from typing import NamedTuple, TypeVar
 
+import numpy as np
+
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import CP1252_FALLBACK
@@ -115,11 +117,15 @@ def _split_offsets(path: LogPath) -> Iterator[int]:
 def count_lines(split: Split) -> LineCount:
     """Read a split of text through. Raises EnvironmentProblem or OSError."""
     require_visible(split)
-    lines, has_open_cell = 0, False
-    for first, block in read_blocks(split):
-        lines = first + block.count("\n") - 2  # the last block is a line end that `cut_into_blocks` adds
-        has_open_cell = has_open_cell or (split.log.format == CSV and bool(re.search(OPEN_CELL, block)))
-    return LineCount(lines, has_open_cell)
+    lines, has_quotes, last = 0, False, b""
+    for data in _read_bytes(split):
+        lines += int(np.count_nonzero(np.frombuffer(data, np.uint8) == ord("\n")))
+        if b"\r" in data:
+            lines += data.count(b"\r") - data.count(b"\r\n")
+        lines -= last + data[:1] == b"\r\n"  # one line end in two pieces
+        has_quotes, last = has_quotes or b'"' in data, data[-1:]
+    has_quoted_cells = split.log.format == CSV and has_quotes
+    return LineCount(lines, has_quoted_cells and any(re.search(OPEN_CELL, block) for _, block in read_blocks(split)))
 
 
 def number_lines(splits: list[Split], counts: Iterable[LineCount]) -> list[Split]:
@@ -137,18 +143,25 @@ def read_blocks(split: Split) -> Iterator[Line]:
     """Yield a split of text in blocks of whole lines, each with the number of its first line."""
     if split.extent is None:
         return encodings.read_blocks(split.source)
-    return encodings.cut_into_blocks(_decode(split, split.extent.start), split.first_line)
+    return encodings.cut_into_blocks(_decode(split), split.first_line)
 
 
-def _decode(split: Split, start: int) -> Iterator[str]:
+def _decode(split: Split) -> Iterator[str]:
     """Yield the text of a split in pieces, with line feeds as line ends."""
     decoder = io.IncrementalNewlineDecoder(codecs.getincrementaldecoder("utf-8-sig")(CP1252_FALLBACK), translate=True)
+    yield from map(decoder.decode, _read_bytes(split))
+    if rest := decoder.decode(b"", final=True):
+        yield rest
+
+
+def _read_bytes(split: Split) -> Iterator[bytes]:
+    """Yield the bytes of a split of uncompressed text, in pieces."""
     with split.source.open("rb") as file:
-        file.seek(start)
+        file.seek(split.extent.start if split.extent else 0)
         left = split.size
         while left:
             data = file.read(min(left, encodings.BLOCK_SIZE))
             if not data:
                 raise EnvironmentProblem(f"{split.source}: the log became shorter while it was read")
             left -= len(data)
-            yield decoder.decode(data, final=not left)
+            yield data

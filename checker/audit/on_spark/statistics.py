@@ -2,21 +2,28 @@
 
 The report lists the lines that were skipped, or have unknown verbs or unusable fields, and too many of them make the
 audit incomplete. `ReadStats.add` computes that from parsed lines (`tables.EVENTS`), but the driver must not fetch them
-all. So Spark only counts *groups*: the events of a log that agree in all columns at which `ReadStats` looks. The
-statistics of a single event, multiplied by the size of its group, are those of the group. A `LineTally` is a number of
-lines with the first few line numbers.
+all. So the task that parses a block also reports its statistics, with the sizes of its *executions* (recorded runs),
+and the driver adds them up. A `LineTally` is a number of lines with the first few line numbers.
+
+Where --sequence reads a log without Python, Spark counts *groups*: the events of a log that agree in all columns at
+which `ReadStats` looks. The statistics of a single event, multiplied by the size of its group, are those of the group.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
 import pyarrow as pa
 
-from ..readers.read_stats import MAX_LISTED_LINES, MAX_WORDS, LineTally, ReadStats
+from ..distributed.datasets import Block, build_report, restore_columns
+from ..distributed.partitioning import scatter
+from ..execution import dictionary_encode
+from ..readers.read_stats import MAX_LISTED_LINES, MAX_WORDS, STATS_COLUMNS, LineTally, ReadStats
 from ..readers.sources import Log
-from ..tables import EVENTS
+from ..tables import EVENTS, IGNORED
 from .frames import collect_rows, create_frame, join_on
 
 if TYPE_CHECKING:
@@ -25,27 +32,85 @@ if TYPE_CHECKING:
 GROUP = pa.schema([*map(EVENTS.field, ("file", "kind", "word", "unusable")), ("has_key", pa.bool_())])
 """The columns that form a group. `word` is a verb that means no send or delivery, and `unusable` has a bit for each
 field whose value could not be used."""
-MAX_GROUPS = 10 * MAX_WORDS
-"""The most groups with a word for one log and kind. A field of free text would otherwise give one for each line."""
 Group = dict[str, Any]
 """The columns of `GROUP`, the `count` of its events, and the `first` of their lines."""
+Report = dict[str, Any]
+"""On some rows of one log: its `file`, their first `line`, their `statistics`, and the sizes of their `executions`."""
 
 
-def survey_events(logs: Sequence[Log], events: DataFrame) -> list[ReadStats]:
-    """Return the statistics of each log, given all `EVENTS`."""
-    from pyspark.sql import Window
-    from pyspark.sql import functions as F
+@dataclass
+class ExecutionSize:
+    """How many rows an execution has, and where the first one is."""
 
-    keyed = events.withColumn("has_key", F.col("key").isNotNull())
-    groups = keyed.groupBy(*GROUP.names).agg(F.count("*").alias("count"), F.min("line").alias("first"))
-    # Beyond `MAX_GROUPS`, all words become "other".
-    rank = F.row_number().over(Window.partitionBy("file", "kind").orderBy("first", "word", "unusable", "has_key"))
-    kept_word = F.when(rank <= MAX_GROUPS, F.col("word")).when(F.col("word").isNotNull(), "other")
-    merged = groups.withColumn("word", kept_word).groupBy(*GROUP.names)
-    rows = collect_rows(merged.agg(F.sum("count").alias("count"), F.min("first").alias("first")))
-    all_stats = survey_groups(logs, rows, keyed)
-    _add_processes(all_stats, events)
+    name: str
+    file: int
+    line: int
+    events: int = 0
+    logged_names: set[str] = field(default_factory=set)
+    """Its values in the column `execution`. There are several if each of its processes has a file of its own."""
+
+
+def report_block(logs: Sequence[Log], block: Block) -> Iterator[Block]:
+    """Yield a `Report` for each log in a block of `EVENTS`."""
+    table = restore_columns(block.table, EVENTS).select(STATS_COLUMNS)
+    for _, file, rows in scatter("rows", table, table["file"].to_numpy()):
+        stats = ReadStats(logs[file])
+        stats.add(rows)
+        if len(stats.processes) > 1:
+            stats.executions.clear()  # they matter only for the log of a single process
+        encoded = {name: _to_json(value) for name, value in vars(stats).items() if name != "log"}
+        place = {"file": file, "line": int(rows["line"].to_numpy().min())}
+        yield build_report(block.partition, place | {"statistics": encoded, "executions": _count_events(rows)})
+
+
+def _to_json(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {word: vars(tally) for word, tally in value.items()}
+    if isinstance(value, set):
+        return sorted(value - {None})
+    return vars(value) if isinstance(value, LineTally) else value
+
+
+def _count_events(rows: pa.Table) -> list[tuple[str, int, int]]:
+    """Return the name, the number of rows and the first line of each execution, without the skipped lines."""
+    names, indices = dictionary_encode(rows["execution"])
+    is_counted = (rows["kind"].to_numpy() != IGNORED) & (indices >= 0)
+    counts, first = np.bincount(indices[is_counted], minlength=len(names)), np.full(len(names), np.iinfo(np.int64).max)
+    np.minimum.at(first, indices[is_counted], rows["line"].to_numpy()[is_counted])
+    found = zip(names.to_pylist(), counts.tolist(), first.tolist(), strict=True)
+    return [(name, count, line) for name, count, line in found if count]
+
+
+def sum_statistics(logs: Sequence[Log], reports: Sequence[Report]) -> list[ReadStats]:
+    """Return the statistics of each log."""
+    all_stats = [ReadStats(log) for log in logs]
+    for report in sorted(reports, key=lambda report: report["line"]):  # words are listed as they first appear
+        total = all_stats[report["file"]]
+        for name, value in report["statistics"].items():
+            own = getattr(total, name)
+            if isinstance(own, int):
+                setattr(total, name, own + value)
+            elif isinstance(own, set):
+                own.update(value)
+            elif isinstance(own, LineTally):
+                _add_lines(own, LineTally(**value))
+            else:
+                for word in (word for word in value if word in own or len(own) < MAX_WORDS):
+                    _add_lines(own.setdefault(word, LineTally()), LineTally(**value[word]))
     return all_stats
+
+
+def sum_executions(reports: Sequence[Report], joined: Mapping[str, str]) -> list[ExecutionSize]:
+    """Return all executions, sorted by name. `joined` gives a shared name to those that are parts of one."""
+    sizes: dict[str, ExecutionSize] = {}
+    for report in reports:
+        for logged_name, events, line in report["executions"]:
+            name = joined.get(logged_name, logged_name)
+            size = sizes.setdefault(name, ExecutionSize(name, report["file"], line))
+            size.file, size.line = min((size.file, size.line), (report["file"], line))
+            size.events += events
+            size.logged_names.add(logged_name)
+    return [sizes[name] for name in sorted(sizes)]
 
 
 def survey_groups(logs: Sequence[Log], groups: list[Group], events: DataFrame) -> list[ReadStats]:
@@ -109,15 +174,3 @@ def _find_first_lines(events: DataFrame, groups: dict[int, Group]) -> dict[int, 
     for row in collect_rows(ranked.where(F.col("rank") <= MAX_LISTED_LINES).select("number", "line")):
         lines.setdefault(row["number"], []).append(row["line"])
     return lines
-
-
-def _add_processes(all_stats: list[ReadStats], events: DataFrame) -> None:
-    """Give each log up to two of its processes, and a log with fewer its executions."""
-    from pyspark.sql import functions as F
-
-    ends = events.groupBy("file").agg(F.min("process").alias("first"), F.max("process").alias("last"))
-    for row in collect_rows(ends):
-        all_stats[row["file"]].processes = {row["first"], row["last"]} - {None}
-    if single := [stats.log.number for stats in all_stats if len(stats.processes) == 1]:
-        for row in collect_rows(events.where(F.col("file").isin(single)).select("file", "execution").distinct()):
-            all_stats[row["file"]].executions.add(row["execution"])
