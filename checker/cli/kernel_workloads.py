@@ -81,6 +81,7 @@ def list_workloads() -> Iterator[Callable[[], None]]:
     yield exercise_ordered_runs
     yield exercise_digest_hash
     yield exercise_page_touching
+    yield exercise_logged_clocks
     yield partial(run_command, "check null --sends 4 --engine states --property Delivery")  # a wide search
 
 
@@ -221,3 +222,20 @@ def exercise_page_touching() -> None:
     from precede.checker.search.explicit.storage.tables import touch_pages
 
     touch_pages(np.zeros(1, np.uint8))
+
+
+def exercise_logged_clocks() -> None:
+    """Call the kernels that check the vector clocks of a log, in one process and in partitions."""
+    import numpy as np
+    import pyarrow as pa
+
+    from precede.checker.audit.distributed.logged_clocks import mark_requests
+    from precede.checker.audit.matching.clock_events import ClockIndex
+    from precede.checker.audit.order.execution_analysis import analyse_execution
+    from precede.checker.audit.readers.clock_columns import Entries
+    from precede.checker.audit.tables import EVENTS, OTHER
+
+    event = {"process": "a", "kind": OTHER, "clock": '{"a": 1}', "file": 0, "line": 1}
+    analyse_execution("sample", pa.Table.from_pylist([event], EVENTS))
+    wide, narrow = np.zeros(0, np.int64), np.zeros(0, np.int32)
+    mark_requests(Entries(wide, wide, narrow, wide), wide, ClockIndex(wide, wide, wide), wide, narrow)

@@ -50,7 +50,8 @@ from ..handlers.findings import list_keys
 from ..handlers.handler_order import Handlers, OrderCheck, OrderRules, Pairs, join_pairs
 from ..handlers.unordered_pairs import add_unordered_pairs, measure_send_gap
 from ..matching import message_pairs
-from ..matching.clock_inference import LogProblem, add_ids_from_texts, infer_execution
+from ..matching.clock_checks import Inference, LogProblem
+from ..matching.clock_inference import IDS_FROM_TEXTS, add_ids_from_texts, read_clocks
 from ..matching.message_ids import build_execution, replace_column
 from ..matching.message_pairs import EventOrder, Pairing, find_causal_cycle, group_by_process, pair_messages
 from ..matching.retries import merge_retries
@@ -189,17 +190,18 @@ def _find_messages(analysis: Analysis, table: pa.Table, words: Vocabulary) -> tu
     if table["clock"].null_count < table.num_rows:
         has_ids = table["message"].null_count < table.num_rows
         clocked = table.filter(pc.is_valid(table["clock"]))
-        execution, problems, ambiguities = infer_execution(clocked, words)
-        # With ids, a receipt that brings no news is no problem: the ids show whether it was overtaken.
-        others = [problem for problem in problems if problem.code != "nothing-new"]
-        if not has_ids and execution and execution.source is not None:
-            named = add_ids_from_texts(clocked, words, execution.source[execution.kind == DELIVER].tolist())
+        inference = Inference(MAX_LISTED)
+        execution = read_clocks(clocked, words, inference, has_ids)
+        if execution and execution.source is not None:
+            named = add_ids_from_texts(clocked, words, execution.source[execution.kind == DELIVER])
             if named is not None:
                 table, has_ids = named, True
-                analysis.notes.append("message ids were taken from the texts of the events")
-        analysis.report(others if has_ids else problems)
+                analysis.notes.append(IDS_FROM_TEXTS)
+        problems, counts = inference.list_problems(has_ids)
+        analysis.problems += problems
+        analysis.problem_counts += counts
         if not has_ids:
-            analysis.by_clocks, analysis.ambiguities = True, ambiguities
+            analysis.by_clocks, analysis.ambiguities = True, inference.ambiguities
             return execution, table
     return build_execution(analysis.name, table, analysis.notes), table
 

@@ -1,0 +1,157 @@
+"""Build the execution of a log without message ids in partitions, from the receipts that `logged_clocks` has found.
+
+The receipts from each source meet, and become a send and its deliveries. These return to the ranges of their lines.
+`matching.clock_inference` has the rules.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+
+import numpy as np
+import pyarrow as pa
+
+from ..execution import Array
+from ..matching.clock_checks import Inference
+from ..matching.clock_inference import (
+    choose_deliveries,
+    is_each_sent_once,
+    list_sends,
+    list_slots,
+    name_messages,
+    parse_texts,
+    split_events,
+)
+from ..readers.vocabulary import Vocabulary
+from ..tables import EVENTS
+from .clock_placement import Placement, Survey, read_reports, select_clocked
+from .datasets import (
+    REPORTS,
+    Block,
+    Dataset,
+    Streams,
+    build_report,
+    concatenate,
+    drop_empty_columns,
+    merge_blocks,
+    pass_on,
+    restore_columns,
+    set_columns,
+)
+from .partitioning import find_ranges, hash_strings, scatter
+
+SLOTS = pa.schema([("rank", pa.int64()), ("slot", pa.int64())])
+DELIVERIES = pa.schema([("rank", pa.int64()), ("message", pa.string()), ("part", pa.int16())])
+SENDS = pa.schema([("rank", pa.int64()), ("message", pa.string()), ("destinations", pa.list_(pa.string()))])
+
+
+def infer_messages(
+    ranges: Dataset, checked: Dataset, segments: pa.Table, survey: Survey, inference: Inference, words: Vocabulary
+) -> tuple[Dataset, bool]:
+    """Return the "rows" of the execution, and whether their ids come from their texts. Count ambiguities.
+
+    `checked` has the "receipts" and "members", and `segments` the `size` of each `segment`.
+    """
+    placement, count = survey.placement, len(survey.placement.range_starts)
+    messages = checked.select("receipts").reduce(partial(_build_messages, placement), count)
+    members = checked.select("members")
+    slots = _reorder(members, segments, survey) if inference.unordered else members.map(partial(_keep_order, placement))
+    lines = ranges.map(partial(_select_lines, placement))
+    built = lines.union(messages, slots).reduce(partial(_build_rows, survey.processes, words, count), count).cache()
+    found = merge_blocks(built.select(REPORTS, "unnamed").collect())
+    for report in read_reports(found):
+        inference.add(report)
+    if "unnamed" not in found:
+        verdicts = built.select("ids").reduce(_check_ids, count).collect_reports()
+        if verdicts and all(is_valid for _, is_valid in verdicts):
+            return built.select("named").map(lambda block: [block._replace(stream="rows")]), True
+    return built.select("rows"), False
+
+
+def _build_messages(placement: Placement, number: int, streams: Streams) -> Iterator[Block]:
+    """Turn the receipts from the sources of one range into `SENDS` and `DELIVERIES`."""
+    inference, hosts = Inference(), pa.array(list(placement.hosts))
+    chosen = choose_deliveries(inference, streams["receipts"])
+    yield build_report(number, vars(inference))
+    yield Block("sends", number, list_sends(chosen, hosts))
+    deliveries = pa.table([chosen["rank"], name_messages(chosen, hosts), chosen["part"]], schema=DELIVERIES)
+    yield from placement.scatter_to_ranges("deliveries", deliveries)
+
+
+def _keep_order(placement: Placement, block: Block) -> Iterator[Block]:
+    return placement.scatter_to_ranges("slots", pa.table([block.table["rank"]] * 2, schema=SLOTS))
+
+
+def _reorder(members: Dataset, segments: pa.Table, survey: Survey) -> Dataset:
+    """Return the `SLOTS` of events whose lines are not in clock order.
+
+    The n-th event in clock order gets the n-th rank in the order of host and rank. The sizes of the segments give each
+    event's n, and the numbers of each host's events in each range tell which range has that rank.
+    """
+    placement = survey.placement
+    sizes = np.zeros(len(placement.homes), np.int64)
+    sizes[segments["segment"].to_numpy()] = segments["size"].to_numpy()
+    usable = survey.usable.sort_by([("host", "ascending"), ("rank", "ascending")])
+    ends = np.cumsum(usable["events"].to_numpy())
+    ranges = find_ranges(placement.range_starts[1:], usable["rank"].to_numpy())
+    asking = members.map(partial(_ask_for_slots, placement, np.cumsum(sizes) - sizes, ends, ranges))
+    return asking.reduce(partial(_assign_slots, placement), len(placement.range_starts))
+
+
+def _ask_for_slots(placement: Placement, starts: Array, ends: Array, ranges: Array, block: Block) -> Iterator[Block]:
+    """Segment s begins at the position `starts[s]`, and the range `ranges[i]` has the slots just before `ends[i]`."""
+    segment = block.table["segment"].to_numpy()
+    position = starts[segment] + np.arange(len(segment)) - np.searchsorted(segment, segment)
+    asking = pa.table({"position": position, "rank": block.table["rank"]})
+    yield from scatter("asking", asking, ranges[find_ranges(ends, position)])
+    yield from placement.scatter_to_ranges("free", block.table.select(["host", "rank"]))
+
+
+def _assign_slots(placement: Placement, _: int, streams: Streams) -> Iterator[Block]:
+    slots = list_slots(streams["free"]["host"].to_numpy(), streams["free"]["rank"].to_numpy())
+    ranks = streams["asking"].sort_by("position")["rank"]
+    return placement.scatter_to_ranges("slots", pa.table([ranks, slots], schema=SLOTS))
+
+
+def _select_lines(placement: Placement, block: Block) -> Iterator[Block]:
+    table = select_clocked(block.table)
+    if table.num_rows:
+        yield from placement.scatter_to_ranges("lines", drop_empty_columns(table.drop_columns("clock")))
+
+
+def _build_rows(
+    processes: frozenset[str], words: Vocabulary, partitions: int, number: int, streams: Streams
+) -> Iterator[Block]:
+    """Yield the inferred "rows" of a range. Also yield its lines as "named" by their texts, with their "ids", or else
+    one line as "unnamed"."""
+    yield from pass_on(number, streams, REPORTS)
+    lines = restore_columns(streams["lines"], EVENTS)
+    slots = streams.get("slots", SLOTS.empty_table())
+    deliveries, sends = streams.get("deliveries", DELIVERIES.empty_table()), streams.get("sends", SENDS.empty_table())
+    usable, delivering, sending = (
+        np.searchsorted(lines["rank"].to_numpy(), table["rank"].to_numpy()) for table in (slots, deliveries, sends)
+    )
+    if len(usable):
+        slot = np.full(lines.num_rows, -1)
+        slot[usable] = slots["slot"].to_numpy()
+        row, kind, origin, rank = split_events(slot, delivering, deliveries["part"].to_numpy(), sending)
+        messages = concatenate([deliveries, sends]).take(pa.array(origin, mask=origin < 0))
+        rows = lines.select(["execution", "process", "time", "file", "line", "text"]).take(row)
+        rows = set_columns(rows, kind=kind, rank=rank, **{name: messages[name] for name in ("message", "destinations")})
+        yield Block("rows", number, drop_empty_columns(rows))
+
+    named = parse_texts(lines, words, delivering, processes)
+    if named is None:
+        yield Block("unnamed", number, lines.select(["rank"])[:1])
+        return
+    yield Block("named", number, drop_empty_columns(named))
+    ids = named.select(["message", "kind"]).drop_null().group_by(["message", "kind"], use_threads=False)
+    counts = ids.aggregate([([], "count_all")])
+    # Two rows show that an id is repeated. More could gather the whole log in one task.
+    kept = counts.take(np.repeat(np.arange(counts.num_rows), np.minimum(counts["count_all"].to_numpy(), 2)))
+    yield from scatter("ids", kept.drop_columns("count_all"), hash_strings(kept["message"]) % partitions)
+
+
+def _check_ids(number: int, streams: Streams) -> Iterator[Block]:
+    yield build_report(number, is_each_sent_once(streams["ids"]))
