@@ -47,8 +47,11 @@ def is_splittable(path: LogPath) -> bool:
     return not head.startswith(GZIP_MAGIC) and detect_encoding(head) == "utf-8-sig" and has_line_feeds
 
 
-def read_chunks(path: LogPath) -> Iterator[str]:
-    """Yield a log's text in chunks of `BLOCK_SIZE` characters, with normalised line ends. Raises EnvironmentProblem."""
+def read_chunks(path: LogPath, max_stored: int | None = None) -> Iterator[str]:
+    """Yield a log's text in chunks of `BLOCK_SIZE` characters, with normalised line ends. Raises EnvironmentProblem.
+
+    With `max_stored`, stop after the chunk that passes so many bytes of the file.
+    """
     try:
         with path.open("rb") as file:
             is_packed = file.peek(2).startswith(GZIP_MAGIC)
@@ -59,6 +62,8 @@ def read_chunks(path: LogPath) -> Iterator[str]:
                     why = f"unpacks to over {MAX_GZIP_RATIO} times its size"
                     raise EnvironmentProblem(f"{path}: {why}; unpack it first")
                 yield piece
+                if max_stored is not None and file.tell() > max_stored:
+                    return
     except (EOFError, zlib.error, gzip.BadGzipFile) as error:
         raise EnvironmentProblem(f"{path}: a damaged or truncated gzip file: {error}") from None
 
@@ -67,7 +72,9 @@ def read_head(path: LogPath) -> str:
     """Return the first chunk of a log. Of a gzip file read a few more, to reject a decompression bomb early."""
     with path.open("rb") as file:
         is_packed = file.read(2) == GZIP_MAGIC
-    chunks = list(islice(read_chunks(path), 10 if is_packed else 1))
+    count = 10 if is_packed else 1
+    harmless = count * BLOCK_SIZE // MAX_GZIP_RATIO  # from so many stored bytes on, these chunks cannot be too many
+    chunks = list(islice(read_chunks(path, harmless), count))
     return chunks[0] if chunks else ""
 
 

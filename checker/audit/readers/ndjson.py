@@ -27,6 +27,10 @@ from .records import MAX_DEPTH, build_events_table, normalise_table
 SCHEMA_BYTES = 2**15
 MAX_BRACKETS = 900
 """The most opening brackets in a line passed to Arrow, whose parser is recursive."""
+ANY_OBJECT = pa.struct([])
+"""The type of a vector clock that is an object. Arrow only notes that it is there, since its keys are not known."""
+PLAIN_CLOCK = r'^: ?\{("[^"\\,: ][^"\\, ]*": ?(0|[1-9][0-9]{0,17})(, ?)?)*$'
+"""Matches an object of counts, from the colon before it and without its last brace, if its names need no care."""
 
 
 def parse_block(block: str, first_line: int, layout: FieldLayout, file: int, default: str) -> pa.Table:
@@ -53,11 +57,35 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
     columns = {
         name: pc.struct_field(table[outer], inner) if inner else table[outer] for name, (outer, *inner) in paths.items()
     }
+    clocks = {
+        name: _cut_out_clocks(data, paths[name][-1], one) for name, one in columns.items() if one.type == ANY_OBJECT
+    }
+    if any(texts is None for texts in clocks.values()):
+        return None
+    columns |= clocks
     # A line without its position or verb may be an envelope around a record, which only the other parser opens.
     main = layout.sampled_fields("sequence" if layout.has_sequence else "kind")
     if any("." in name for name in paths) and all(columns[name].null_count for name in main):
         return None
     return pa.table(columns), first_line + lines
+
+
+def _cut_out_clocks(data: bytes, key: str, objects: pa.ChunkedArray) -> pa.Array | None:
+    """Return the `objects` under a key in valid JSON, as `json.dumps` spells them; None unless all are plain clocks."""
+    if not re.fullmatch(r"[\w.-]+", key, re.ASCII):
+        return None
+    escapes = "|".join(f"{ord(letter):04x}" for letter in key)
+    if b"\\" in data and re.search(rf"\\u(?i:{escapes})".encode(), data):
+        return None
+    # Each object follows its key. So if the key occurs just as often, it occurs nowhere else.
+    rests, is_present = data.split(f'"{key}"'.encode())[1:], np.asarray(objects.is_valid())
+    texts = pa.array([rest.partition(b"}")[0] for rest in rests], pa.string())
+    if len(texts) != is_present.sum() or pc.match_substring_regex(texts, PLAIN_CLOCK).false_count:
+        return None
+    texts = pc.binary_join_element_wise(pc.ascii_ltrim(texts, ": "), "}", "")
+    for old, new in ((" ", ""), ('":', '": '), (",", ", ")):
+        texts = pc.replace_substring(texts, old, new)
+    return texts.take(pa.array(np.cumsum(is_present) - 1, mask=~is_present))
 
 
 def read_all_fields(block: str, layout: FieldLayout) -> pa.Table | None:
@@ -145,6 +173,8 @@ def _arrow_type(name: str, layout: FieldLayout) -> pa.DataType:
     example = layout.examples.get(name, {"destinations": [], "time": 0}.get(name))
     if example is None and name in layout.fields.get("key", ()):  # `before.id` is like `after.id`
         example = layout.examples.get(layout.fields["key"][0])
+    if isinstance(example, dict) and name in layout.fields.get("clock", ()):
+        return ANY_OBJECT
     if isinstance(example, list):
         return pa.list_(pa.int64() if example and type(example[0]) is int else pa.string())
     if isinstance(example, bool):
