@@ -10,7 +10,7 @@ import pytest
 
 import precede
 from precede.checker.analyses.audit_workloads import KEY_ATTRIBUTE, write_spans
-from precede.checker.audit.on_spark import job, numbering, splits
+from precede.checker.audit.on_spark import job, splits
 from precede.checker.spark.internals import count_executors
 from precede.checker.spark.session import spark_session
 from tests.common.support.spark_clusters import cluster
@@ -32,7 +32,6 @@ def test_a_killed_worker_changes_no_count(tmp_path, monkeypatch):
     """The worker dies when it holds half of the parsed spans, and some shuffle files."""
     planted = write_spans(log := tmp_path / "spans.json", 2_000_000)
     monkeypatch.setattr(splits, "SPLIT_BYTES", 500_000)
-    monkeypatch.setattr(numbering, "MIN_EVENTS", 0)
     monkeypatch.setitem(job.SPARK_SETTINGS, "spark.sql.shuffle.partitions", "2")
     settings = {
         "spark.ui.enabled": "false",
@@ -40,11 +39,11 @@ def test_a_killed_worker_changes_no_count(tmp_path, monkeypatch):
         "spark.sql.codegen.wholeStage": "false",
     }
     with cluster(tmp_path) as url, spark_session("tests", url, 2**29, settings) as spark:
-        context, killed, choose = spark.sparkContext, [], job.choose_numbering
+        context, killed, choose = spark.sparkContext, [], job.audit_executions
         while count_executors(context) < 2:
             time.sleep(0.2)
         killer = Thread(target=kill_a_worker, args=(context, killed), daemon=True)
-        monkeypatch.setattr(job, "choose_numbering", lambda *given: killer.start() or choose(*given))
+        monkeypatch.setattr(job, "audit_executions", lambda *given: killer.start() or choose(*given))
         report = precede.audit(log, key=KEY_ATTRIBUTE, spark=spark).as_json()
         assert killed and count_executors(context) == 1
     assert report | {"engine": "one process"} == precede.audit(log, key=KEY_ATTRIBUTE).as_json()

@@ -6,6 +6,8 @@ small results. All of them work over Spark Connect too, which offers no SparkCon
 
 from __future__ import annotations
 
+import gc
+import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, suppress
 from functools import lru_cache
@@ -95,8 +97,19 @@ def map_tables(frame: DataFrame, function: TableFunction, schema: pa.Schema) -> 
                 for start in range(0, table.num_rows, BATCH_ROWS):
                     part = table.slice(start, BATCH_ROWS).select(schema.names)
                     yield from part.cast(schema).combine_chunks().to_batches()
+        _freeze_modules(len(sys.modules))
 
     return frame.mapInArrow(run, format_schema(schema))  # type: ignore[arg-type]
+
+
+@lru_cache(1)
+def _freeze_modules(count: int) -> None:
+    """Hide all present objects from the garbage collector, whenever the `count` of imported modules has changed.
+
+    PySpark collects garbage after each task. Traversing the libraries would take longer than many a task does.
+    """
+    gc.collect()
+    gc.freeze()
 
 
 def map_events(events: DataFrame, function: TableFunction, schema: pa.Schema) -> DataFrame:
