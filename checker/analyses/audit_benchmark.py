@@ -1,12 +1,12 @@
 """Times `precede audit`, which finds messages that were delivered out of order, on Spark (`precede bench --audit`).
 
 `audit_workloads` generates a log with known, *planted* violations, so each run can also be checked for finding exactly
-those. There are three cases:
+those. The audit is compared with a plain Spark job that parses the same files and runs one window. The cases are:
 
 - "spans": OpenTelemetry spans of a shop, in which the messages about one order must be handled in causal order.
-- "sequence": a consumer's log, in which the offsets of each key must rise. The audit is compared with a window query
-  that an engineer would write by hand.
-- "frequent-key": the same with a single key, which that query cannot spread over workers.
+- "clocks": the same messages as NDJSON, with the vector clocks of eight processes.
+- "sequence": a consumer's log, in which the offsets of each key must rise.
+- "frequent-key": the same with a single key, which the window cannot spread over workers.
 
 One Spark session serves all sizes, after a small run that warms it up.
 """
@@ -14,6 +14,7 @@ One Spark session serves all sizes, after a small run that warms it up.
 from __future__ import annotations
 
 import json
+import shutil
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -22,7 +23,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from threading import Event, Thread
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import psutil
 
@@ -34,10 +35,10 @@ from precede.checker.audit.runner import AuditRequest, run_audit
 from precede.checker.audit.sequences.rules import REGRESSION, SequenceRules
 from precede.checker.audit.sequences.runner import audit_sequences
 from precede.checker.spark.session import spark_session
-from .audit_workloads import KEY_ATTRIBUTE, ROWS_PER_KEY, write_offsets, write_spans
+from .audit_workloads import KEY_ATTRIBUTE, ROWS_PER_KEY, Saver, save_text, write_clocks, write_offsets, write_spans
 
 if TYPE_CHECKING:
-    from pyspark.sql import SparkSession
+    from pyspark.sql import Column, DataFrame, SparkSession
 
 STANDALONE_MASTER = "local-cluster[2,1,2048]"
 """A standalone master and two workers in the driver's Java process. Their executors are processes of their own."""
@@ -49,13 +50,27 @@ EVENT_LOG_SETTINGS = {
     "spark.eventLog.rolling.enabled": "false",
     "spark.sql.maxPlanStringLength": "1000",  # each change of a plan is logged
 }
+_ATTRIBUTES = "attributes array<struct<key string, value struct<stringValue string, intValue string>>>"
+_SPAN_FIELDS = (
+    "traceId string, spanId string, parentSpanId string, name string, kind int, startTimeUnixNano string, "
+    "endTimeUnixNano string, status struct<code int>, links array<struct<traceId string, spanId string>>"
+)
+EXPORT_SCHEMA = (
+    f"resourceSpans array<struct<resource struct<{_ATTRIBUTES}>, "
+    f"scopeSpans array<struct<spans array<struct<{_SPAN_FIELDS}, {_ATTRIBUTES}>>>>>>"
+)
+CLOCKS_SCHEMA = (
+    "time long, process string, kind string, message string, topic string, key string, clock map<string, long>"
+)
+CLOCKS_FIELDS = {"key": "key", "clock": "clock"}
+"""In a log with message ids, the audit checks the clocks only if their field is named."""
 Search = Callable[["SparkSession", Path], list[str]]
 """Returns the key of each violation in a log."""
 
 
 @dataclass
 class AuditTiming:
-    """One run of `tool` on one log. `size` counts the bytes of a log of spans, or else the rows.
+    """One run of `tool` on one log. `size` counts the bytes of uncompressed text, or else the rows.
 
     `start` is in seconds since 1970, the other times are durations in seconds, and memory is in resident bytes.
     """
@@ -73,16 +88,22 @@ class AuditTiming:
     longest_task: float = 0.0
     is_exact: bool = False
     """Whether it found each planted violation once, and nothing else."""
+    shuffled: int = 0
+    """The bytes that tasks wrote for shuffles, after compression."""
 
 
-def measure_audits(case: str, sizes: Sequence[int], master: str, progress: Callable[[str], None]) -> list[AuditTiming]:
-    """Run a case (spans, sequence or frequent-key) at each size. The workers must see the temporary folder.
+def measure_audits(
+    case: str, sizes: Sequence[int], master: str, progress: Callable[[str], None], save: Saver = save_text
+) -> list[AuditTiming]:
+    """Run a case at each size. `save` stores spans and clocks. The workers must see the temporary folder.
 
     Raises UsageError or EnvironmentProblem.
     """
     searches: dict[str, Search] = {"window query": _query_offsets, "precede": _audit_offsets}
     if case == "spans":
-        searches = {"precede": _audit_spans}
+        searches = {"window query": _query_spans, "precede": partial(_audit_orders, {"key": KEY_ATTRIBUTE})}
+    elif case == "clocks":
+        searches = {"window query": _query_clocks, "precede": partial(_audit_orders, CLOCKS_FIELDS)}
     timings = []
     with tempfile.TemporaryDirectory(prefix="precede-") as folder:
         (events := Path(folder, "events")).mkdir()
@@ -91,31 +112,77 @@ def measure_audits(case: str, sizes: Sequence[int], master: str, progress: Calla
         with spark_session("bench", master, settings=settings) as spark:
             for number, size in enumerate([min(WARM_UP_SIZE, *sizes), *sizes]):
                 progress(f"writing a log of size {size:,}")
-                planted = _write_log(case, log := Path(folder, f"log-{number}"), size)
+                planted = _write_log(case, log := Path(folder, f"log-{number}"), size, save)
                 for tool, search in searches.items():
                     progress(f"{tool} on size {size:,}")
                     with _measure(timing := AuditTiming(tool, size)):
                         timing.is_exact = sorted(search(spark, log)) == sorted(planted)
                     timings.append(timing)
-                log.unlink()
-        _add_longest_tasks(timings, events)
+                if log.is_dir():
+                    shutil.rmtree(log)
+                log.unlink(missing_ok=True)
+        _add_task_metrics(timings, events)
     return timings[len(searches) :]  # without the warm-up
 
 
-def _write_log(case: str, path: Path, size: int) -> set[str]:
+def _write_log(case: str, path: Path, size: int, save: Saver) -> set[str]:
     """Write the log of a case, and return the keys with a planted violation."""
     if case == "spans":
-        return write_spans(path, size)
+        return write_spans(path, size, save)
+    if case == "clocks":
+        return write_clocks(path, size, save)
     return write_offsets(path, size, keys=1 if case == "frequent-key" else max(size // ROWS_PER_KEY, 1))
 
 
-def _audit_spans(spark: SparkSession, log: Path) -> list[str]:
+def _audit_orders(fields: dict[str, str], spark: SparkSession, log: Path) -> list[str]:
     """Return the keys that the audit reports; none at all if it has other findings too, or was incomplete."""
-    reading, rules = ReadOptions(fields={"key": KEY_ATTRIBUTE}), OrderRules(KEY_ATTRIBUTE)
+    reading, rules = ReadOptions(fields=fields, together="shop"), OrderRules(fields["key"])
     outcome = run_audit(AuditRequest([log], reading, rules=rules, spark=spark), lambda text: None)
     [document] = outcome.documents
-    keys = [key for found in document["keys"].values() for key in found]
+    keys = [key for found in (document["keys"] or {}).values() for key in found]
     return keys if len(keys) == document["early_deliveries"] and not outcome.doubts else []
+
+
+def _query_spans(spark: SparkSession, log: Path) -> list[str]:
+    """Parse the fields of the spans that an audit needs, and run `_find_late_orders`."""
+    from pyspark.sql import functions as F
+
+    def look_up(attributes: str, name: str) -> Column:
+        return F.get(F.filter(attributes, lambda one: one["key"] == name), 0)["value"]["stringValue"]
+
+    exports = spark.read.schema(EXPORT_SCHEMA).json(log.as_uri()).select(F.inline("resourceSpans"))
+    spans = exports.select(
+        look_up("resource.attributes", "service.name").alias("process"),
+        look_up("resource.attributes", "service.instance.id").alias("instance"),
+        F.flatten("scopeSpans.spans").alias("spans"),
+    ).select("process", "instance", F.inline("spans"))
+    columns = {
+        "time": F.col("startTimeUnixNano").cast("long"),
+        "end": F.col("endTimeUnixNano").cast("long"),
+        "operation": look_up("attributes", "messaging.operation.type"),
+        "topic": look_up("attributes", "messaging.destination.name"),
+        "message": look_up("attributes", "messaging.message.id"),
+        "key": look_up("attributes", KEY_ATTRIBUTE),
+    }
+    return _find_late_orders(spans.withColumns(columns).drop("attributes", "startTimeUnixNano", "endTimeUnixNano"))
+
+
+def _query_clocks(spark: SparkSession, log: Path) -> list[str]:
+    """Parse the events with their clocks, and run `_find_late_orders`."""
+    return _find_late_orders(spark.read.schema(CLOCKS_SCHEMA).json(log.as_uri()))
+
+
+def _find_late_orders(events: DataFrame) -> list[str]:
+    """The window query: find the orders that come after their invoice. It knows the shop, and follows no causality.
+
+    It fetches whole rows, since Spark would otherwise not parse the other fields.
+    """
+    from pyspark.sql import Window
+    from pyspark.sql import functions as F
+
+    before = F.lag("topic").over(Window.partitionBy("process", "key").orderBy("time"))
+    late = events.withColumn("before", before).where("topic = 'orders' AND before = 'invoices'")
+    return [row["key"] for row in late.collect()]
 
 
 def _audit_offsets(spark: SparkSession, log: Path) -> list[str]:
@@ -173,19 +240,22 @@ def _sample(timing: AuditTiming, cpu_seconds: dict[int, float]) -> None:
     timing.driver_memory = max(timing.driver_memory, driver_memory)
 
 
-def _add_longest_tasks(timings: Sequence[AuditTiming], folder: Path) -> None:
-    """Read the duration of each task from Spark's event log."""
+def _add_task_metrics(timings: Sequence[AuditTiming], folder: Path) -> None:
+    """Read the duration and the shuffled bytes of each task from Spark's event log."""
     for file in (file for file in folder.iterdir() if not file.name.startswith(".")):
         with file.open(encoding="utf-8") as lines:
-            tasks: list[Any] = [json.loads(line)["Task Info"] for line in lines if "ListenerTaskEnd" in line[:50]]
-        for timing in timings:
-            own = (task for task in tasks if 0 <= task["Launch Time"] / 1000 - timing.start <= timing.seconds)
-            timing.longest_task = max((task["Finish Time"] - task["Launch Time"] for task in own), default=0) / 1000
+            for event in (json.loads(line) for line in lines if "ListenerTaskEnd" in line[:50]):
+                start, end = (event["Task Info"][name] / 1000 for name in ("Launch Time", "Finish Time"))
+                for timing in (timing for timing in timings if 0 <= start - timing.start <= timing.seconds):
+                    timing.longest_task = max(timing.longest_task, end - start)
+                    if metrics := event.get("Task Metrics"):  # a lost task has none
+                        timing.shuffled += metrics["Shuffle Write Metrics"]["Shuffle Bytes Written"]
 
 
 def table_rows(timings: Sequence[AuditTiming]) -> list[list[str]]:
-    """Return the results with a header. The ratio is to the window query, or else to the first size."""
-    rows = [["tool", "size", "seconds", "ratio", "CPU seconds", "longest task", "driver", "Python worker", "planted"]]
+    """Return the results with a header. The ratio is to the window query."""
+    measures = ["seconds", "ratio", "CPU seconds", "longest task", "driver", "Python worker", "shuffled"]
+    rows = [["tool", "size", *measures, "planted"]]
     for timing in timings:
         peers = (other for other in timings if other.size == timing.size and other.tool != "precede")
         rows.append(
@@ -198,6 +268,7 @@ def table_rows(timings: Sequence[AuditTiming]) -> list[list[str]]:
                 f"{timing.longest_task / timing.seconds:.0%}",
                 f"{timing.driver_memory / 2**30:.2f} GiB",
                 f"{timing.worker_memory / 2**30:.2f} GiB",
+                f"{timing.shuffled / 10**6:,.0f} MB",
                 "found exactly" if timing.is_exact else "NOT FOUND EXACTLY",
             ]
         )

@@ -2,21 +2,26 @@
 
 `write_spans` imitates a shop whose services talk through Kafka, as OpenTelemetry spans in the JSON of its protocol,
 OTLP. Each order takes the six `STEPS`. For some orders, the mail service handles the invoice before the order that
-caused it, which violates causal order. `write_offsets` writes the log of one consumer, in which some records are
-swapped, so that the offsets of their key do not rise. `write_event_lines` and `write_offset_lines` write NDJSON.
+caused it, which violates causal order. `write_clocks` has the same steps as NDJSON with vector clocks.
+
+`write_offsets` writes the log of one consumer, in which some records are swapped, so that the offsets of their key do
+not rise. `write_event_lines` and `write_offset_lines` write NDJSON.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+import re
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 from pyarrow import parquet
+
+from precede.checker.audit.execution import Array
 
 KEY_ATTRIBUTE = "messaging.kafka.message.key"
 BYTES_PER_ORDER = 5000
@@ -27,6 +32,13 @@ REPLICAS = 2
 """The number of processes of each service."""
 ACCOUNTS = 1000
 ORDERS_PER_EXPORT = 200
+ORDERS_PER_PIECE = 4000
+"""So many are formatted at once."""
+GZIP_FILE_BYTES = 250 * 10**6
+"""The text in one compressed file, which only one task can read."""
+SITES = ("berlin", "cairo", "delhi", "lima", "oslo", "perth", "quito", "tokyo")
+"""The processes with vector clocks. Each is the shop of some orders, and the next two do their billing and mail."""
+BYTES_PER_CLOCKED_ORDER = 1500
 START = 1_700_000_000 * 10**9
 """The time of the first order, in nanoseconds since 1970."""
 ROWS_PER_KEY = 50
@@ -58,31 +70,79 @@ STEPS = (
 """The invoice follows the order only by way of the payment, whose key is the account and not the order."""
 LATE_ORDER = STEPS[4]._replace(start=4700, end=4800)
 """Replaces the fifth step in an order with a violation: it now comes after the invoice."""
+SERVICES = ("shop", "billing", "mail")
+Saver = Callable[[Path, Iterable[pa.Buffer]], None]
+"""Stores a text, given in pieces of whole lines."""
 
 
-def write_spans(path: Path, size: int) -> set[str]:
+def save_text(path: Path, pieces: Iterable[pa.Buffer]) -> None:
+    """Write the pieces into one file."""
+    with path.open("wb") as file:
+        file.writelines(pieces)
+
+
+def save_gzip_folder(path: Path, pieces: Iterable[pa.Buffer]) -> None:
+    """Write the pieces into a new folder of gzip files, whose names are in order."""
+    path.mkdir()
+    codec, size = pa.Codec("gzip", compression_level=1), 0
+    for piece in pieces:
+        with (path / f"part-{size // GZIP_FILE_BYTES:06}.json.gz").open("ab") as file:
+            file.write(codec.compress(piece))
+        size += len(piece)
+
+
+def write_spans(path: Path, size: int, save: Saver = save_text) -> set[str]:
     """Write about `size` bytes of OTLP exports, one on each line. Return the keys whose invoice overtakes the order."""
-    orders = max(size // BYTES_PER_ORDER, 1)
-    planted = set(np.random.default_rng(0).choice(orders, min(PLANTED, orders), replace=False).tolist())
-    with path.open("w", encoding="utf-8") as file:
-        for first in range(0, orders, ORDERS_PER_EXPORT):
-            file.writelines(_format_exports(range(first, min(first + ORDERS_PER_EXPORT, orders)), planted))
-    return {f"order-{order}" for order in planted}
+    return _write_orders(path, max(size // BYTES_PER_ORDER, 1), _format_exports, save)
 
 
-def _format_exports(orders: range, planted: set[int]) -> Iterator[str]:
-    """Yield one line for each replica of each service, with its spans of some orders."""
-    for service in dict.fromkeys(step.service for step in STEPS):
+def write_clocks(path: Path, size: int, save: Saver = save_text) -> set[str]:
+    """Write about `size` bytes of events with vector clocks. Return the keys whose invoice overtakes the order."""
+    rounds = max(size // BYTES_PER_CLOCKED_ORDER // len(SITES), 1)
+    return _write_orders(path, rounds * len(SITES), _format_clocked_events, save)
+
+
+def _write_orders(path: Path, count: int, format_lines: Callable[[Array, Array], pa.Array], save: Saver) -> set[str]:
+    """Write `count` orders. `format_lines` gets the numbers of some, and of all with a planted violation."""
+    planted = np.random.default_rng(0).choice(count, min(PLANTED, count), replace=False)
+    pieces = (np.arange(first, min(first + ORDERS_PER_PIECE, count)) for first in range(0, count, ORDERS_PER_PIECE))
+    save(path, (_join_runs(format_lines(orders, planted), [0], "")[0].as_buffer() for orders in pieces))
+    return {f"order-{order}" for order in planted.tolist()}
+
+
+def _fill(template: str, **values: Any) -> pa.Array:
+    """Return a string for each row, with each `<name>` in the template replaced from an array or by a constant."""
+    parts = [values[part] if index % 2 else part for index, part in enumerate(re.split(r"<(\w+)>", template))]
+    return pc.binary_join_element_wise(*(pc.cast(part, pa.string()) for part in parts), "")
+
+
+def _join_runs(strings: pa.Array, starts: Iterable[int], separator: str) -> pa.Array:
+    """Join the strings from each of `starts` up to the next."""
+    return pc.binary_join(pa.ListArray.from_arrays([*starts, len(strings)], strings), separator)
+
+
+def _interleave(arrays: list[pa.Array], run: int = 1) -> pa.Array:
+    """Take `run` values from each of some equally long arrays in turn."""
+    indices = np.arange(len(arrays) * len(arrays[0])).reshape(len(arrays), -1, run)
+    return pa.concat_arrays(arrays).take(indices.swapaxes(0, 1).ravel())
+
+
+def _format_keys(orders: Array, step: Step) -> pa.Array:
+    return _fill("account-<n>", n=orders % ACCOUNTS) if step.topic == "payments" else _fill("order-<n>", n=orders)
+
+
+def _format_exports(orders: Array, planted: Array) -> pa.Array:
+    """Return one line for each replica of each service, with its spans of `ORDERS_PER_EXPORT` orders."""
+    lines = []
+    for service in SERVICES:
         for replica in range(REPLICAS):
-            spans = [
-                _format_span(order, number, LATE_ORDER if step == STEPS[4] and order in planted else step)
-                for order in orders[replica::REPLICAS]
-                for number, step in enumerate(STEPS)
-                if step.service == service
-            ]
+            own = orders[replica::REPLICAS]
+            steps = [_format_spans(own, n, planted) for n, step in enumerate(STEPS) if step.service == service]
+            starts = np.searchsorted(own, orders[::ORDERS_PER_EXPORT]).tolist()
+            spans = _join_runs(pc.binary_join_element_wise(*steps, ","), starts, ",")
             resource = _format_attributes({"service.name": service, "service.instance.id": f"{service}-{replica}"})
-            scope = f'{{"scope":{{"name":"shop.messaging"}},"spans":[{",".join(spans)}]}}'
-            yield f'{{"resourceSpans":[{{"resource":{{"attributes":{resource}}},"scopeSpans":[{scope}]}}]}}\n'
+            lines.append(_fill(_EXPORT, resource=resource, spans=spans))
+    return _interleave(lines)
 
 
 def _format_attributes(attributes: dict[str, str]) -> str:
@@ -93,34 +153,91 @@ def _format_attributes(attributes: dict[str, str]) -> str:
 _ATTRIBUTES = _format_attributes(
     {
         "messaging.system": "kafka",
-        "messaging.operation.type": "%s",
-        "messaging.destination.name": "%s",
-        "messaging.message.id": "%s",
-        KEY_ATTRIBUTE: "%s",
+        "messaging.operation.type": "<operation>",
+        "messaging.destination.name": "<topic>",
+        "messaging.message.id": "<topic>-<order>",
+        KEY_ATTRIBUTE: "<key>",
         "messaging.client.id": "client-1",
         "server.address": "broker-1.kafka.example",
         "network.transport": "tcp",
         "server.port": "9092",
     }
 )
+_SPAN = (
+    '{"traceId":"0000000000000000<trace>","spanId":"<id>","parentSpanId":"<parent>","name":"<operation> <topic>",'
+    '"kind":<kind>,"startTimeUnixNano":"<start>","endTimeUnixNano":"<end>",'
+    f'"attributes":{_ATTRIBUTES},"status":{{}}}}'
+)
+_EXPORT = (
+    '{"resourceSpans":[{"resource":{"attributes":<resource>},'
+    '"scopeSpans":[{"scope":{"name":"shop.messaging"},"spans":[<spans>]}]}]}\n'
+)
+_CLOCKED_EVENT = (
+    '{"time":<time>,"process":"<process>","kind":"<kind>","message":"<topic>-<order>","topic":"<topic>","key":"<key>",'
+    '"clock":{' + ",".join(f'"{site}":<{site}>' for site in SITES) + "}}\n"
+)
 
 
-def _format_span(order: int, number: int, step: Step) -> str:
-    """Return a span as JSON. The consumer of a message has the send as its parent."""
-    begin, key = START + order * 10**6, f"account-{order % ACCOUNTS}" if step.topic == "payments" else f"order-{order}"
-    parent = "" if step.parent is None else f"{_scramble(order * len(STEPS) + step.parent):016x}"
-    kind = 4 if step.operation == "send" else 5  # OTLP's numbers for a producer and a consumer
-    return (
-        f'{{"traceId":"{_scramble(order):032x}","spanId":"{_scramble(order * len(STEPS) + number):016x}",'
-        f'"parentSpanId":"{parent}","name":"{step.operation} {step.topic}","kind":{kind},'
-        f'"startTimeUnixNano":"{begin + 1000 * step.start}","endTimeUnixNano":"{begin + 1000 * step.end}",'
-        f'"attributes":{_ATTRIBUTES % (step.operation, step.topic, f"{step.topic}-{order}", key)},"status":{{}}}}'
+def _format_spans(orders: Array, number: int, planted: Array) -> pa.Array:
+    """Return the span of one step of each order as JSON. The consumer of a message has the send as its parent."""
+    step, begin = STEPS[number], START + orders * 10**6
+    is_late = np.isin(orders, planted) & (step == STEPS[4])
+    return _fill(
+        _SPAN,
+        trace=_format_ids(orders),
+        id=_format_ids(orders * len(STEPS) + number),
+        parent="" if step.parent is None else _format_ids(orders * len(STEPS) + step.parent),
+        operation=step.operation,
+        topic=step.topic,
+        kind=4 if step.operation == "send" else 5,  # OTLP's numbers for a producer and a consumer
+        start=begin + 1000 * np.where(is_late, LATE_ORDER.start, step.start),
+        end=begin + 1000 * np.where(is_late, LATE_ORDER.end, step.end),
+        order=orders,
+        key=_format_keys(orders, step),
     )
 
 
-def _scramble(number: int) -> int:
-    """Return an id of 64 bits that looks random, and is another for each number."""
-    return (number + 1) * 0x9E3779B97F4A7C15 % 2**64
+def _format_ids(numbers: Array) -> pa.Array:
+    """Return ids of 16 hexadecimal digits that look random, and are another for each number."""
+    scrambled = (numbers + 1).astype(np.uint64) * np.uint64(0x9E3779B97F4A7C15)
+    return pa.array(np.frombuffer(scrambled.astype(">u8").tobytes().hex().encode(), "S16"), pa.binary())
+
+
+def _format_clocked_events(orders: Array, planted: Array) -> pa.Array:
+    """Return the lines of whole *rounds*. In a round, each site starts an order, and all take the steps together."""
+    rounds, shops = np.divmod(orders, len(SITES))
+    clocks, lines = _compute_round_clocks(), []
+    for number, step in enumerate(STEPS):
+        sites = (shops + SERVICES.index(step.service)) % len(SITES)
+        # A violation swaps the last two steps. The invoice then brings all that the site would know after both.
+        is_swapped = np.isin(orders, planted) & (step.service == "mail")
+        clock = clocks[np.where(is_swapped, -1, number), sites]
+        clock[np.arange(len(orders)), sites] = number + 1
+        events = _fill(
+            _CLOCKED_EVENT,
+            time=START // 10**6 + rounds * len(STEPS) + number,
+            process=pa.array(SITES).take(sites),
+            kind="send" if step.operation == "send" else "deliver",
+            topic=pc.if_else(is_swapped, "invoices" if step.topic == "orders" else "orders", step.topic),
+            order=orders,
+            key=_format_keys(orders, step),
+            **dict(zip(SITES, np.maximum(clock.T + rounds * len(STEPS), 0), strict=True)),
+        )
+        lines.append(events)
+    return _interleave(lines, len(SITES))
+
+
+def _compute_round_clocks() -> Array:
+    """Return the vector clocks of a round by step and site, counted from its start. All rounds have the same."""
+    ticks = np.eye(len(SITES), dtype=np.int64)
+    clocks = np.zeros((len(STEPS), *ticks.shape), np.int64)
+    for _ in SITES:  # after so many rounds, each site has heard of all others
+        for number, step in enumerate(STEPS):
+            clocks[number] = clocks[number - 1] + ticks
+            if step.operation != "send" and step.parent is not None:
+                distance = SERVICES.index(step.service) - SERVICES.index(STEPS[step.parent].service)
+                clocks[number] = np.maximum(clocks[number], np.roll(clocks[step.parent], distance, axis=0))
+    return clocks - (len(SITES) - 1) * len(STEPS)
 
 
 def write_offsets(path: Path, rows: int, keys: int) -> set[str]:

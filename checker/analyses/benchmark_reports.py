@@ -269,17 +269,21 @@ class AuditBenchmark(BenchReport):
     master: str | None
     """Where Spark runs; None starts a standalone master with two workers."""
     timings: list[AuditTiming] = field(default_factory=list)
+    is_compressed: bool = False
+    """Whether spans and clocks are written as a folder of gzip files."""
 
     def measure(self, progress: ProgressLine | None = None) -> None:
         """Audit a log of each size. Raises EnvironmentProblem unless exactly the planted violations are found."""
         from .audit_benchmark import STANDALONE_MASTER, measure_audits  # imports Arrow, which only this one needs
+        from .audit_workloads import save_gzip_folder, save_text
         from .local_audit_benchmark import CASES, measure_local_audits
 
         show = text_callback(progress)
         if self.case in CASES:
             self.timings = measure_local_audits(self.case, self.sizes, show)
         else:
-            self.timings = measure_audits(self.case, self.sizes, self.master or STANDALONE_MASTER, show)
+            save = save_gzip_folder if self.is_compressed else save_text
+            self.timings = measure_audits(self.case, self.sizes, self.master or STANDALONE_MASTER, show, save)
         if not all(timing.is_exact for timing in self.timings):
             raise EnvironmentProblem("the findings differ from the planted violations, so these times mean nothing")
 
@@ -297,11 +301,13 @@ class AuditBenchmark(BenchReport):
             yield from format_table(local_audit_benchmark.table_rows(self.timings), right=range(1, 6))
             yield "  the query runs in DuckDB; times include the start of Python; ratio: of the CPU seconds"
             return
-        yield from format_table(table_rows(self.timings), right=range(1, 8))
-        yield "  seconds: wall clock, with Spark started; ratio: to the window query, or else to the first size"
+        yield from format_table(table_rows(self.timings), right=range(1, 9))
+        yield "  seconds: wall clock, with Spark started; ratio: to the window query"
         yield "  longest task: its share of the seconds; driver: the peak memory of Python and Java together"
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede bench --audit`."""
         timings = list(map(asdict, self.timings))
-        return AUDIT_BENCH.document(machine=benchmark.describe_machine(), case=self.case, timings=timings)
+        return AUDIT_BENCH.document(
+            machine=benchmark.describe_machine(), case=self.case, gzip=self.is_compressed, timings=timings
+        )

@@ -37,7 +37,7 @@ from .jobs import library_call, name_models
 if TYPE_CHECKING:
     from precede.checker.analyses.benchmark_reports import BenchReport
 
-AuditCase = Literal["spans", "sequence", "frequent-key", "local-events", "local-sequence"]
+AuditCase = Literal["spans", "clocks", "sequence", "frequent-key", "local-events", "local-sequence"]
 OtherTool = Literal["tlc", "spin"]
 MeasuredEngine = Literal["histories", "histories by symmetry", "states", "tlc"]
 
@@ -46,6 +46,7 @@ DEFAULT_WORKERS = 2
 DEFAULT_SECONDS = 60.0
 DEFAULT_SIZES = {
     "spans": ("50M", "500M"),
+    "clocks": ("50M", "500M"),
     "sequence": ("5M",),
     "frequent-key": ("5M",),
     "local-events": ("300M",),
@@ -106,21 +107,22 @@ class BenchOptions:
     runtime: bool = option(False, "Measure precede.runtime instead: deliveries per CPU second, and bytes.")
     audit_case: AuditCase | None = option(
         None,
-        "Measure an audit on Spark: of spans, or with --sequence against a window query. The local cases "
-        "measure one process against DuckDB.",
+        "Measure an audit on Spark against a window query: of spans, of events with vector clocks, or with --sequence. "
+        "The local cases measure one process against DuckDB.",
         get_args(AuditCase),
         keyword="audit",
     )
     sizes: tuple[int | str, ...] = option(
         (),
         "With --audit: the bytes of spans or NDJSON, else the rows, such as 500M or 5G; may be repeated.  "
-        "[default: 50M and 500M of spans, 300M in a local case, or 5M rows]",
+        "[default: 50M and 500M of spans or clocks, 300M in a local case, or 5M rows]",
         metavar="N",
         keyword="size",
     )
     master: str | None = option(
         None, "With --audit: where Spark runs.  [default: a standalone master with two workers]", metavar="URL"
     )
+    gzip: bool = option(False, "With --audit spans or clocks: write a folder of gzip files. --size counts their text.")
 
     def __post_init__(self) -> None:
         validate(self)
@@ -131,11 +133,13 @@ class BenchOptions:
         if self.audit_case:
             if self.models:
                 raise UsageError("a MODEL cannot be used with --audit")
-            refuse_other_options(self, ("audit_case", "sizes", "master"), "cannot be used with --audit")
+            refuse_other_options(self, ("audit_case", "sizes", "master", "gzip"), "cannot be used with --audit")
+            if self.audit_case not in ("spans", "clocks"):
+                refuse_options(self, ["gzip"], f"cannot be used with --audit {self.audit_case}")
             if self.audit_case.startswith("local-"):
                 refuse_options(self, ["master"], f"cannot be used with --audit {self.audit_case}")
             return
-        refuse_options(self, ("sizes", "master"), "needs --audit")
+        refuse_options(self, ("sizes", "master", "gzip"), "needs --audit")
         if self.runtime:
             reason = "needs the checker's benchmarks, without --runtime"
             refuse_other_options(self, ("runtime", "models", "rounds"), reason)
@@ -174,7 +178,7 @@ def plan_benchmark(options: BenchOptions) -> BenchReport:
 
     if options.audit_case:
         sizes = [_parse_size(str(size)) for size in options.sizes or DEFAULT_SIZES[options.audit_case]]
-        return AuditBenchmark(options.audit_case, sizes, options.master)
+        return AuditBenchmark(options.audit_case, sizes, options.master, is_compressed=options.gzip)
     if options.runtime:
         return _plan_runtime(options)
     sends, processes = options.parse_sends(), DEFAULT_PROCESSES if options.processes is None else options.processes
@@ -298,6 +302,7 @@ def bench(
     audit: AuditCase | None = None,
     size: Iterable[int | str] | int | str = (),
     master: str | None = None,
+    gzip: bool = False,
 ) -> BenchReport:
     """Time precede: on the benchmark suite, against TLC and SPIN, on growing bounds, as a runtime, or on audits.
 

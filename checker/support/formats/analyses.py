@@ -82,18 +82,20 @@ AUDIT_BENCH = Format(
     {
         "machine": (dict[str, str | int | None], "a description of the machine"),
         "case": (
-            Literal["spans", "sequence", "frequent-key", "local-events", "local-sequence"],
+            Literal["spans", "clocks", "sequence", "frequent-key", "local-events", "local-sequence"],
             "the kind of log that was generated and audited",
         ),
+        "gzip": (Added[bool], "whether the log was a folder of gzip files"),
         "timings": (list, "one for each size and tool"),
         "timings[].tool": (str, '"precede", or "window query" for a query written by hand'),
-        "timings[].size": (int, "the bytes of spans or NDJSON, or else the number of rows"),
+        "timings[].size": (int, "the uncompressed bytes of spans or NDJSON, or else the number of rows"),
         "timings[].start": (float, "when the run began, in seconds since 1970"),
         "timings[].seconds": (float, "wall clock, with Spark already started"),
         "timings[].cpu_seconds": (float, "processor time of the driver and the processes that it has started"),
         "timings[].driver_memory": (int, "the peak memory of the driver's Python and Java together, in bytes"),
         "timings[].worker_memory": (int, "the peak memory of the largest Python worker, in bytes"),
         "timings[].longest_task": (float, "the seconds of the longest Spark task"),
+        "timings[].shuffled": (Added[int], "the bytes that Spark's tasks wrote for shuffles, after compression"),
         "timings[].is_exact": (bool, "whether it found each planted violation once, and nothing else"),
     },
 )
