@@ -10,9 +10,7 @@ import pytest
 
 from precede import check
 from precede.checker.cli import run as run_precede
-from precede.checker.output.interchange.bug_report.calls import BugTest
-from precede.checker.output.interchange.bug_report.coverage import find_idle_lines
-from precede.checker.output.interchange.bug_report.pruning import drop_idle_branches, drop_lines_for_others
+from precede.checker.output.interchange.bug_report.pruning import drop_lines_for_others
 from precede.checker.replicas.scripts import build_wrapper
 from tests.common.fixtures import toy_replicas as toys
 
@@ -127,46 +125,6 @@ def test_a_line_that_is_only_for_other_operations_is_left_out():
     assert drop_lines_for_others(code, "//", "replica1.redo(); replica1.unmark();") == "a();\nc(); // for all\n"
 
 
-BRANCHES = {
-    "python": """
-def name(x):
-    if x == 0:
-        return "zero"
-    elif x == 1:
-        # The line after a comment runs.
-        return "one"
-    elif x == 2:
-        raise ValueError("two")
-    else:
-        return "many"
-print(name({}))
-""",
-    "javascript": """
-function name(x) { // 😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀 count twice in V8
-  if (x === 0) return "zero";
-  else if ((x) === 1) return "one" ?? "never"; // a part of this line is idle
-  else if (x === 2) throw new Error("two");
-  else return "many";
-}
-console.log(name({}));
-""",
-}
-
-
-@pytest.mark.parametrize(
-    ("language", "file"),
-    [pytest.param("python", "r.py", marks=slow), pytest.param("javascript", "r.cjs", marks=needs_node)],
-)
-@pytest.mark.parametrize(("number", "word"), [(0, "zero"), (1, "one"), (3, "many")])
-def test_only_the_branch_that_runs_and_the_checks_stay(language, file, number, word):
-    code = BRANCHES[language].replace("{}", str(number))
-    pruned = drop_idle_branches(code, find_idle_lines(BugTest(code, language), Path.cwd()))
-    assert {one for one in ("zero", "one", "two", "many") if f'"{one}"' in pruned} == {word, "two"}
-    Path(file).write_text(pruned, "utf-8")
-    done = subprocess.run([sys.executable if language == "python" else "node", file], capture_output=True, text=True)
-    assert done.stdout == f"{word}\n"
-
-
 @slow
 def test_code_that_was_not_checked_here_runs_only_if_the_user_names_it(export):
     check(replica=shutil.copy(CASES / "lww_clock.py", "."), trace="t.json", sends=2)
@@ -278,7 +236,12 @@ def test_an_operation_may_send_nothing_after_the_repair(export, head, nothing):
 
 @slow
 def test_a_view_may_hold_an_object_after_the_repair(export):
-    check_register("class Cell:\n    def __init__(self, value):\n        self.value = value", "Cell and value", "pass")
+    # A class that needs no seed gets a test that compares its views as they are.
+    check_register(
+        "import random\nclass Cell:\n    def __init__(self, value):\n        self.value = value",
+        "Cell and value",
+        "pass",
+    )
     assert export("r.py")[0] == 0 and run_test("r.py") == 1
     repair("r.py", "return self.value", "return Cell(b'same')")
     assert run_test("r.py") == 0

@@ -3,10 +3,8 @@
 The tests are marked `sweep` because they install these releases.
 """
 
-import json
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import sys
@@ -16,18 +14,10 @@ from pathlib import Path
 import pytest
 
 from precede import check
-from precede.checker.core.bounds import ReplicaBounds
-from precede.checker.core.trace import Violation
 from precede.checker.output.interchange import export
-from precede.checker.output.interchange.bug_report import Detail, write_bug_test
-from precede.checker.output.interchange.bug_report.coverage import find_idle_lines, run_test
 from precede.checker.output.interchange.bug_report.verification import export_verified_test
-from precede.checker.programs.model import Program
-from precede.checker.replicas.class_source import find_class_source
-from precede.checker.replicas.execution import Execution, Move
-from precede.checker.replicas.histories import Replicas
 from precede.checker.replicas.scripts import build_wrapper
-from precede.checker.replicas.source import ReplicaSource
+from tests.common.fixtures.replica_runs import play_run
 
 pytestmark = pytest.mark.external
 
@@ -71,6 +61,13 @@ def run_script(result, command):
     script = Path(command[-1]).with_name("reproduce.py")
     script.write_text(export(result.trace, "python")[".py"])
     return subprocess.run([sys.executable, "-S", script], capture_output=True, cwd=script.parent).returncode
+
+
+def run_beside(command, text, name):
+    """Run a script in the folder of the wrapper that `command` starts, and return its exit code."""
+    script = Path(command[-1]).with_name(name)
+    script.write_text(text)
+    return subprocess.run([command[0], script], capture_output=True).returncode
 
 
 TABLE = {
@@ -232,12 +229,9 @@ def test_random_runs_find_a_public_bug_and_its_test_tells_the_releases_apart(
     assert found.trace.violation.property == name
     fixed_command = install(fixed, wrapper)
     assert (run_script(found, command), run_script(found, fixed_command)) == (1, 0)
-    test = export_verified_test(found.trace, None, None, Path(command[-1]).parent)
-    assert len(test.text.splitlines()) <= 75 and "function step" not in test.text
-    folders = Path(command[-1]).parent, Path(fixed_command[-1]).parent, Path.cwd()  # the last one lacks the library
-    for folder in folders:
-        (folder / "bug.mjs").write_text(test.text)
-    assert [subprocess.run(["node", one / "bug.mjs"], capture_output=True).returncode for one in folders] == [1, 0, 2]
+    test = export_verified_test(found.trace, None, None, Path(command[-1]).parent, "bug.mjs")
+    assert len(test.text.splitlines()) <= 30 and "class " not in test.text
+    assert [run_beside(one, test.text, "bug.mjs") for one in (command, fixed_command)] == [1, 0]
 
 
 @pytest.mark.parametrize("version", ["0.8.31", "0.10.9", "0.12.20"])
@@ -256,36 +250,39 @@ def test_the_wrapper_of_pycrdt_has_marks_trees_and_old_versions(install):
     assert "shows the bug" in test.message and "def step" not in test.text
 
 
-NESTED = "nest nested_put nested_nest list_insert list_nest nested_remove list_delete set remove"
-MARKS = "insert append insert mark revisit unmark mark delete revisit"
-TREES = "tree_create tree_create tree_edit tree_delete tree_create"
-RUNS = {
-    "yjs": ("yjs@13.6.33", [NESTED, MARKS, TREES, "set undo redo difference"]),
-    "loro": ("loro-crdt@1.20.0", [NESTED, MARKS, f"{TREES} tree_move increment", "movable_insert undo redo fork trim"]),
-    "automerge": ("@automerge/automerge@3.5.0", [NESTED, MARKS, "counter increment fork edit_old snapshot"]),
-    "pycrdt": ("pycrdt==0.14.13", [NESTED, MARKS.replace(" revisit", ""), TREES, "set undo redo revisit revisit"]),
-}
+NEWEST = {
+    "yjs": "yjs@13.6.33", "loro": "loro-crdt@1.20.0", "automerge": "@automerge/automerge@3.5.0",
+    "pycrdt": "pycrdt==0.14.13",
+}  # fmt: skip
+PYCRDT, AUTOMERGE = NEWEST["pycrdt"], NEWEST["automerge"]
+KNOWN_RUNS = {
+    "pycrdt-lost-text": (PYCRDT, "pycrdt==0.13.1", "1.append 1.set 1.append 2<1 2<2 2<0"),
+    "pycrdt-undo": (PYCRDT, None, "2.list_nest 1<0 1.nested_put 1.list_delete 1.undo 2<0 2<1 2<2"),
+    "pycrdt-old-version": (PYCRDT, None, "1.append 1.revisit 1.append 1.revisit"),
+    "automerge-two-counters": (AUTOMERGE, None, "1.counter:2 2.counter 1<0 2<0 2.increment 1<1"),
+    "automerge-list-at": (
+        AUTOMERGE, None,
+        "1.list_insert 1.edit_old 1.list_set 2<0 2.list_set 1.list_set 1<0 1.edit_old:0:3 2<1 2<2 2<3 2<4",
+    ),
+    "automerge-change-at": (AUTOMERGE, "@automerge/automerge@3.6.0-alpha.0", "1.insert 1.fork 1.edit_old 2<0 2<2"),
+    "automerge-counter": (
+        AUTOMERGE, "@automerge/automerge@3.6.0-alpha.0", "1.counter 1.increment 2.counter 2.remove 2<0 2<1 1<0 1<1",
+    ),
+    "loro-pending": ("loro-crdt@1.16.4", NEWEST["loro"], "1.append 1.snapshot 1.delete 2<2 2<1"),
+    "yjs-642": ("yjs@13.6.15", NEWEST["yjs"], "1.list_nest 1~nested_put 1.list_delete 1.undo 2<0 2<1 2<2 2<3"),
+}  # fmt: skip
 
 
-@pytest.mark.parametrize("wrapper", RUNS)
-def test_a_pruned_wrapper_gives_the_views_of_the_whole_one_and_passes(install, wrapper):
-    package, runs = RUNS[wrapper]
-    command = install(package, wrapper)
-    program, folder = shlex.join(command), Path(command[-1]).parent
-    for operations in runs:
-        with Replicas(ReplicaSource(Program(program, answer_limit=60), program), 2) as replicas:
-            run = Execution(replicas, ReplicaBounds(processes=2, sends=10))
-            for name, value in zip(operations.split(), "abcdefghij", strict=False):
-                run.apply(Move("operation", 1, name, value=value))
-            for receipt in run.list_packets():
-                run.apply(receipt)
-            trace = run.build_trace(Violation("Convergence", "It is not, in fact."), (1, 2))
-        source = find_class_source(trace.model, trace.title)
-        idle = find_idle_lines(write_bug_test(trace, source, Detail.MINIMAL), folder)
-        done = run_test(write_bug_test(trace, source, Detail.MINIMAL, idle), folder)
-        assert idle and done.returncode == 0, (operations, done.stderr)
-        views = json.loads(done.stdout.splitlines()[0].removeprefix(b"views: "))
-        assert views == [json.loads(history.reply.view) for history in run.histories.values()], operations
+@pytest.mark.parametrize("bug", KNOWN_RUNS)
+def test_a_bug_is_exported_as_at_most_20_lines_of_library_calls(install, bug):
+    (faulty, fixed, steps), wrapper = KNOWN_RUNS[bug], bug.partition("-")[0]
+    command, name = install(faulty, wrapper), "bug.py" if wrapper == "pycrdt" else "bug.js"
+    trace = play_run(command, steps, "Convergence" if "<" in steps else "NoFailure")
+    test = export_verified_test(trace, None, None, Path(command[-1]).parent, name)
+    lines = test.text.splitlines()
+    assert len(lines) <= 20 and max(map(len, lines)) <= 120 and "class " not in test.text, test.message
+    assert run_beside(command, test.text, name) == 1
+    assert not fixed or run_beside(install(fixed, wrapper), test.text, name) == 0
 
 
 EXPORTED = [
@@ -339,9 +336,9 @@ def test_random_runs_find_a_bug_that_needs_several_edits_in_one_update(install, 
     assert (run_script(found, command), run_script(found, fixed_command)) == (1, 0)
 
 
-@pytest.mark.parametrize("wrapper", RUNS)
+@pytest.mark.parametrize("wrapper", NEWEST)
 def test_the_edits_of_a_wrapper_have_their_stated_effects(install, wrapper):
     operations = "set,remove,map_edits,insert,delete,text_edits,list_insert,list_delete,list_edits"
     options = {"search": "random", "walks": 32, "channel": "causal", "answer_limit": 60}
-    result = check(program=install(RUNS[wrapper][0], wrapper), operations=operations, **options)
+    result = check(program=install(NEWEST[wrapper], wrapper), operations=operations, **options)
     assert result.trace is None and result.properties["LocalEffect"].evaluated > 100, result

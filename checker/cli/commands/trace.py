@@ -283,7 +283,7 @@ def _write_bug_test(trace: Trace, language: str | None, output: str, model: str 
     """Write the test for a trace of replicas, and say whether it shows the bug."""
     from precede.checker.output.interchange.bug_report.verification import export_verified_test
 
-    test = export_verified_test(trace, language, model, Path(output).parent)
+    test = export_verified_test(trace, language, model, Path(output).parent, Path(output).name)
     write_output(output, test.text)
     click.echo(test.message, err=output == STDOUT)
     if test.exit_code:

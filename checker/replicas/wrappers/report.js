@@ -12,6 +12,7 @@ globalThis.setTimeout = (action, delay) => addTimer(action, delay, false); // fu
 globalThis.setInterval = (action, delay) => addTimer(action, delay, true); // full
 globalThis.clearTimeout = globalThis.clearInterval = (timer) => host.timers.delete(timer); // full
 require("module").syncBuiltinESMExports();
+copy = recorder.install(format); // record
 
 CLASS
 
@@ -78,9 +79,11 @@ function format(view) { // as JSON, with sorted keys
 
 async function start(me, seed) {
   host = hosts[me] = createHost(seed);
+  recorder.begin(me, "start"); // record
   host.replica = new Replica(me, REPLICAS);
   host.outboxes = {}; // sync
-  host.view = format(await host.replica.view());
+  host.view = format(await host.replica.view()); // no record
+  host.view = await recorder.observe(me, host.replica); // record
   return host.replica;
 }
 
@@ -89,13 +92,16 @@ async function step(me, call, pause = 0) { // Makes a call of replica `me`, afte
   const end = host.now + 10 + pause;
   await fireTimers(end); // full
   host.now = end;
+  recorder.begin(me, "step"); // record
   try {
     const update = await attempt(call); // refusals
     const update = await call(); // no refusals
     for (let peer = 1; peer <= REPLICAS; peer++) if (peer !== me) await post(peer); // sync
-    host.view = format(await host.replica.view());
+    const sent = update && copy(update);
+    host.view = format(await host.replica.view()); // no record
+    host.view = await recorder.observe(me, host.replica); // record
     console.log(`replica ${me}: ${host.view}`);
-    return update && copy(update);
+    return sent;
   } catch (error) {
     console.error(error);
     conclude(true, `replica ${me} fails: ${error}`, `${error}`);
@@ -146,6 +152,7 @@ async function deliverAll() { // Another version of the library may send more pa
 }
 
 function conclude(isBug, bug, error = null) {
+  recorder.save(Replica.refusals); // record
   console.log(isBug ? `BUG: ${bug}` : "passed");
   if (isBug && process.env.PRECEDE_VERIFY) console.log("#precede", JSON.stringify([bug, error]));
   process.exit(isBug ? 1 : 0);

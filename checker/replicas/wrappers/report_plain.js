@@ -3,14 +3,14 @@ let elapsed = 0; // milliseconds on the pinned clock
 Date.now = () => 1800000000000 + elapsed;
 performance.now = () => 1000000 + elapsed;
 globalThis.Date = new Proxy(Date, { construct: (Real, values) => new Real(...(values.length ? values : [Date.now()])) });
-let seed = 1; // of the pinned random numbers // seed
-const nextRandom = () => (seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0) / 2 ** 32; // seed
-const fillRandom = (array) => Object.assign(array, array.map(() => nextRandom() * 256 ** array.BYTES_PER_ELEMENT)); // seed
-Math.random = () => nextRandom(); // seed
-require("crypto").randomFillSync = require("crypto").webcrypto.getRandomValues = (array) => fillRandom(array); // seed
-require("crypto").randomBytes = (size) => fillRandom(Buffer.alloc(size)); // seed
-require("crypto").randomUUID = require("crypto").webcrypto.randomUUID = () => `${fillRandom(Buffer.alloc(4)).toString("hex")}-0000-4000-8000-000000000000`; // seed
-require("module").syncBuiltinESMExports(); // seed
+let seed = 1; // of the pinned random numbers
+const nextRandom = () => (seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0) / 2 ** 32;
+const fillRandom = (array) => Object.assign(array, array.map(() => nextRandom() * 256 ** array.BYTES_PER_ELEMENT));
+Math.random = () => nextRandom();
+require("crypto").randomFillSync = require("crypto").webcrypto.getRandomValues = (array) => fillRandom(array);
+require("crypto").randomBytes = (size) => fillRandom(Buffer.alloc(size));
+require("crypto").randomUUID = require("crypto").webcrypto.randomUUID = () => `${fillRandom(Buffer.alloc(4)).toString("hex")}-0000-4000-8000-000000000000`;
+require("module").syncBuiltinESMExports();
 CLASS
 
 function pickUsual(among, usual = 0) { return Array.isArray(among) ? among[usual] : usual; }

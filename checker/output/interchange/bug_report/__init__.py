@@ -1,9 +1,10 @@
 """Exports a trace of replicas as a test for a bug report: one file in the library's language that needs no precede.
 
 The replicas are instances of a class that uses a CRDT library, and the trace is a run in which they fail or disagree.
-The test has that class, the steps as plain calls, a fixed (*pinned*) clock and seed, and the library's version.
+If possible, the test only calls the library (`library_calls`). Otherwise it has that class, the steps as plain calls,
+and a fixed (*pinned*) clock and seed where it needs them.
 
-`javascript` and `python` write it, from the templates `report*` in replicas/wrappers. `calls` plans the steps and the
+`javascript` and `python` write that, from the templates in replicas/wrappers. `calls` plans the steps and the
 conclusion for both. `coverage` finds the code that a test does not run, `pruning` removes it, and `verification`
 selects the shortest version that still shows the bug. A program that is no class gets the driver of `replica_script`.
 """

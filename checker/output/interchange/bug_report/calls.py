@@ -17,12 +17,12 @@ import re
 import textwrap
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from enum import Enum, auto
 from typing import Any, Literal, NamedTuple
 
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
-from precede.checker.replicas.class_source import ClassSource
 from precede.checker.replicas.execution import Move, list_moves
 from precede.checker.replicas.invariants import NO_FAILURE, STABLE_RELOAD
 from precede.checker.support.errors import UsageError
@@ -38,32 +38,38 @@ class Detail(Enum):
     """How much a version of a test keeps. A shorter version is a guess, which `verification` confirms by running it."""
 
     MINIMAL = auto()
-    """As PLAIN, for an unchanged wrapper of a library. That sets its own identifiers and exchanges bytes, so the test
-    needs no seed and no copies of updates. One clock serves all replicas."""
+    """Only calls and an assertion. It pins nothing, and compares views as they are. In JavaScript it is CommonJS."""
     PLAIN = auto()
-    """The steps are plain calls, followed by an assertion."""
+    """Plain calls too, but with a pinned clock and seed, and with views that are converted as in the check."""
     SHORT = auto()
     """As FULL, without the definitions that the steps do not name."""
     FULL = auto()
     """Each step runs in a harness that gives its replica the clock and the random numbers that it had in the check."""
+    RECORDED = auto()
+    """As FULL, with calls of the recorder of `library_calls`. This version is only run, and never exported."""
 
     @property
     def is_plain(self) -> bool:
         """Whether the test does without the harness."""
         return self in (Detail.MINIMAL, Detail.PLAIN)
 
-    def is_shortest_for(self, source: ClassSource) -> bool:
-        """Return whether this is the first version to try. Only it omits a wrapper's lines for other operations."""
-        return self is (Detail.MINIMAL if source.is_shipped else Detail.PLAIN)
+    @property
+    def is_complete(self) -> bool:
+        """Whether the test has all of the class's file and of the harness."""
+        return self in (Detail.FULL, Detail.RECORDED)
 
 
 class BugTest(NamedTuple):
-    """The `text` of a test in a `language`: "python" or "javascript". `libraries` are names with their versions."""
+    """The `text` of a test in a `language`: "python" or "javascript". `libraries` are names with their versions.
+
+    `has_library` says that the class loads any module that does not come with its language.
+    """
 
     text: str
     language: str
     libraries: tuple[str, ...] = ()
     detail: Detail = Detail.FULL
+    has_library: bool = False
 
 
 class View(NamedTuple):
@@ -110,6 +116,44 @@ class Call(NamedTuple):
 def read_declarations(trace: Trace) -> dict[str, Any]:
     """Return the replica's answer to `init`. Raises UsageError."""
     return _read_answers(trace, is_initial=True).get(1, {})
+
+
+def read_expected_view(trace: Trace) -> Any:
+    """Return the view that the last step should have given, if that violates LocalEffect. Raises UsageError."""
+    return _read_answers(trace, is_initial=False).get(trace.steps[-1].processes[0], {}).get("expected")
+
+
+def has_simple_updates(trace: Trace) -> bool:
+    """Return whether all updates of a trace are immutable and true, so that a test can pass them on as they are."""
+
+    def is_immutable(packed: Any) -> bool:
+        if isinstance(packed, dict):
+            return "$bytes" in packed or ("$tuple" in packed and all(map(is_immutable, packed["$tuple"])))
+        return not isinstance(packed, list)
+
+    with suppress(ValueError, TypeError, AttributeError, RecursionError):
+        updates = [json.loads(one.answer).get("update") for one in (trace.program.exchanges if trace.program else ())]
+        return all(is_immutable(one) and one not in (0, "", {"$tuple": []}, {"$bytes": ""}) for one in updates)
+    return False
+
+
+def write_probe(expressions: Sequence[str], is_javascript: bool) -> str:
+    """Return a statement that prints these values for `read_probe`. It handles only the types of JSON, and sets."""
+    listed = ", ".join(expressions)
+    if is_javascript:
+        convert = (
+            "(_, one) => (one instanceof Set ? [...one].sort() : one instanceof Map ? Object.fromEntries(one) : one)"
+        )
+        return f'console.log("views:", JSON.stringify([{listed}], {convert}));'
+    return f'import json; print("views:", json.dumps([{listed}], default=lambda one: sorted(set() | one)))'
+
+
+def read_probe(output: bytes) -> list[Any] | None:
+    """Return the values that a test has printed before its last statement; None if it has not come so far."""
+    with suppress(ValueError, TypeError, RecursionError):
+        (line,) = re.findall(rb"^views: (.*)", output, re.MULTILINE)
+        return list(json.loads(line))
+    return None
 
 
 def _read_answers(trace: Trace, is_initial: bool, omit: int | None = None) -> dict[int, dict[str, Any]]:
@@ -178,16 +222,13 @@ def list_used_replicas(trace: Trace) -> list[int]:
     return sorted(acting | {view.replica for view in plan_conclusion(trace).views}) or [1]
 
 
-def list_clock_settings(calls: Sequence[Call], detail: Detail) -> Iterator[str]:
+def list_clock_settings(calls: Sequence[Call]) -> Iterator[str]:
     """Yield for each call the statement that sets the variable `elapsed` before it, or "" if it needs none."""
     clocks: Counter[int] = Counter()  # in milliseconds, by replica
     elapsed = 0
     for move in (call.move for call in calls):
         clocks[move.replica] += STEP_MILLISECONDS + move.jump
-        if detail is Detail.MINIMAL:
-            yield f"elapsed += {move.jump}" if move.jump else ""
-        else:
-            yield f"elapsed = {clocks[move.replica]}" if clocks[move.replica] != elapsed else ""
+        yield f"elapsed = {clocks[move.replica]}" if clocks[move.replica] != elapsed else ""
         elapsed = clocks[move.replica]
 
 

@@ -1,8 +1,8 @@
-"""Runs a draft of a test, to learn which of its branches and pinned functions it never enters.
+"""Runs a draft of a test, to learn which of its pinned functions it never enters.
 
 The test is a generated script in Python or JavaScript for a bug report, and should be as short as possible. Code that
-it never runs is *idle*, and `pruning` removes that. Two kinds of line are examined: the first line of a branch, and a
-*pin*, which replaces a clock or a random generator by a function of one line.
+it never runs is *idle*, and `pruning` removes that. A *pin* is a line that replaces a clock or a random
+generator by a function of one line.
 """
 
 from __future__ import annotations
@@ -14,7 +14,6 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import takewhile
 from pathlib import Path
 
 from precede.checker.support.subprocesses import CompletedProcess, TimeoutExpired, run_process
@@ -22,14 +21,13 @@ from .calls import BugTest
 
 TEST_SECONDS = 60
 
-# Runs the program on its standard input, and appends to the file sys.argv[1] each line and lambda that it enters.
+# Runs the program on its standard input, and appends to the file sys.argv[1] the line of each lambda that it enters.
 _TRACER = """
 import os, sys
 log = open(sys.argv[1], "a", buffering=1)
 def note(frame, event, _):
-    if frame.f_code.co_filename == "<test>":
-        print("lambda" if frame.f_code.co_name == "<lambda>" else "line", frame.f_lineno, file=log)
-        return note
+    if (frame.f_code.co_filename, frame.f_code.co_name) == ("<test>", "<lambda>"):
+        print(frame.f_lineno, file=log)
 code = compile(sys.stdin.read(), "<test>", "exec")
 sys.settrace(note)
 exec(code, {"__name__": "__main__"})
@@ -47,7 +45,7 @@ def run_test(test: BugTest, folder: Path, *words: str, **variables: str) -> Comp
 
 
 def find_idle_lines(test: BugTest, folder: Path) -> frozenset[str]:
-    """Return the lines, stripped, whose branch or whose function of one line the test never enters.
+    """Return the lines, stripped, whose function of one line the test never enters.
 
     A line that occurs several times must be idle everywhere. If the run gives no coverage, no line is idle.
     """
@@ -59,16 +57,12 @@ def find_idle_lines(test: BugTest, folder: Path) -> frozenset[str]:
 
 
 def _survey_python(test: BugTest, folder: Path, scratch: Path) -> Iterator[tuple[str, bool]]:
-    """Run a test under `_TRACER`. Yield each line that starts a branch or is a pin, and whether it was entered."""
+    """Run a test under `_TRACER`. Yield each pin, and whether it was entered."""
     run_test(test, folder, "-c", _TRACER, str(scratch / "log"))
     entered = set((scratch / "log").read_text("utf-8").splitlines())
-    lines = test.text.split("\n") if entered else []
-    for number, line in enumerate(lines, 1):
-        if re.match(r" +(?:if |elif |else).*:$", line):
-            comments = takewhile(lambda later: later.lstrip().startswith("#"), lines[number:])
-            yield line, f"line {number + len([*comments]) + 1}" in entered
-        elif re.match(r"(?:time|os)\.[\w. =]+ = lambda\b", line):
-            yield line, f"lambda {number}" in entered
+    for number, line in enumerate(test.text.split("\n"), 1):
+        if re.match(r"(?:time|os)\.[\w. =]+ = lambda\b", line):
+            yield line, str(number) in entered
 
 
 def _survey_javascript(test: BugTest, folder: Path, scratch: Path) -> Iterator[tuple[str, bool]]:
@@ -81,21 +75,10 @@ def _survey_javascript(test: BugTest, folder: Path, scratch: Path) -> Iterator[t
     unused = [range(one["startOffset"], one["endOffset"]) for f in functions for one in f["ranges"] if not one["count"]]
     start = 0
     for line in test.text.split("\n"):
-        if (column := _find_body(line)) is not None:
-            yield line, not any(start + _count_units(line[:column]) in part for part in unused)
+        if head := re.match(r"[^=]+ = [^=]*=> (?=.*;(?: //.*)?$)", line):
+            yield line, not any(start + _count_units(head[0]) in part for part in unused)
         start += _count_units(line) + 1
 
 
 def _count_units(text: str) -> int:
     return len(text.encode("utf-16-le", "surrogatepass")) // 2
-
-
-def _find_body(line: str) -> int | None:
-    """Return the column of the statement in a branch of one line, or of the body of an assigned arrow function."""
-    if not re.search(r";(?: //.*)?$", line):
-        return None
-    if condition := re.match(r" *(?:else )?if (?=\()", line):
-        ends = (i for i in range(condition.end() + 1, len(line)) if line.count("(", 0, i) == line.count(")", 0, i))
-        return next((end + 1 for end in ends), None)
-    start = re.match(r" *(?:else |[^=]+ = [^=]*=> )", line)
-    return start.end() if start else None

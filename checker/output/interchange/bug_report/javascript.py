@@ -1,4 +1,4 @@
-"""Writes the test for a replica class in JavaScript. It runs as a script of CommonJS and as an ES module alike.
+"""Writes the test for a replica class in JavaScript.
 
 The test repeats a run in which the replicas of a CRDT library go wrong, for a bug report. It is assembled as text from
 a template, the source of the class, and one statement for each step. The class is the user's own, or a *wrapper* that
@@ -11,8 +11,8 @@ argument `pick`, a function that makes its choices, such as the position of an i
 `calls` plans what is the same in every language. A `Call` is a step (`move`), with the variable that gets its update
 (`result`) or from which a receipt takes it (`update`). The *conclusion* says how the bug shows: as an exception
 ("failure"), as two unequal views ("difference"), or as the views of the trace ("recorded"). `Detail` selects the
-version: FULL; SHORT, without unused definitions; PLAIN; or MINIMAL, which also omits the seed and the copying of
-updates.
+version: FULL; SHORT, without unused definitions; PLAIN; or MINIMAL, which pins nothing. All but MINIMAL run as a script
+of CommonJS and as an ES module alike.
 
 `source.is_shipped` says that a wrapper is unchanged. A class with a method `sync` (`is_sync`) makes packets for its
 peers instead of returning updates. Its `refusals` are documented exceptions, which are no bugs. In a template, a *pin*
@@ -38,6 +38,7 @@ from .calls import (
     Call,
     Detail,
     View,
+    has_simple_updates,
     list_calls,
     list_clock_settings,
     list_used_replicas,
@@ -45,14 +46,12 @@ from .calls import (
     read_declarations,
     write_header,
 )
-from .pruning import drop_idle_branches, drop_idle_pins, drop_lines_for_others, drop_unused, fill_template, select_lines
+from .pruning import drop_idle_pins, drop_lines_for_others, drop_unused, fill_template, select_lines
 
 # These patterns rely on the layout of precede's own files, and are used only for those. They match a function, a
-# top-level `let`, the method `setup`, a block with one statement, any other method, and a static attribute.
+# top-level `let`, a method, and a static attribute.
 _FUNCTION = re.compile(r"^(?://.*\n)*(?:async )?function (?P<name>\w+)\(.*(?:; }|\n(?:[ \t].*\n)*})\n\n?", re.MULTILINE)
 _VARIABLE = re.compile(r"^let (?P<name>\w+)(?: = \d+)?;.*\n", re.MULTILINE)
-_SETUP = re.compile(r"^  static async setup\(\) {\n((?:    .*\n)+)  }\n\n*", re.MULTILINE)
-_ONE_STATEMENT = re.compile(r"^(?P<head> *\w.*\) {)\n +(?P<statement>.*;)\n *}$", re.MULTILINE)
 _METHOD = re.compile(
     r"^(?:  //.*\n)*  (?!constructor)(?P<name>\w+)\(.*(?:[^{\n]*}\n|\n(?:    .*\n)+  }\n)", re.MULTILINE
 )
@@ -62,8 +61,6 @@ _DECLARATION = re.compile(r"^  static (?!refusals)\w+ = (?:\[\n(?:    .*\n)+  \]
 _IMPORT = re.compile(r"""^import\s+(?:([\w$\s,*{}]+?)\s*from\s*)?(["'][^"'\n]+["']);?""", re.MULTILINE)
 _LOADED_NAMES = re.compile(r"""\b(?:require|import|library)\(((?:["'][^"'\n]+["'],? ?)+)\)""")
 
-
-MAX_COLUMNS = 118
 _PLAIN_ENDING = (
     "test().then(() => process.exit(0), (error) => { console.error(error); process.exit(process.exitCode ?? 2); });\n"
 )
@@ -74,40 +71,62 @@ def write_javascript_test(trace: Trace, source: ClassSource, detail: Detail, idl
     """Return one version of the test. A plain one leaves out the `idle` lines. Raises UsageError."""
     code = _convert_module(source)
     libraries = tuple(_list_libraries(code, source.path))
-    if detail.is_plain:
-        body = textwrap.indent(_write_plain_body(trace, source, code, detail, idle), "  ")
+    if detail is Detail.MINIMAL:
+        text = _write_minimal_body(trace, source, code)
+    elif detail is Detail.PLAIN:
+        body = textwrap.indent(_write_plain_body(trace, source, code, idle), "  ")
         text = f"async function test() {{\n{body}}}\n{_PLAIN_ENDING}"
     else:
         text = f"(async () => {{\n{_write_full_body(trace, source, code, detail)}{_FULL_ENDING}"
-    return BugTest(write_header(trace, libraries, "//", "node") + text, "javascript", libraries, detail)
+    has_library = bool(libraries) or any(names[1] in "./" for names in _LOADED_NAMES.findall(code))
+    return BugTest(write_header(trace, libraries, "//", "node") + text, "javascript", libraries, detail, has_library)
+
+
+def adapt_to_file(test: BugTest, file: Path) -> BugTest:
+    """Return a test with a definition of `require`, if it lacks one and Node takes `file` for an ES module."""
+    if test.language != "javascript" or test.detail is not Detail.MINIMAL or not _is_module(file):
+        return test
+    definition = 'const require = (await import("module")).createRequire(import.meta.url);\n'
+    return test._replace(text=re.sub(r"\A(?://.*\n)*", lambda header: header[0] + definition, test.text))
+
+
+def _is_module(file: Path) -> bool:
+    for folder in file.absolute().parents if file.suffix == ".js" else ():
+        with suppress(OSError, ValueError, AttributeError):
+            return bool(json.loads((folder / "package.json").read_bytes()).get("type") == "module")
+    return file.suffix == ".mjs"
 
 
 def _write_full_body(trace: Trace, source: ClassSource, code: str, detail: Detail) -> str:
     """Return the harness (report.js) with the class and the steps. `code` is the result of `_convert_module`."""
     is_sync = bool(read_declarations(trace).get("sync"))
     steps = "".join(f"{line}\n" for line in _list_statements(trace, code, is_sync))
-    switches = {"full": detail is Detail.FULL, "sync": is_sync, "refusals": "refusals" in code}
+    switches = {
+        "full": detail.is_complete,
+        "record": detail is Detail.RECORDED,
+        "sync": is_sync,
+        "refusals": "refusals" in code,
+    }
     template = select_lines((FOLDER / "report.js").read_text("utf-8"), "//", switches)
     template = drop_unused(template, _FUNCTION, r"\b{}\b", steps)
     if source.is_wrapper:
         code = _simplify_wrapper(code, source.path, steps + template, detail is Detail.SHORT)
+    if detail is Detail.RECORDED:
+        code = re.sub(r"""(?<![\w$.])(require|import)\((?=["'])""", r"recorder.\1(require, ", code)
     return fill_template(template, _write_arguments(source) + _enclose(code), steps)
 
 
-def _write_plain_body(trace: Trace, source: ClassSource, code: str, detail: Detail, idle: Set[str]) -> str:
+def _write_plain_body(trace: Trace, source: ClassSource, code: str, idle: Set[str]) -> str:
     """Like `_write_full_body`, for a plain test (report_plain.js)."""
     # Keep only the pins that the trial run has used.
-    template = select_lines((FOLDER / "report_plain.js").read_text("utf-8"), "//", {"seed": detail is Detail.PLAIN})
-    template = drop_idle_pins(template, idle)
+    template = drop_idle_pins((FOLDER / "report_plain.js").read_text("utf-8"), idle)
     if "crypto" not in template:
         template = template.replace('require("module").syncBuiltinESMExports();\n', "")
     template = drop_unused(template, _VARIABLE, r"\b{}\b")
     # Write the steps, and cut the wrapper down to what they call.
-    statements = list(_list_plain_statements(trace, code, detail, "elapsed" in template))
+    statements = list(_list_plain_statements(trace, code, Detail.PLAIN, "elapsed" in template))
     if source.is_wrapper:
-        if detail.is_shortest_for(source):
-            code = drop_lines_for_others(code, "//", "\n".join(statements))
-        code = drop_idle_branches(code, idle) if source.is_shipped else code
+        code = drop_lines_for_others(code, "//", "\n".join(statements))
         code = _simplify_wrapper(code, source.path, "\n".join(statements), is_short=True)
     if source.is_shipped and "refusals" in code:  # a repair may turn a failure into a documented refusal
         check = "if (!Replica.refusals.some((text) => String(error).includes(text))) throw error;"
@@ -116,9 +135,22 @@ def _write_plain_body(trace: Trace, source: ClassSource, code: str, detail: Deta
         0, "process.exitCode = 1; // From here on, an exception is the bug. An earlier one gives the exit code 2."
     )
     steps = "".join(f"{line}\n" for line in statements)
-    definition = _inline_wrapper(code) if source.is_shipped else f"\n{_enclose(code)}"
+    definition = f"\n{_enclose(code)}"
     template = drop_unused(template, _FUNCTION, r"\b{}\b", steps)
     return re.sub(r"\n{3,}", "\n\n", fill_template(template, _write_arguments(source) + definition, f"\n{steps}"))
+
+
+def _write_minimal_body(trace: Trace, source: ClassSource, code: str) -> str:
+    """Like `_write_plain_body`, with the class at the top level and without any pin."""
+    steps = "".join(f"{line}\n" for line in _list_plain_statements(trace, code, Detail.MINIMAL, has_clock=False))
+    if source.is_wrapper:
+        code = _simplify_wrapper(code, source.path, steps, is_short=True)
+    if result := re.search(r"^return ([\w$]+);\s*\Z", code, re.MULTILINE):
+        code, steps = code[: result.start()], steps.replace("new Replica(", f"new {result[1]}(")
+    else:
+        code = f"const Replica = (() => {{\n{code.strip()}\n}})();"
+    helpers = (FOLDER / "report_plain.js").read_text("utf-8").partition("CLASS\n")[2]
+    return fill_template("\nCLASS\n" + drop_unused(helpers, _FUNCTION, r"\b{}\b", steps), f"{code.strip()}\n", steps)
 
 
 def _write_arguments(source: ClassSource) -> str:
@@ -129,29 +161,6 @@ def _enclose(code: str) -> str:
     """Return the definition of `Replica`, with the other names of the class's file hidden in a function."""
     setup = "await Replica.setup?.();\n" if re.search(r"\b(?:setup|extends)\b", code) else ""
     return f"const Replica = await (async () => {{\n{code.strip()}\n}})();\n{setup}"
-
-
-def _inline_wrapper(code: str) -> str:
-    """Return a shipped wrapper as the class `Replica`, after the statements of its method `setup`."""
-    setup = "".join(textwrap.dedent(body) for body in _SETUP.findall(code))
-    code = re.sub(r"^return \w+;\n", "", _SETUP.sub("", code), flags=re.MULTILINE)
-    # The statements of `setup` now run at the top level, so `let x;` and its one assignment become `const x = ...`.
-    for declaration in re.findall(r"^let (.*);$", code, re.MULTILINE):
-        code = code.replace(f"let {declaration};\n", "")
-        for name in declaration.split(", "):
-            assignments = len(re.findall(rf"\b{name} = ", setup))
-            if assignments == 1 and re.search(rf"^{name} = ", setup, re.MULTILINE):
-                setup = re.sub(rf"^{name} = ", f"const {name} = ", setup, flags=re.MULTILINE)
-            elif assignments:
-                setup = f"let {name};\n{setup}"
-    code = re.sub(r"^class \w+ {\n+", "class Replica {\n", code, flags=re.MULTILINE)
-    code = re.sub(r"const (\w+) = (.*);\n +return \1;", r"return \2;", code)  # the lines between them have gone
-
-    def join(match: re.Match[str]) -> str:  # the wrappers write a short function on one line
-        line = f"{match['head']} {match['statement']} }}"
-        return line if len(line) <= MAX_COLUMNS else match[0]
-
-    return f"{setup}\n{_ONE_STATEMENT.sub(join, code).strip()}\n"
 
 
 def _convert_module(source: ClassSource) -> str:
@@ -178,6 +187,9 @@ def _convert_module(source: ClassSource) -> str:
         last := re.search(r"^module\.exports = (?=class\b)", code, re.M)
     ):
         return f"{code[: last.start()]}const Exported = {code[last.end() :]}\nreturn Exported;"
+    only = re.search(r"^module\.exports = (?:\{ *([\w$]+) *\}|([A-Z][\w$]*));?\s*\Z", code, re.MULTILINE)
+    if only and len(re.findall(r"\bexports\b", code)) == 1 and f"class {only[1] or only[2]} " in code:
+        return f"{code[: only.start()]}return {only[1] or only[2]};"
     named = f"exported[{json.dumps(source.name)}] ?? " if source.name else ""
     return (
         f"const module = {{ exports: {{}} }}, {{ exports }} = module;\n{code}\n"
@@ -248,32 +260,37 @@ def _list_statements(trace: Trace, code: str, is_sync: bool) -> Iterator[str]:
 def _list_plain_statements(trace: Trace, code: str, detail: Detail, has_clock: bool) -> Iterator[str]:
     """Yield the steps and the assertion of a plain test. `has_clock` says that it has the variable `elapsed`."""
     count, is_minimal, calls = trace.bounds.processes, detail is Detail.MINIMAL, list_calls(trace)
-    used = list_used_replicas(trace)
+    used, is_simple = list_used_replicas(trace), is_minimal and has_simple_updates(trace)
     has_choices = any(any(call.move.choices) for call in calls)
     wait = "await " if re.search(r"\b(?:async(?! setup)|Promise)\b", code) else ""
 
     def define(view: View) -> str:
         value = f"{wait}replica{view.replica}.view()"
-        return f"const {view.variable} = {value if is_minimal else f'toData({value})'};"
+        if not is_minimal:
+            value = f"toData({value})"
+        elif view.is_earlier:  # the last step may change it in place
+            value = f"structuredClone({value})"
+        return f"const {view.variable} = {value};"
 
     def write(call: Call, setting: str) -> list[str]:
         usual = "picks()" if has_choices else "pickUsual"
-        value = wait + _write_method_call(call, code, usual, copier="" if is_minimal else "structuredClone")
-        copy = value if is_minimal else f"structuredClone({value})"
+        value = wait + _write_method_call(call, code, usual, copier="" if is_simple else "structuredClone")
+        copy = value if is_simple else f"structuredClone({value})"
         statement = f"const {call.result} = {copy};" if call.result else f"{value};"
-        statement = _guard_receipt(call, statement, is_minimal)
+        statement = _guard_receipt(call, statement, is_simple)
         return [f"{setting};", statement] if setting and has_clock else [statement]
 
-    *steps, last = [*map(write, calls, list_clock_settings(calls, detail))] or [[]]
-    replicas = [f"replica{me} = new Replica({me}{'' if is_minimal else f', {count}'})" for me in used]
+    *steps, last = [*map(write, calls, list_clock_settings(calls))] or [[]]
+    replicas = [f"replica{me} = new Replica({me}, {count})" for me in used]
     yield f"const {', '.join(replicas)};"
     conclusion = plan_conclusion(trace)
     yield from conclusion.insert_views([line for step in steps for line in step], last, define)
     variables, bug = ", ".join(view.variable for view in conclusion.views), json.dumps(conclusion.bug)
     if conclusion.kind == "failure":
-        yield from () if is_minimal else (f"{wait}replica{me}.view();" for me in used)
+        yield from (f"{wait}replica{me}.view();" for me in used)
         return
-    yield f'console.log("views:", JSON.stringify([{variables}]));'
+    if not is_minimal:
+        yield f'console.log("views:", JSON.stringify([{variables}]));'
     if conclusion.kind == "difference":
         yield f'require("assert").deepStrictEqual({variables}, {bug});'
     else:
@@ -291,12 +308,12 @@ def _write_call(call: Call, code: str, is_sync: bool) -> str:
     return _guard_receipt(call, f"const {call.result} = {statement}" if call.result else statement)
 
 
-def _guard_receipt(call: Call, statement: str, is_minimal: bool = False) -> str:
+def _guard_receipt(call: Call, statement: str, is_simple: bool = False) -> str:
     """Make a receipt conditional on its update: with a repaired library, the operation may be refused or send
     nothing."""
     if not call.update or call.result:
         return statement
-    return f"if ({call.update if is_minimal else f'isSent({call.update})'}) {statement}"
+    return f"if ({call.update if is_simple else f'isSent({call.update})'}) {statement}"
 
 
 def _write_method_call(call: Call, code: str, usual: str, copier: str = "copy") -> str:

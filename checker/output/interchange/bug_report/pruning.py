@@ -14,8 +14,6 @@ from __future__ import annotations
 import re
 from collections.abc import Set
 
-_BRANCH = re.compile(r"(?P<indent> *)(?P<keyword>else if|elif|if|else)\b")
-
 
 def select_lines(template: str, marker: str, switches: dict[str, bool]) -> str:
     """Keep a line that ends in the comment "NAME" if that switch is on, and one with "no NAME" if it is off."""
@@ -61,48 +59,7 @@ def drop_unused(text: str, definition: re.Pattern[str], use: str, elsewhere: str
 
 def drop_idle_pins(template: str, idle: Set[str]) -> str:
     """Remove the lines of a template that replace a clock or a random generator by a function that nobody calls."""
-    lines = template.splitlines(keepends=True)  # an idle branch stays, since a repaired class may need it
-    return "".join(line for line in lines if line.strip() not in idle or is_branch(line))
-
-
-def is_branch(line: str) -> bool:
-    """Return whether a line of Python or JavaScript starts a branch of an `if` statement."""
-    return _BRANCH.match(line) is not None
-
-
-def drop_idle_branches(code: str, idle: Set[str]) -> str:
-    """Remove the branches of a shipped wrapper that the test does not take. `idle` has their first lines.
-
-    A branch that raises an exception is a check, and stays. So does a conditional expression: wrappers use one to
-    choose between an older and a newer interface, so that the test still works with other releases.
-    """
-    lines, kept = code.splitlines(keepends=True), []
-    while lines:
-        line = lines.pop(0)
-        branch = _BRANCH.match(line)
-        indent = branch["indent"] if branch else ""
-        block, rest = _split_block(lines, indent)
-        if branch is None or line.strip() not in idle or re.search(r"\b(?:raise|throw) ", "".join([line, *block])):
-            kept.append(line)
-            continue
-        # Drop this branch with the comments above it, and repair the rest of its statement.
-        lines = rest
-        if branch["keyword"] == "if" and lines[:1] == [f"{indent}else:\n"]:
-            block, rest = _split_block(lines[1:], indent)
-            lines = [inner.removeprefix("    ") for inner in block] + rest
-        elif branch["keyword"] == "if" and lines:  # the next branch becomes the first
-            following = re.sub(rf"^{indent}(?:else |el(?=if ))", indent, lines[0])
-            idle = {*idle, following.strip()} if lines[0].strip() in idle else idle
-            lines[0] = following
-        while kept and kept[-1].startswith((f"{indent}#", f"{indent}//")):
-            kept.pop()
-    return "".join(kept)
-
-
-def _split_block(lines: list[str], indent: str) -> tuple[list[str], list[str]]:
-    """Return the first lines that are indented by more than `indent`, and the rest."""
-    end = next((i for i, line in enumerate(lines) if not line.startswith(f"{indent} ")), len(lines))
-    return lines[:end], lines[end:]
+    return "".join(line for line in template.splitlines(keepends=True) if line.strip() not in idle)
 
 
 def fill_template(template: str, source: str, steps: str) -> str:

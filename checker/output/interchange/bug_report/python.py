@@ -8,8 +8,8 @@ A test comes in four versions (`Detail`), so that the shortest one that still sh
 
 - FULL runs each step in a harness that gives every replica its own clock and random numbers.
 - SHORT is the same, without the definitions that the steps do not use.
-- PLAIN has only calls and an assertion, and lacks the `idle` lines: those that a trial run has not executed.
-- MINIMAL is a plain test that neither seeds random numbers nor copies updates.
+- PLAIN has only calls and an assertion, and lacks the `idle` lines: the clocks that a trial run has not read.
+- MINIMAL is a plain test that pins nothing, and compares views as they are.
 
 A `Call` is one step (`move`) of the run. An operation stores its update in the variable `result`, and a receipt reads
 the variable `update`. An operation may take an argument `pick`, a function that makes its choices, such as the position
@@ -36,6 +36,7 @@ from .calls import (
     Call,
     Detail,
     View,
+    has_simple_updates,
     list_calls,
     list_clock_settings,
     list_used_replicas,
@@ -43,7 +44,7 @@ from .calls import (
     read_declarations,
     write_header,
 )
-from .pruning import drop_idle_branches, drop_idle_pins, drop_lines_for_others, drop_unused, fill_template, select_lines
+from .pruning import drop_idle_pins, drop_lines_for_others, drop_unused, fill_template, select_lines
 
 # These patterns rely on the layout of precede's own files, and are used only for those.
 _FUNCTION = re.compile(r"^def (?P<name>\w+)\(.*\n(?:    .*\n|\n)*", re.MULTILINE)
@@ -54,7 +55,7 @@ _DECLARATION = re.compile(
 _IMPORT = re.compile(r"^import (?P<name>\w+)\n", re.MULTILINE)
 _VARIABLE = re.compile(r"^(?P<name>elapsed) = 0.*\n", re.MULTILINE)
 _GUARDED_IMPORT = re.compile(r"^try:\n    (import \w+\n)except ImportError.*\n    sys\.exit.*\n", re.MULTILINE)
-_GLOBALS = "host", "hosts", "loop", "copy", "json", "os", "random", "traceback", "elapsed"
+_GLOBALS = "host", "hosts", "loop", "copy", "json", "os", "random", "traceback", "elapsed", "recorder"
 """The variables and modules that the functions of the templates still need after the class is defined."""
 _DEFINITIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef
 
@@ -62,12 +63,13 @@ _DEFINITIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef
 def write_python_test(trace: Trace, source: ClassSource, detail: Detail, idle: Set[str] = frozenset()) -> BugTest:
     """Return one version of the test. A plain one leaves out the `idle` lines. Raises UsageError."""
     module = _Module(source)
-    code = module.extract(detail is not Detail.FULL)
+    code = module.extract(not detail.is_complete)
     # Choose the template and write the steps.
     if detail.is_plain:
         template = (FOLDER / "report_plain.py.txt").read_text("utf-8")
         needs_seed = detail is Detail.PLAIN and _may_depend_on_seed(code)
-        template = drop_idle_pins(select_lines(template, "#", {"seed": needs_seed}), idle)
+        template = select_lines(template, "#", {"seed": needs_seed, "plain": detail is Detail.PLAIN})
+        template = drop_idle_pins(template, idle)
         template = drop_unused(template, _VARIABLE, r"\b{}\b")
         statements = _list_plain_statements(trace, module, detail, "elapsed" in template)
     else:
@@ -77,20 +79,22 @@ def write_python_test(trace: Trace, source: ClassSource, detail: Detail, idle: S
     template = drop_unused(template, _FUNCTION, r"\b{}\b", steps)
     template = drop_unused(template, _IMPORT, r"\b{}\.", steps)
     if source.is_wrapper:
-        code = drop_lines_for_others(code, "#", steps) if detail.is_shortest_for(source) else code
-        code = _simplify_wrapper(code, steps + template, detail, idle if source.is_shipped else frozenset())
+        code = drop_lines_for_others(code, "#", steps) if detail.is_plain else code
+        code = _simplify_wrapper(code, steps + template, detail)
     if (module.defined | module.imported) & {*re.findall(r"^def (\w+)", template, re.MULTILINE), *_GLOBALS}:
         # The class's file defines names that the test needs too, so it runs as a module of its own.
         code = (
-            f'own = sys.modules["replica"] = type(sys)("replica")\nexec({code!r}, vars(own))\n'
+            f'import sys\nown = sys.modules["replica"] = type(sys)("replica")\nown.__builtins__ = __builtins__\n'
+            f"exec({code!r}, vars(own))\n"
             f"{module.name} = own.{module.name}"
         )
     else:  # drop the imports that the template has already
         code = _IMPORT.sub(lambda match: "" if match[0] in template else match[0], code)
     libraries = tuple(_list_libraries(module.tree, source))
     header = write_header(trace, libraries, "#", "python3")
-    text = fill_template(template, f"{code.rstrip()}\n", steps).replace("\n\n\n\nclass ", "\n\n\nclass ")
-    return BugTest(f"{header}\n{module.futures}{text}", "python", libraries, detail)
+    text = fill_template(template, f"{code.rstrip()}\n", steps)
+    text = re.sub(r"\n{4,}(?=class )", "\n\n\n", text.lstrip())
+    return BugTest(f"{header}\n{module.futures}{text}", "python", libraries, detail, bool(_list_packages(module.tree)))
 
 
 def _may_depend_on_seed(code: str) -> bool:
@@ -103,9 +107,10 @@ def _select_harness(trace: Trace, code: str, detail: Detail) -> str:
     """Return the template with the harness, without the lines whose switch the class's `code` does not need."""
     switches = {
         "sync": bool(read_declarations(trace).get("sync")),
+        "record": detail is Detail.RECORDED,
         "refusals": "refusals" in code,
-        "async": detail is Detail.FULL or "async " in code,
-        "datetime": detail is Detail.FULL or "datetime" in code,
+        "async": detail.is_complete or "async " in code,
+        "datetime": detail.is_complete or "datetime" in code,
     }
     template = select_lines((FOLDER / "report.py.txt").read_text("utf-8"), "#", switches)
     if not switches["async"]:
@@ -114,13 +119,11 @@ def _select_harness(trace: Trace, code: str, detail: Detail) -> str:
     return template
 
 
-def _simplify_wrapper(code: str, users: str, detail: Detail, idle: Set[str]) -> str:
+def _simplify_wrapper(code: str, users: str, detail: Detail) -> str:
     """Return the code of a wrapper, without the parts that this `detail` leaves out. `users` is the code around it."""
     code = _GUARDED_IMPORT.sub(r"\1", code)  # a missing library must not give the exit code of the bug
-    if detail is Detail.FULL:
+    if detail.is_complete:
         return code
-    code = drop_idle_branches(code, idle)
-    code = re.sub(r"\b(\w+) = (.*)\n +return \1\n", r"return \2\n", code)  # `x = f(); return x` becomes `return f()`
     code = re.sub(r'(?<=:\n)    """[^"]*"""\n\n', "", code)  # the docstring of the class
     code = re.sub(r"\n{3,}(?= )", "\n\n", _DECLARATION.sub("", code)).replace(":\n\n    def ", ":\n    def ")
     code = drop_unused(code, _METHOD, r"\b(?:self|replica\d*)\.{}\b", users)
@@ -246,39 +249,43 @@ def _list_statements(trace: Trace, module: _Module) -> Iterator[str]:
 def _list_plain_statements(trace: Trace, module: _Module, detail: Detail, has_clock: bool) -> Iterator[str]:
     """Yield the steps and the assertion of a plain test. `has_clock` says that it has the variable `elapsed`."""
     count, is_minimal, calls = trace.bounds.processes, detail is Detail.MINIMAL, list_calls(trace)
-    used = list_used_replicas(trace)
+    used, is_simple = list_used_replicas(trace), is_minimal and has_simple_updates(trace)
     has_choices = any(any(call.move.choices) for call in calls)
 
     def define(view: View) -> str:
         """Return the statement that stores a view in its variable."""
         value = f"replica{view.replica}.view()"
-        return f"{view.variable} = {value if is_minimal else f'to_data({value})'}"
+        if not is_minimal:
+            value = f"to_data({value})"
+        elif view.is_earlier:  # the last step may change it in place
+            value = f"copy.deepcopy({value})"
+        return f"{view.variable} = {value}"
 
     def write(call: Call, setting: str) -> list[str]:
         """Return the lines of one step. `setting` is the statement that sets the clock before it, or ""."""
-        value = _write_method_call(call, module, "picks()" if has_choices else "pick_usual", not is_minimal)
-        copy = value if is_minimal else f"copy.deepcopy({value})"
+        value = _write_method_call(call, module, "picks()" if has_choices else "pick_usual", not is_simple)
+        copy = value if is_simple else f"copy.deepcopy({value})"
         statement = f"{call.result} = {copy}" if call.result else value
-        statement = _guard_receipt(call, statement, "{0}" if is_minimal else "{0} is not None and {0} is not False")
+        statement = _guard_receipt(call, statement, "{0}" if is_simple else "{0} is not None and {0} is not False")
         return [setting, statement] if setting and has_clock else [statement]
 
-    *steps, last = [*map(write, calls, list_clock_settings(calls, detail))] or [[]]
-    yield "sys.excepthook = sys.__excepthook__  # From here on, an exception is the bug."
+    *steps, last = [*map(write, calls, list_clock_settings(calls))] or [[]]
+    if not is_minimal:
+        yield "sys.excepthook = sys.__excepthook__  # From here on, an exception is the bug."
     created = {f"replica{me}": module.write_call(module.name, "__init__", [str(me), str(count)]) for me in used}
     yield f"{', '.join(created)} = {', '.join(created.values())}"
     conclusion = plan_conclusion(trace)
     yield from conclusion.insert_views([line for step in steps for line in step], last, define)
     variables = [view.variable for view in conclusion.views]
     if conclusion.kind == "failure":
-        yield from () if is_minimal else (f"replica{me}.view()" for me in used)
-    else:
+        yield from (f"replica{me}.view()" for me in used)
+    elif not is_minimal:
         yield f'print("views:", json.dumps([{", ".join(variables)}]))'
     if conclusion.kind == "difference":
         yield f"assert {' == '.join(variables)}, {conclusion.bug!r}"
     elif conclusion.kind == "recorded":
         recorded = [json.loads(view.recorded) for view in conclusion.views]
         yield f"assert [{', '.join(variables)}] != {recorded!r}, {conclusion.bug!r}"
-    yield 'print("passed")'
 
 
 def _write_call(call: Call, module: _Module, is_sync: bool) -> str:
@@ -313,15 +320,20 @@ def _write_method_call(call: Call, module: _Module, usual: str, copies: bool = T
     return module.write_call(f"replica{move.replica}.{name}", name, arguments, pick)
 
 
-def _list_libraries(tree: ast.Module, source: ClassSource) -> Iterator[str]:
-    """Yield "name version" for each installed distribution that the file imports."""
+def _list_packages(tree: ast.Module) -> list[str]:
+    """Return the packages outside the standard library that a file imports."""
     modules = [alias.name for node in ast.walk(tree) if isinstance(node, ast.Import) for alias in node.names]
     modules += [node.module or "" for node in ast.walk(tree) if isinstance(node, ast.ImportFrom)]
+    names = dict.fromkeys(module.partition(".")[0] for module in modules)
+    return [name for name in names if name and name not in sys.stdlib_module_names]
+
+
+def _list_libraries(tree: ast.Module, source: ClassSource) -> Iterator[str]:
+    """Yield "name version" for each installed distribution that the file imports."""
     folder = source.path.absolute().parent
     path = [str(folder), ".", *map(str, folder.glob("*env/lib/python3.*/site-packages")), *sys.path]
-    for name in dict.fromkeys(module.partition(".")[0] for module in modules):
-        if name and name not in sys.stdlib_module_names:
-            # A distribution is usually named as its module.
-            for candidate in metadata.distributions(name=name, path=path):
-                yield f"{candidate.name} {candidate.version}"
-                break
+    for name in _list_packages(tree):
+        # A distribution is usually named as its module.
+        for candidate in metadata.distributions(name=name, path=path):
+            yield f"{candidate.name} {candidate.version}"
+            break

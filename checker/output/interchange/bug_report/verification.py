@@ -4,7 +4,7 @@
 versions of that test (`Detail`). The long ones have a *harness*, which gives each replica the clock and the random
 numbers that it had in the check. The short, *plain* ones are just calls and an assertion, and may lose the bug or fail
 for another reason. This module runs a long version as the reference, and chooses the shortest that fails in the same
-way.
+way. Best of all is a script without the class, from `library_calls`.
 """
 
 from __future__ import annotations
@@ -23,12 +23,16 @@ from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.progress import join_with_and
 from precede.checker.support.subprocesses import TimeoutExpired
 from . import convert_test, write_bug_test
-from .calls import BugTest, Detail, plan_conclusion, read_declarations
+from .calls import BugTest, Detail, plan_conclusion, read_declarations, read_probe, write_probe
 from .coverage import TEST_SECONDS, find_idle_lines, run_test
-from .pruning import is_branch
+from .javascript import adapt_to_file
+from .library_calls import write_library_calls
+from .library_calls.recording import UnsupportedRun
 
 REPETITIONS = 3
 """A test must fail this often in a row, since a library may have a source of chance that the test does not pin."""
+UNPINNED_REPETITIONS = 10
+"""The same for the library calls of a user's class. They have no seed, and the library may draw its ids at random."""
 COULD_NOT_START = 2
 """The exit code of a test that fails before its first step, as when the library is missing. 1 means the bug."""
 BUG_PREFIX = b"#precede "
@@ -45,8 +49,12 @@ class VerifiedTest(NamedTuple):
     exit_code: int = HOLDS
 
 
-def export_verified_test(trace: Trace, language: str | None, model: str | None, folder: Path) -> VerifiedTest:
+def export_verified_test(
+    trace: Trace, language: str | None, model: str | None, folder: Path, name: str = "bug.cjs"
+) -> VerifiedTest:
     """Return the shortest test that shows the bug when it runs in `folder`; else the longest. Raises UsageError.
+
+    `name` is that of the test's file, from which Node infers the kind of module.
 
     A trace may come from anyone. So the code that it names runs only if it has been checked on this machine, or if the
     user names it as `model`.
@@ -67,23 +75,33 @@ def export_verified_test(trace: Trace, language: str | None, model: str | None, 
     if reference.obstacle and len(tests) > 1:
         tests.pop()
         reference = _run(tests[-1], trace, folder)
+    remark = ""
+    if source and full.has_library and not reference.obstacle:
+        count = REPETITIONS if source.is_shipped else UNPINNED_REPETITIONS
+        try:
+            if reference.bug is None:
+                raise UnsupportedRun("a run that crashes or hangs cannot be recorded")
+            test = write_library_calls(trace, source, reference.bug.error, folder, count)
+            return _accept(adapt_to_file(test, folder / name), language, runs=count)
+        except UnsupportedRun as cause:
+            remark = f"; it includes the replica class, since {cause}"
     for test in _list_plain_tests(trace, source, reference, folder):
-        if all(_fails_alike(test, trace, reference, folder) for _ in range(REPETITIONS)):
-            return _accept(test, language)
+        if all(_fails_alike(test, trace, reference, folder, number) for number in range(REPETITIONS)):
+            return _accept(adapt_to_file(test, folder / name), language, remark)
     # No plain version will do. One with a harness must show the bug each time, and a shortened one in the same way.
     for test in () if reference.obstacle else tests:
         runs = (_run(test, trace, folder) for _ in range(REPETITIONS))
         failed = next((run for run in runs if run.obstacle or (run != reference and test is not tests[-1])), None)
         if failed is None:
-            return _accept(test, language)
+            return _accept(test, language, remark)
         obstacle = failed.obstacle
     # With `model`, the user may well have named a repaired class.
     return VerifiedTest(complete, f"the test does NOT show the bug: {obstacle}", HOLDS if model else INCOMPLETE)
 
 
-def _accept(test: BugTest, language: str | None) -> VerifiedTest:
+def _accept(test: BugTest, language: str | None, remark: str = "", runs: int = REPETITIONS) -> VerifiedTest:
     versions = f" with {join_with_and(test.libraries)}" if test.libraries else ""
-    message = f"the test shows the bug{versions}, in {REPETITIONS} of {REPETITIONS} runs"
+    message = f"the test shows the bug{versions}, in {runs} of {runs} runs{remark}"
     return VerifiedTest(convert_test(test, language), message)
 
 
@@ -117,26 +135,35 @@ def _list_plain_tests(trace: Trace, source: ClassSource | None, reference: _Run,
     needs_harness = "refusals|toJSON" if source.is_javascript else "refusals|async |datetime"
     if not source.is_shipped and re.search(needs_harness, source.text):
         return
-    for detail in (Detail.MINIMAL, Detail.PLAIN) if source.is_shipped else (Detail.PLAIN,):
-        idle = find_idle_lines(write_bug_test(trace, source, detail), folder)
-        if plan_conclusion(trace).kind == "recorded":  # a repair may show through a branch that the bug keeps idle
-            idle = frozenset(line for line in idle if not is_branch(line))
-        yield write_bug_test(trace, source, detail, idle)
+    draft = write_bug_test(trace, source, Detail.PLAIN)
+    # A few runs without pins could fail by luck, so the class must name no source of chance.
+    may_need_pins = draft.has_library or re.search(
+        r"(?i)random|uuid|secrets|crypto|\bhash\(|\.now\b|\bDate\b|(?:import|from) .*\btime\b", source.text
+    )
+    if not may_need_pins and plan_conclusion(trace).kind != "recorded":
+        yield write_bug_test(trace, source, Detail.MINIMAL)
+    yield write_bug_test(trace, source, Detail.PLAIN, find_idle_lines(draft, folder))
 
 
-def _fails_alike(test: BugTest, trace: Trace, reference: _Run, folder: Path) -> bool:
-    """Run a plain test once. Return whether it ends with the views of the trace, or as the `reference` has failed."""
-    conclusion = plan_conclusion(trace)
+def _fails_alike(test: BugTest, trace: Trace, reference: _Run, folder: Path, number: int) -> bool:
+    """Run a plain test once. Return whether it ends with the views of the trace, or as the `reference` has failed.
+
+    A test that does not pin the order of sets gets another one for each `number`.
+    """
+    conclusion, is_minimal = plan_conclusion(trace), test.detail is Detail.MINIMAL
+    if is_minimal and conclusion.views:
+        start, _, assertion = test.text.rstrip().rpartition("\n")
+        probe = write_probe([view.variable for view in conclusion.views], test.language == "javascript")
+        test = test._replace(text=f"{start}\n{probe}\n{assertion}\n")
     with suppress(TimeoutExpired, OSError, ValueError):
-        done = run_test(test, folder)
+        done = run_test(test, folder, PYTHONHASHSEED=str(number if is_minimal else 0))
         if done.returncode != reference.exit_code:
             return False
         if conclusion.kind == "failure":
             # The interpreter prints an uncaught exception as "Class: message", or without a message as "Class".
             error = reference.bug.error if reference.bug else None
             return (error or "").removesuffix(": ") in done.stderr.decode(errors="replace")
-        printed = [json.loads(views) for views in re.findall(rb"^views: (.*)", done.stdout, re.MULTILINE)]
-        is_as_recorded = printed == [[json.loads(view.recorded) for view in conclusion.views]]
+        is_as_recorded = read_probe(done.stdout) == [json.loads(view.recorded) for view in conclusion.views]
         return is_as_recorded and conclusion.bug.encode() in done.stderr
     return False
 

@@ -1,0 +1,220 @@
+"""Finds the last statement of a script: the call that fails, or an assertion on what the library returns.
+
+The check has compared *views*, which the replica class builds from its *reads* of the library, such as `str(text)`. The
+script has no class, so it compares reads. Two reads may differ for a harmless reason, as the ids of two replicas do. So
+a read counts only if its value is a part in which the views differ, and is that same part in every view of the run.
+"""
+
+from __future__ import annotations
+
+import ast
+import json
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from .recording import REFERENCE, Recording, Statement
+
+SEPARATOR = "\2"
+"""Stands between the two sides in the code of a statement "assert"."""
+Keys = tuple[str | int, ...]
+"""The way from a view to one of its parts."""
+
+
+class Ending(NamedTuple):
+    """The last `statement` of a script. For an assertion, `values` are those of its two sides while the bug remains.
+
+    None stands for a part that a view lacks, which the library may give as any empty value. `is_whole` says that
+    the sides are whole views, which may list even the empty containers that a replica has merely opened.
+    """
+
+    statement: Statement
+    values: tuple[Any, ...] = ()
+    is_whole: bool = False
+
+
+def is_part(value: Any, part: Any) -> bool:
+    """Return whether a value from the library is this part of a view. A view may leave out what is empty."""
+    return not value if part is None else bool(value == part)
+
+
+def may_sort_view(source: str) -> bool:
+    """Return whether the method `view` in this source, or a function that it calls, sorts something or makes a set."""
+    names = ["view"]
+    for name in names:
+        start = rf"^( *)(?:(?:async|def|function|const|static) )*{name}(?:\(| =)"
+        bodies = "".join(match[2] for match in re.finditer(rf"{start}(.*\n(?:\1[ \t].*\n|\n)*)", f"{source}\n", re.M))
+        if re.search(r"(?i)sort|set\(|\{[^{}:]* for ", bodies) or (name == "view" and not bodies):
+            return True
+        names += sorted({*re.findall(r"(\w+)\(", bodies)}.difference(names))
+    return False
+
+
+def _get_part(view: Any, keys: Keys) -> Any:
+    with suppress(LookupError, TypeError):
+        for key in keys:
+            view = view[key]
+        return view
+    return None
+
+
+def _list_differences(one: Any, other: Any, keys: Keys = ()) -> Iterator[tuple[Keys, Any, Any]]:
+    """Yield the parts in which two views differ, each before its own parts. Whole maps of fields come last."""
+    if one == other:
+        return
+    are_maps = isinstance(one, dict) and isinstance(other, dict)
+    if keys or not are_maps:
+        yield keys, one, other
+    if are_maps:
+        for key in one | other:
+            yield from _list_differences(one.get(key), other.get(key), (*keys, key))
+        if not keys:
+            yield keys, one, other
+    elif isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
+        for index, items in enumerate(zip(one, other, strict=True)):
+            yield from _list_differences(*items, keys=(*keys, index))
+
+
+class _Reads:
+    """The reads of one view. `roots` are the objects from which they start, in the order of their first use.
+
+    `by_form` has each read under its whole expression, with the position and type of each root in its place.
+    """
+
+    def __init__(self, recording: Recording, phase: int) -> None:
+        self.phase, self.view = phase, json.loads(recording.phases[phase].view or "null")
+        own = {one.id: one for one in recording.statements if one.phase == phase and not one.parent}
+        ids = dict.fromkeys(id for one in own.values() for id in one.operands if id not in own)
+        self.roots = {f"\1{n} {recording.by_id[id].type}\1": f"\0{id}\0" for n, id in enumerate(ids)}
+        labels = {reference: label for label, reference in self.roots.items()}
+        self.by_form = {
+            REFERENCE.sub(lambda match: labels[match[0]], recording.expand(one.code, own)): one
+            for one in own.values()
+            if one.value is not None
+        }
+
+
+class Comparisons:
+    """Proposes assertions for a recording. `may_sort` says that the class may sort a list that it has read."""
+
+    def __init__(self, recording: Recording, may_sort: bool) -> None:
+        self._recording, self._may_sort = recording, may_sort
+        self._views = [_Reads(recording, index) for index, phase in enumerate(recording.phases) if phase.view]
+
+    def compare_replicas(self, one: int, other: int) -> Iterator[Ending]:
+        """Yield assertions that two replicas show the same in the end."""
+        return self._compare(self._list_views(one)[-1], self._list_views(other)[-1])
+
+    def compare_around_last_step(self, me: int) -> Iterator[Ending]:
+        """Yield assertions that the last step of a replica does not change what it shows."""
+        return self._compare(*self._list_views(me)[-2:])
+
+    def compare_with_expected(self, me: int, expected: Any) -> Iterator[Ending]:
+        """Yield assertions that a replica shows the view `expected` in the end."""
+        reads, is_javascript = self._list_views(me)[-1], self._recording.is_javascript
+        for keys, actual, wanted in _list_differences(reads.view, expected):
+            # How the library shows a part that should be missing is known only for a list or a text that it has.
+            if wanted is None and not isinstance(actual, list):
+                continue
+            wanted = [] if wanted is None else wanted
+            literal = json.dumps(wanted, ensure_ascii=False) if is_javascript else repr(wanted)
+            for form in self._list_forms(keys):
+                if side := self._write_read(reads, form, keys):
+                    # The literal has only the types of JSON, whereas the library may return a tuple.
+                    if not is_javascript and isinstance(wanted, list | dict) and not self._is_sorted(keys):
+                        side = f"json.loads(json.dumps({side}))"
+                    yield self._assert(side, literal, (actual, wanted))._replace(is_whole=not keys)
+
+    def compare_as_in_error(self, error: str) -> Iterator[Ending]:
+        """Yield assertions for an error of the class itself that ends in "ACTUAL instead of EXPECTED".
+
+        This is how a wrapper reports that, say, an old version of a document has changed.
+        """
+        phases, last = self._recording.phases, len(self._recording.phases) - 1
+        own = [one for one in self._recording.statements if phases[one.phase].replica == phases[last].replica]
+        usual = {self._describe(one) for one in own if phases[one.phase].view}
+        # The actual value counts only if the class has read it like a view, after its last other call. A value that
+        # the class has computed from that call may equal an earlier read by chance.
+        others = [one for one in own if one.kind == "call" and one.phase == last and self._describe(one) not in usual]
+        reads = [one for one in own if one.value is not None and not one.parent and self._describe(one) in usual]
+        latest = {self._describe(one): one for one in reads if others and one.id > others[-1].id}
+        for _, actual, expected in _list_differences(*_parse_quoted_values(error)):
+            for early in reversed(reads) if expected is not None else ():
+                late = latest.get(self._describe(early))
+                if late and json.loads(early.value or "") == expected and is_part(json.loads(late.value or ""), actual):
+                    yield self._assert(late.reference, early.reference, (actual, expected))
+                    break
+
+    def _describe(self, read: Statement) -> str:
+        return REFERENCE.sub(lambda match: self._recording.by_id[int(match[1])].type, read.code)
+
+    def _list_views(self, me: int) -> list[_Reads]:
+        return [reads for reads in self._views if self._recording.phases[reads.phase].replica == me]
+
+    def _compare(self, one: _Reads, other: _Reads) -> Iterator[Ending]:
+        for keys, *parts in _list_differences(one.view, other.view):
+            for form in self._list_forms(keys):
+                left, right = self._write_read(one, form, keys), self._write_read(other, form, keys)
+                if left and right:
+                    yield self._assert(left, right, tuple(parts))._replace(is_whole=not keys)
+
+    def _is_sorted(self, keys: Keys) -> bool:
+        """Return whether the class may have sorted this part of its views. Then the library's order means nothing."""
+        parts = [part for reads in self._views if (part := _get_part(reads.view, keys)) is not None]
+        return self._may_sort and all(isinstance(part, list) for part in parts)
+
+    def _list_forms(self, keys: Keys) -> Iterator[str]:
+        """Yield the expressions that give this part in every view that has it."""
+        if any(self._is_sorted(keys[:length]) for length in range(len(keys))):
+            return
+        is_sorted = self._is_sorted(keys)
+
+        def agrees(reads: _Reads, form: str) -> bool:
+            part = _get_part(reads.view, keys)
+            if form not in reads.by_form:
+                return part is None
+            value = json.loads(reads.by_form[form].value or "")
+            if is_sorted and isinstance(value, list) and part:
+                return sorted(value, key=json.dumps) == sorted(part, key=json.dumps)
+            return is_part(value, part)
+
+        having = (reads for reads in self._views if _get_part(reads.view, keys) is not None)
+        for form in dict.fromkeys(form for reads in having for form in reads.by_form):
+            if all(agrees(reads, form) for reads in self._views):
+                yield form
+
+    def _write_read(self, reads: _Reads, form: str, keys: Keys) -> str | None:
+        """Return the code for an expression in one view. It is added there if the class has skipped it as empty."""
+        read, statements = reads.by_form.get(form), self._recording.statements
+        if read is None:
+            code = re.sub("\1.*?\1", lambda match: reads.roots.get(match[0], match[0]), form)
+            if "\1" in code:
+                return None
+            if self._recording.is_javascript:
+                code = re.sub(r"(?<=[\w\]])\.(?=\w+\(\)$)", "?.", code)
+            read = self._recording.create("get", code, reads.phase)
+            end = max(index for index, one in enumerate(statements) if one.phase <= reads.phase)
+            statements.insert(end + 1, read)
+        for one in (read, *self._recording.list_sources(read)) if self._recording.is_javascript and keys[1:] else ():
+            owner = self._recording.by_id[one.operands[0]] if one.operands else None
+            if owner and owner.phase == reads.phase:  # after a repair, both views may lack this inner part
+                one.code = re.sub(rf"^{owner.reference}(?:\.|(?=\[))", f"{owner.reference}?.", one.code)
+        if not self._is_sorted(keys):
+            return read.reference
+        return f"[...{read.reference}].sort()" if self._recording.is_javascript else f"sorted({read.reference})"
+
+    def _assert(self, left: str, right: str, values: tuple[Any, ...]) -> Ending:
+        return Ending(
+            self._recording.create("assert", left + SEPARATOR + right, len(self._recording.phases) - 1), values
+        )
+
+
+def _parse_quoted_values(error: str) -> tuple[Any, Any]:
+    """Return the actual and the expected value in the message of a wrapper; twice None for another message."""
+    error = re.sub(r"it showed (.*), and now shows (.*)", r"\2 instead of \1", error)  # a wrapper from precede 0.7
+    if match := re.search(r": ([\[{].*) instead of (.*)", error):
+        for parse in (json.loads, ast.literal_eval):
+            with suppress(ValueError, SyntaxError, RecursionError):
+                return parse(match[1]), parse(match[2])
+    return None, None

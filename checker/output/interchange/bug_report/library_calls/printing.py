@@ -1,0 +1,203 @@
+"""Writes recorded statements as a person would: with nested expressions, and with variables such as `doc1`."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from collections import Counter, defaultdict
+from collections.abc import Callable
+from dataclasses import replace
+from itertools import count
+
+from .recording import REFERENCE, Recording, Statement, UnsupportedRun
+
+MAX_CALLBACK_COLUMNS = 75
+"""A longer body of a callback gets a line for each statement."""
+MAX_NESTED_COLUMNS = 100
+"""An expression moves into another only if that stays so short, which leaves room for a variable."""
+_EXPRESSIONS = "get", "item", "call", "new"
+_PLAIN_TYPES = "", "bytes", "string", "number", "data"
+
+
+class Printer:
+    """Writes some statements of a recording. `is_query` says whether one changes nothing, so that it may move."""
+
+    def __init__(
+        self, recording: Recording, statements: list[Statement], is_query: Callable[[Statement], bool]
+    ) -> None:
+        self._recording, self._is_javascript = recording, recording.is_javascript
+        self._by_id = {one.id: replace(one) for one in statements}
+        self._queries = {one.id for one in statements if is_query(one)}
+        self._uses = Counter(id for one in statements for id in one.operands)
+        if opaque := next((one for one in statements if one.kind == "opaque"), None):
+            raise UnsupportedRun(f"the class gives the library an object of its own ({opaque.name})")
+        if not self._uses.keys() <= self._by_id.keys():
+            raise UnsupportedRun("the class shares objects of the library between replicas or callbacks")
+        self._blocks: dict[int, list[Statement]] = defaultdict(list)
+        for one in self._by_id.values():
+            self._blocks[one.parent].append(one)
+        self._names: dict[int, str] = {}
+        self._declared: set[str] = set()
+        for block in reversed(self._blocks.values()):
+            self._nest_expressions(block)
+        self._name_variables()
+
+    def write(self) -> list[tuple[Statement, str]]:
+        """Return each statement of the top level with its text, which may have several lines."""
+        return self._write_block(0)
+
+    def _nest_expressions(self, block: list[Statement]) -> None:
+        """Move each result that is used once into its use, unless that changes the order of the library's work."""
+        for user in list(block):
+            for id in sorted(set(user.operands), reverse=True):
+                source = self._by_id[id]
+                if source.kind == "item" or (source in block and self._can_nest(source, user, block)):
+                    user.code = user.code.replace(source.reference, source.code)
+                    self._uses[id] = 0
+                    if id not in self._queries:
+                        self._queries.discard(user.id)
+                    if source.kind != "item":
+                        block.remove(source)
+        block[:] = [one for one in block if one.kind != "item"]
+
+    def _can_nest(self, source: Statement, user: Statement, block: list[Statement]) -> bool:
+        if source.kind not in _EXPRESSIONS or self._uses[source.id] != 1:
+            return False
+        if re.match(rf"{source.reference} [-+|]=", user.code):
+            return False
+        is_part = user.kind == "with" or re.fullmatch(rf"{source.reference}(?:\[\d+\]|\.\w+)", user.code)
+        if not is_part and self._estimate_width(user.code.replace(source.reference, source.code)) > MAX_NESTED_COLUMNS:
+            return False
+        between = block[block.index(source) + 1 : block.index(user)]
+        between = [one for one in between if one.kind not in ("function", "item")]
+        if source.kind != "call":  # reading or constructing an object causes no event
+            between = [one for one in between if one.kind != "subscribe"]
+        if source.id not in self._queries:
+            return not between and source.phase == user.phase and user.kind != "assert"
+        # Replicas share nothing, so a query may also pass the steps of the others.
+        me = self._get_replica(source)
+        return all(one.id in self._queries or (me and self._get_replica(one) != me) for one in between)
+
+    def _estimate_width(self, code: str) -> int:
+        """Return about how long code will be, with its callbacks, before the variables have names."""
+        width = len(REFERENCE.sub("", code))
+        for one in (self._by_id[int(id)] for id in REFERENCE.findall(code)):
+            if one.kind == "function":
+                lines = [inner.code for inner in self._blocks.get(one.id, ()) if inner.code]
+                width += self._estimate_width(f"(d) => {{ {'; '.join(lines)}; }}")
+            else:
+                width += 1 if self._is_javascript and one.kind in ("import", "parameter") else len("update1")
+        return width
+
+    def _get_replica(self, statement: Statement) -> int:
+        return self._recording.phases[statement.phase].replica
+
+    def _list_used(self, statement: Statement) -> list[int]:
+        """Return the ids that a statement uses, also within its callbacks and its block."""
+        functions = [self._by_id[id] for id in statement.operands if self._by_id[id].kind == "function"]
+        inner = (id for one in (*functions, *self._blocks[statement.id]) for id in self._list_used(one))
+        return [*statement.operands, *inner]
+
+    def _name_variables(self) -> None:
+        """Name the results. A new version of a replica's object takes over the name of one that is no longer used."""
+        top = self._blocks[0]
+        last_uses = {id: position for position, one in enumerate(top) for id in self._list_used(one)}
+        positions = {one.id: position for position, one in enumerate(top)}
+        phases, statements = self._recording.phases, self._recording.statements
+        viewed = {id for one in statements if phases[one.phase].kind == "view" for id in one.operands}
+        free_from: dict[str, int] = {}
+        for one in (one for block in list(self._blocks.values()) for one in block if self._needs_name(one)):
+            is_view, me = phases[one.phase].kind == "view", self._get_replica(one)
+            is_document = one.type == "data" and one.id in viewed and not is_view
+            word = "doc" if is_document else "shown" if is_view and one.value else self._choose_word(one)
+            is_object = one.id in positions and me and (is_document or one.type not in _PLAIN_TYPES)
+            if one.kind == "import" and not self._is_javascript:
+                name = one.name
+            elif one.kind in ("import", "parameter"):
+                taken = {self._names.get(other.id) for other in self._blocks[one.parent]}
+                name = next(name for n in count() if (name := word + "_" * n) not in taken)
+            elif is_object and one.kind != "subscribe":
+                names = (f"{word}{me}" + (f"_{n}" if n > 1 else "") for n in count(1))
+                name = next(name for name in names if free_from.get(name, 0) <= positions[one.id])
+            else:
+                name = next(name for n in count(1) if (name := f"{word}{n}") not in free_from)
+            # Python would free an object whose variable is assigned again.
+            is_reusable = is_object and (self._is_javascript or is_document)
+            self._names[one.id], free_from[name] = name, last_uses.get(one.id, len(top)) if is_reusable else len(top)
+
+    def _needs_name(self, statement: Statement) -> bool:
+        if statement.kind == "function":
+            return not self._is_anonymous(statement)
+        # Python would free an object without a variable at once, which can end a subscription.
+        is_held = not self._is_javascript and statement.kind in ("new", "subscribe") and statement.type
+        return bool(self._uses[statement.id] or is_held or statement.kind == "parameter")
+
+    def _is_anonymous(self, function: Statement) -> bool:
+        kinds = [one.kind for one in self._blocks[function.id] if one.kind != "parameter"]
+        return self._uses[function.id] == 1 and (self._is_javascript or kinds in ([], ["call"], ["return"]))
+
+    def _choose_word(self, statement: Statement) -> str:
+        """Return the name for a result, without a number: after its class, or else after the method that gave it."""
+        if statement.kind == "import":
+            words = re.findall(r"[A-Za-z]+", statement.name.rpartition("/")[2])
+            return words[0][0].upper() if words else "library"
+        if statement.kind == "parameter":
+            return statement.name or "d"
+        word = {"function": "callback", "subscribe": "subscription"}.get(statement.kind, statement.type)
+        if word == "bytes":
+            word = "state" if re.search(r"(?:state|vector)$", statement.name, re.IGNORECASE) else "update"
+        elif word in _PLAIN_TYPES:
+            word = re.sub(r"^(?:get|to)(?![a-z])", "", statement.name)
+        words = re.findall(r"[A-Z]?[a-z]+", word)
+        return str(words[-1]).lower() if words else "value"
+
+    def _fill(self, code: str) -> str:
+        return REFERENCE.sub(lambda match: self._names.get(int(match[1])) or self._write_function(int(match[1])), code)
+
+    def _write_block(self, parent: int) -> list[tuple[Statement, str]]:
+        block = [one for one in self._blocks[parent] if one.kind != "parameter"]
+        block = [one for one in block if one.kind != "function" or one.id in self._names]
+        for one in [one for one in block if one.kind == "new" and one.code.endswith("()") and not self._is_javascript]:
+            user = next((other for other in block if one.id in self._list_used(other)), one)
+            if user.kind == "set" and user.code.endswith(f" = {one.reference}"):  # doc["text"] = text = Text()
+                user.code += f" = {one.code}"
+                block.remove(one)
+        write = self._write_javascript if self._is_javascript else self._write_python
+        return [(one, self._fill(one.code) if one.kind == "assert" else write(one)) for one in block]
+
+    def _write_javascript(self, statement: Statement) -> str:
+        name = self._names.get(statement.id)
+        code = self._write_function(statement.id) if statement.kind == "function" else self._fill(statement.code)
+        if name is None:
+            return f"{code};"
+        keyword = "" if name in self._declared else "let " if [*self._names.values()].count(name) > 1 else "const "
+        self._declared.add(name)
+        return f"{keyword}{name} = {code};"
+
+    def _write_python(self, statement: Statement) -> str:
+        name, code = self._names.get(statement.id), self._fill(statement.code)
+        if statement.kind == "function":
+            head = f"def {name}({self._write_parameters(statement.id)}):"
+        elif statement.kind == "with":
+            head = f"with {code} as {name}:" if name else f"with {code}:"
+        else:
+            return f"{name} = {code}" if name and statement.kind != "import" else code
+        body = "\n".join(text for _, text in self._write_block(statement.id))
+        return f"{head}\n{textwrap.indent(body or 'pass', '    ')}"
+
+    def _write_parameters(self, function: int) -> str:
+        ids = [one.id for one in self._blocks[function] if one.kind == "parameter"]
+        while self._is_javascript and ids and not self._uses[ids[-1]]:
+            ids.pop()
+        return ", ".join(self._names[id] for id in ids)
+
+    def _write_function(self, function: int) -> str:
+        parameters, lines = self._write_parameters(function), [text for _, text in self._write_block(function)]
+        body = " ".join(lines)
+        if not self._is_javascript:
+            return f"lambda {parameters}: {body.removeprefix('return ')}" if body else "lambda *_: None"
+        if len(lines) == 1 and re.match(r"return [^{]", body):
+            return f"({parameters}) => {body.removeprefix('return ').removesuffix(';')}"
+        if len(lines) <= 1 or len(body) <= MAX_CALLBACK_COLUMNS:
+            return f"({parameters}) => {{ {body} }}" if body else "() => {}"
+        return f"({parameters}) => {{\n" + textwrap.indent("\n".join(lines), "  ") + "\n}"

@@ -1,0 +1,264 @@
+"""Runs the test on standard input, which has the harness of report.py.txt, and records its uses of a library.
+
+The replica class gets a `Proxy` for each object of the library. Each use of a proxy adds a statement, whose code refers
+to the results of earlier ones. bug_report/library_calls/recording.py describes the format.
+"""
+
+import builtins
+import copy
+import inspect
+import json
+import operator
+import os
+import sys
+import types
+
+MIN_TRACKED_STRING = 8  # a shorter string may be a result of the library by chance
+SCALARS = (type(None), bool, int, float, str)
+SEQUENCES = (list, tuple, set, frozenset)
+
+
+def _refer(statement):
+    return f"\0{statement['id']}\0"
+
+
+def _list_items(value):
+    """Return the items of a built-in container, with the keys of a dict; None for another value."""
+    if type(value) is dict:
+        return [*value, *value.values()]
+    return list(value) if type(value) in SEQUENCES else None
+
+
+def _map_items(change, value):
+    if type(value) is dict:
+        return {key: change(item) for key, item in value.items()}
+    return type(value)(map(change, value)) if type(value) in SEQUENCES else value
+
+
+def _is_data(value):
+    items = _list_items(value)
+    return type(value) in SCALARS if items is None else all(map(_is_data, items))
+
+
+def _name_type(value):
+    if type(value) in SCALARS:
+        return "" if value is None else "string" if type(value) is str else "number"
+    if all(type(item) is bytes for item in _list_items(value) or [value]):
+        return "bytes"
+    return type(value).__name__ if _list_items(value) is None else "data"
+
+
+class Recorder:
+    """The statements so far. The harness calls `begin`, `observe` and `save`."""
+
+    def __init__(self):
+        self.statements, self.phases, self.obstacles = [], [{"replica": 0, "kind": "start"}], []
+        self.tracked = {}  # by the id of a value that the class has got: that value, its items, the real one, its code
+        self.callbacks = {}
+        self.literals, self.returned = set(), set()  # scalars: given to the library, and returned in this phase
+        self.blocks, self.running = [0], [""]
+
+    def add(self, kind, code, name="", parent=None):
+        place = {"id": len(self.statements) + 1, "parent": parent or self.blocks[-1], "phase": len(self.phases) - 1}
+        self.statements.append({"kind": kind, "code": code, "name": name, **place})
+        return self.statements[-1]
+
+    def perform(self, statement, action, /, *values, **named):
+        """Run the action of a statement, and return its result as the class gets it."""
+        self.running.append(statement["code"])
+        try:
+            return self.expose(action(*self.unwrap(values), **self.unwrap(named)), statement)
+        except BaseException as error:
+            statement["error"] = f"{type(error).__name__}: {error}"
+            raise
+        finally:
+            self.running.pop()
+
+    def expose(self, value, statement):
+        code, shown = _refer(statement), value
+        statement["type"] = _name_type(value)
+        if _is_data(value):
+            statement["value"] = json.dumps(test["to_data"](value))
+        if inspect.isawaitable(value):
+            self.obstacles.append("the library is asynchronous")
+            return value
+        if type(value) in SCALARS:
+            self.returned |= {value} - self.literals
+            if type(value) is not str or len(value) < MIN_TRACKED_STRING or value in self.literals:
+                return value
+        elif (isinstance(value, type) and issubclass(value, BaseException)) or (type(value) is tuple and not value):
+            return value  # `except` takes no proxy, and there is only one empty tuple
+        elif type(value) in (dict, list, tuple):  # a copy, since sorting or filtering it is no call of the library
+            keys = iter(value if type(value) is dict else range(len(value)))
+            shown = _map_items(lambda item: self.expose(item, self.add("get", f"{code}[{next(keys)!r}]")), value)
+        elif type(value) not in (bytes, bytearray, set, frozenset):
+            is_member = statement["kind"] == "get" and (callable(value) or inspect.ismodule(value))
+            shown, code = Proxy(), statement["code"] if is_member else code
+        self.tracked[id(shown)] = types.SimpleNamespace(shown=shown, items=_list_items(shown), real=value, code=code)
+        return shown
+
+    def find(self, value):
+        """Return what is known of a value that came from the library, unless the class has changed it."""
+        known = self.tracked.get(id(value))
+        return known if known and [*map(id, known.items or ())] == [*map(id, _list_items(value) or ())] else None
+
+    def write(self, value):
+        """Return the code for a value that the class gives to the library."""
+        if known := self.find(value):
+            return known.code
+        if type(value) in SCALARS:
+            self.literals.add(value)
+            return json.dumps(value, ensure_ascii=False) if type(value) is str else repr(value)
+        if type(value) is dict:
+            return "{" + ", ".join(f"{self.write(key)}: {self.write(item)}" for key, item in value.items()) + "}"
+        if type(value) in SEQUENCES:
+            items = ", ".join(map(self.write, value))
+            forms = {list: f"[{items}]", tuple: f"({items},)" if len(value) == 1 else f"({items})"}
+            return forms.get(type(value), f"{type(value).__name__}([{items}])")
+        if type(value) is slice:
+            parts = (value.start, value.stop, value.step)
+            return ":".join("" if part is None else self.write(part) for part in parts).removesuffix(":")
+        if inspect.isroutine(value):
+            return _refer(self.wrap_callback(value)[0])
+        return _refer(self.add("opaque", "", type(value).__name__))
+
+    def unwrap(self, value):
+        if known := self.find(value):
+            return known.real
+        return self.wrap_callback(value)[1] if inspect.isroutine(value) else _map_items(self.unwrap, value)
+
+    def wrap_callback(self, callback):
+        """Return the statement that defines a function of the class, and the function that the library gets."""
+
+        def wrapped(*values):
+            kind = "invocation" if _refer(statement) in self.running[-1] else "event"
+            self.blocks.append(self.add(kind, "", parent=statement["id"])["id"])
+            try:
+                result = callback(*[self.expose(value, self.add("parameter", "")) for value in values])
+                if result is not None:
+                    self.add("return", f"return {self.write(result)}")
+                return self.unwrap(result)
+            finally:
+                self.blocks.pop()
+
+        if callback not in self.callbacks:
+            statement = self.add("function", "")
+            wrapped.__wrapped__ = callback  # a library may count the parameters
+            self.callbacks[callback] = statement, wrapped
+        return self.callbacks[callback]
+
+    def copy(self, update):
+        """Replace `copy.deepcopy`, so that the parts of an update keep their code."""
+        if known := self.find(update):
+            if _name_type(known.real) in ("bytes", "string"):
+                return update
+            return self.perform(self.add("get", f"copy.deepcopy({known.code})", "update"), copy.deepcopy, update)
+        if type(update) in SCALARS and update is not None and update in self.returned:
+            self.obstacles.append("the class takes the library's updates apart")
+        return _map_items(self.copy, update)
+
+    def load(self, name, scope=None, local_scope=None, members=(), level=0):
+        """Replace `__import__` for the test. Every module outside the standard library is part of the library."""
+        module = __import__(name, scope, local_scope, members, level)
+        if name == "copy":
+            return types.SimpleNamespace(copy=copy.copy, deepcopy=self.copy)
+        if name.partition(".")[0] in sys.stdlib_module_names:
+            return module
+        return self.expose(module, self.add("import", f"import {name}", module.__name__))
+
+    def begin(self, replica, kind):
+        self.phases.append({"replica": replica, "kind": kind})
+        self.returned = set()
+
+    def observe(self, me, read_view):
+        self.begin(me, "view")
+        read_view()
+        self.phases[-1]["view"] = test["host"].view
+
+    def save(self, declared):
+        declared = [declared] if isinstance(declared, (str, type)) else declared
+        fields = {name: getattr(self, name) for name in ("statements", "phases", "obstacles")}
+        fields["refusals"] = [one if isinstance(one, str) else None for one in declared]
+        fields["path"] = [folder for folder in sys.path if folder not in usual_path]
+        with open(os.environ["PRECEDE_RECORDING"], "w", encoding="utf-8") as file:
+            json.dump(fields, file)
+
+
+def _forward(kind, form, action):
+    """Return a method of `Proxy` that records an operator. `form` is its code, with {} for each operand."""
+    return lambda *values: recorder.perform(
+        recorder.add(kind, form.format(*map(recorder.write, values))), action, *values
+    )
+
+
+def _forward_in_place(sign, action):
+    def method(self, value):
+        recorder.find(self).real = recorder.unwrap(_forward("set", f"{{}} {sign} {{}}", action)(self, value))
+        return self
+
+    return method
+
+
+class Proxy:
+    """Stands for a module, class, function or object of the library."""
+
+    __class__ = property(lambda self: type(recorder.unwrap(self)))
+    __getitem__ = _forward("get", "{}[{}]", operator.getitem)
+    __setitem__ = _forward("set", "{}[{}] = {}", operator.setitem)
+    __delitem__ = _forward("set", "del {}[{}]", operator.delitem)
+    __contains__ = _forward("get", "({1} in {0})", operator.contains)
+    __eq__ = _forward("get", "({} == {})", operator.eq)
+    __lt__ = _forward("get", "({} < {})", operator.lt)
+    __add__ = _forward("call", "({} + {})", operator.add)
+    __or__ = _forward("call", "({} | {})", operator.or_)
+    __iadd__ = _forward_in_place("+=", operator.iadd)
+    __isub__ = _forward_in_place("-=", operator.isub)
+    __ior__ = _forward_in_place("|=", operator.ior)
+    __len__ = _forward("get", "len({})", len)
+    __str__ = _forward("get", "str({})", str)
+    __repr__ = _forward("get", "repr({})", repr)
+    __int__ = _forward("get", "int({})", int)
+    __bool__ = _forward("get", "bool({})", bool)
+    __bytes__ = _forward("get", "bytes({})", bytes)
+    __hash__ = _forward("get", "hash({})", hash)
+
+    def __iter__(self):
+        return iter(_forward("get", "list({})", list)(self))
+
+    def __instancecheck__(self, value):
+        return isinstance(recorder.unwrap(value), recorder.unwrap(self))
+
+    def __getattr__(self, name):
+        return recorder.perform(recorder.add("get", f"{recorder.write(self)}.{name}", name), getattr, self, name)
+
+    def __setattr__(self, name, value):
+        statement = recorder.add("set", f"{recorder.write(self)}.{name} = {recorder.write(value)}")
+        recorder.perform(statement, setattr, self, name, value)
+
+    def __call__(self, /, *values, **named):
+        real = recorder.unwrap(self)
+        listed = [*map(recorder.write, values), *(f"{key}={recorder.write(item)}" for key, item in named.items())]
+        code, name = f"{recorder.write(self)}({', '.join(listed)})", getattr(real, "__name__", "")
+        statement = recorder.add("new" if isinstance(real, type) else "call", code, name)
+        return recorder.perform(statement, real, *values, **named)
+
+    def __enter__(self):
+        statement = recorder.add("with", recorder.write(self))
+        entered = recorder.perform(statement, recorder.unwrap(self).__enter__)
+        recorder.blocks.append(statement["id"])
+        return entered
+
+    def __exit__(self, *error):
+        statement = recorder.statements[recorder.blocks.pop() - 1]
+        entered_type = statement["type"]
+        is_handled = recorder.perform(statement, recorder.unwrap(self).__exit__, *error)
+        statement["type"] = entered_type
+        return is_handled
+
+
+sys.path[0] = ""
+usual_path, recorder = list(sys.path), Recorder()
+main = sys.modules["replica_test"] = types.ModuleType("replica_test")
+test = vars(main)
+test.update(recorder=recorder, __builtins__={**vars(builtins), "__import__": recorder.load})
+exec(compile(sys.stdin.buffer.read(), "<test>", "exec"), test)
