@@ -14,6 +14,8 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from .scope import WHOLE, Scope
+
 Array = np.ndarray[Any, Any]
 
 
@@ -36,6 +38,7 @@ class Execution:
     text: pa.ChunkedArray | None = None  # what the log says of the event, for each log row; None if no row has a text
     source: Array | None = None
     """The event's log row, where one row is split into a delivery and a send. None if each row is one event."""
+    scope: Scope = WHOLE  # answers questions about the whole execution, if these events are only a partition of it
 
     @property
     def events(self) -> int:
@@ -59,7 +62,7 @@ class Execution:
         return None if text is None else str(text)
 
 
-def execution_from_table(name: str, table: pa.Table) -> Execution:
+def execution_from_table(name: str, table: pa.Table, scope: Scope = WHOLE) -> Execution:
     """Build an execution from an `EVENTS` table with message ids, keeping the order of the rows."""
     lists = _combine_chunks(table["destinations"])
     lengths = pc.fill_null(pc.list_value_length(lists), 0).to_numpy(zero_copy_only=False)
@@ -83,6 +86,7 @@ def execution_from_table(name: str, table: pa.Table) -> Execution:
         file=_combine_chunks(table["file"]).to_numpy(zero_copy_only=False),
         line=_combine_chunks(table["line"]).to_numpy(zero_copy_only=False),
         text=None if table["text"].null_count == table.num_rows else table["text"],
+        scope=scope,
     )
 
 

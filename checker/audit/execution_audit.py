@@ -111,13 +111,7 @@ def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     document["model"] = options.algorithm and check_conformance(
         analysis, table, options.algorithm, options.files, options.logs_with_steps
     )
-    # "No violation" means little if lines were not understood, or if nothing could be compared. A *copy* is a message
-    # on its way to one destination.
-    is_partly_read = not options.partly_read.isdisjoint(table["file"].unique().to_pylist())
-    is_empty = document["copies"] == document["undelivered"] or document["processes"] < 2
-    is_unchecked = is_empty or hides_pairs(analysis.why_no_pairs)
-    if not analysis.is_violated and (is_partly_read or analysis.problem_counts or is_unchecked):
-        document["verdict"] = "incomplete"
+    mark_incomplete(document, not options.partly_read.isdisjoint(table["file"].unique().to_pylist()))
     return {
         "execution": name,
         "document": json.dumps(document),
@@ -127,3 +121,13 @@ def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
         "traces": [picture.trace for picture in drawn],
         "shiviz": format_shiviz_log(analysis) if options.is_stored else None,
     }
+
+
+def mark_incomplete(document: dict[str, Any], is_partly_read: bool) -> None:
+    """Change the verdict where "no violation" means little: lines were not understood, or nothing could be compared."""
+    # A *copy* is a message on its way to one destination.
+    is_empty = document["copies"] == document["undelivered"] or document["processes"] < 2
+    is_unchecked = is_empty or hides_pairs(document["why_no_pairs"])
+    is_violated = document["early_deliveries"] or document["races"]
+    if not is_violated and (is_partly_read or document["problem_counts"] or is_unchecked):
+        document["verdict"] = "incomplete"

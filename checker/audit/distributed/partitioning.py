@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from itertools import pairwise
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from precede.checker.support.native.arrays import Bytes, Int64s, Words
 from precede.checker.support.native.kernels import kernel
-from ..execution import Array
-from .datasets import Block
+from ..execution import Array, dictionary_encode
+from ..handlers.ordered_pairs import has_several_values
+from .datasets import Block, CannotPartition, Dataset, Streams, build_report
 
 PARTITION_EVENTS = 250_000
 """About how many events a task holds. It then needs some hundred megabytes."""
+MAX_TASK_ROWS = 1_000_000
+"""The most rows that a task or the driver takes where they cannot be divided evenly."""
 SAMPLES_PER_PARTITION = 100
 """With so many, the sizes of ranges differ by about a tenth."""
 FNV_OFFSET, FNV_PRIME = np.uint64(0xCBF29CE484222325), np.uint64(0x100000001B3)
@@ -96,3 +101,33 @@ def choose_bounds(sample: Array, partitions: int) -> Array:
 def find_ranges(bounds: Array, values: Array) -> Array:
     """Return the range of each value, from 0 to `len(bounds)`. A bound is the first value of its range."""
     return np.searchsorted(bounds, values, "right")
+
+
+def find_shared(rows: Dataset, stream: str, partitions: int) -> pa.Table | None:
+    """Fetch the rows of each `id` that has several values in the column `place`; None if there are none.
+
+    The rows must be scattered by a hash of `id`. Raises CannotPartition if they are too many.
+    """
+    shared = rows.select(stream).reduce(partial(_keep_shared, stream), partitions).cache()
+    count = sum(count for _, count in shared.collect_reports())
+    if count > MAX_TASK_ROWS:
+        raise CannotPartition(f"too many {stream} last from one partition into another")
+    return shared.collect_table(stream) if count else None
+
+
+def _keep_shared(stream: str, partition: int, streams: Streams) -> Iterator[Block]:
+    table = streams[stream]
+    shared = table.filter(has_several_values(dictionary_encode(table["id"])[1], table["place"].to_numpy()))
+    yield from (Block(stream, partition, shared), build_report(partition, shared.num_rows))
+
+
+def sort_by_rank(table: pa.Table) -> pa.Table:
+    """Sort rows by the column `rank`. They often arrive in that order."""
+    rank = table["rank"].to_numpy()
+    return table.take(np.argsort(rank, kind="stable")) if (np.diff(rank) < 0).any() else table
+
+
+def find_indices(values: Array | pa.ChunkedArray, among: Array | pa.ChunkedArray) -> Array:
+    """Return the index of each integer `among` others, or -1."""
+    wanted, known = (pa.array(np.asarray(column, np.int64)) for column in (values, among))
+    return np.array(pc.fill_null(pc.index_in(wanted, known), -1))

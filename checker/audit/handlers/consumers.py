@@ -11,6 +11,8 @@ each is a consumer. An *attempt* is one delivery event; `EVENTS` is the table of
 from __future__ import annotations
 
 import re
+from collections import defaultdict
+from typing import NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -18,11 +20,28 @@ import pyarrow.compute as pc
 
 from ..execution import Array, Execution, dictionary_encode
 from ..matching.message_ids import replace_column
+from ..scope import Label, Scope
 from .ordered_pairs import combine
 
 REPLICA_SUFFIX = re.compile(r"(?:-[0-9a-z]{6,10}-[0-9a-z]{5}|[-_.#/ ]?\d{1,10})$")
 """The end of a replica's name: a number, or the hashes of a Kubernetes pod."""
 PEER_NAMES = ("node", "process", "proc", "peer", "site", "rank", "host", "actor")
+
+
+class NumberedNames(NamedTuple):
+    """Topics or keys: the distinct `names`, and for each message or attempt the `number` of its name (-1: none)."""
+
+    names: pa.Array
+    number: Array
+
+    def select(self, entries: Array) -> NumberedNames:
+        """Return those of some entries."""
+        return NumberedNames(self.names, self.number[entries])
+
+    def label(self, owner: Array, entries: Array) -> list[Label]:
+        """Return the `owner`, such as a service, and the name of some entries."""
+        names = self.names.take(pa.array(self.number[entries], mask=self.number[entries] < 0))
+        return list(zip(owner[entries].tolist(), names.to_pylist(), strict=True))
 
 
 def split_replicas(table: pa.Table) -> pa.Table:
@@ -56,16 +75,16 @@ def split_replicas(table: pa.Table) -> pa.Table:
 
 
 def find_consumers(
-    execution: Execution, table: pa.Table, attempts: Array, succeeded: Array, topic: Array, key: Array
+    execution: Execution, table: pa.Table, attempts: Array, succeeded: Array, topic: NumberedNames, key: NumberedNames
 ) -> tuple[Array, list[str]]:
     """Return the consumer number of each event, and the name of each consumer.
 
     `execution` and `table` have the same events, as arrays and as `EVENTS` rows. `attempts` lists the delivery events,
-    and `succeeded` is a mask of that list. `topic` and `key` have a number for each message (-1: none). A *group* is a
+    and `succeeded` is a mask of that list. `topic` and `key` have an entry for each message. A *group* is a
     consumer group that the log names, as in Kafka.
     """
     process, message = execution.process[attempts], execution.message[attempts]
-    processes = execution.processes.to_pylist()
+    processes, topic, key = execution.processes.to_pylist(), topic.select(message), key.select(message)
     # 1. The service of each process: as the log names it, else guessed from the name. A log that names destinations
     # addresses single processes, so there is nothing to guess.
     services, service = dictionary_encode(table["service"])
@@ -83,36 +102,47 @@ def find_consumers(
     is_alone = np.bincount(service_of)[service_of] == 1 if not len(services) else np.zeros(len(service_of), bool)
     consumer = np.where(is_alone, len(names) + np.arange(len(service_of)), service_of)[execution.process]
     if len(names) < len(processes):
-        is_broadcast = _find_broadcasts(service_of[process], process, message, succeeded, topic[message], key[message])
+        is_broadcast = _find_broadcasts(execution.scope, service_of[process], process, message, succeeded, topic, key)
         consumer[attempts[is_broadcast]] = len(names) + process[is_broadcast]
     names += processes
     # 3. A consumer group in the log overrides both.
-    groups, group = dictionary_encode(table["group"])
-    grouped = attempts[group[attempts] >= 0]
-    if len(grouped):
-        # Each distinct (group, service, topic) is a candidate for a consumer, and related candidates are merged.
-        rows = np.stack(
-            [group[grouped], service_of[execution.process[grouped]], topic[execution.message[grouped]]], axis=1
-        )
-        distinct, inverse = np.unique(rows, axis=0, return_inverse=True)
-        merged = _merge_groups(distinct.tolist())
-        consumer[grouped] = len(names) + merged[inverse.reshape(-1)]
-        names += [_name_group(groups[g].as_py(), names[s]) for g, s, _ in distinct.tolist()]
-        if len(grouped) < len(attempts):  # a delivery without a group has that of its service and topic, if it is one
-            subscription, has_group = combine(service_of[process], topic[message]), group[attempts] >= 0
-            # For each subscription, its consumer; reset to -1 if its attempts with a group have several.
-            sole_consumer = np.full(len(attempts), -1)
-            sole_consumer[subscription[has_group]] = consumer[grouped]
-            sole_consumer[subscription[has_group & (sole_consumer[subscription] != consumer[attempts])]] = -1
-            is_inferred = ~has_group & (sole_consumer[subscription] >= 0)
-            consumer[attempts[is_inferred]] = sole_consumer[subscription[is_inferred]]
+    if table["group"].null_count < table.num_rows:
+        group = NumberedNames(*dictionary_encode(table["group"])).select(attempts)
+        number, groups = _find_groups(execution.scope, group, service_of[process], topic)
+        consumer[attempts[number >= 0]] = len(names) + number[number >= 0]
+        names += [_name_group(name, names[service]) for name, service, _ in groups]
     return consumer, names
 
 
+def _find_groups(scope: Scope, group: NumberedNames, service: Array, topic: NumberedNames) -> tuple[Array, list[Label]]:
+    """Return the consumer of each attempt (-1: it has no group), as an index into a list of (group, service, topic).
+
+    Each entry of that list is a candidate for a consumer, and related candidates are merged.
+    """
+    combined = combine(combine(group.number, service), topic.number)
+    _, firsts, inverse = np.unique(combined, return_index=True, return_inverse=True)
+    names = (name for _, name in group.label(service, firsts))
+    rows = [(name, *subscription) for name, subscription in zip(names, topic.label(service, firsts), strict=True)]
+    candidates = scope.unite("consumer groups", [row for row in rows if row[0] is not None])
+    consumer = dict(zip(candidates, _merge_groups(candidates).tolist(), strict=True))
+    # A delivery without a group has that of its service and topic, if these have just one.
+    subscribers = defaultdict(set)
+    for row, number in consumer.items():
+        subscribers[row[1:]].add(number)
+    consumer |= {(None, *subscription): some.pop() for subscription, some in subscribers.items() if len(some) == 1}
+    return np.array([consumer.get(row, -1) for row in rows], np.int64)[inverse], candidates
+
+
 def _find_broadcasts(
-    service: Array, process: Array, message: Array, succeeded: Array, topic: Array, key: Array
+    scope: Scope,
+    service: Array,
+    process: Array,
+    message: Array,
+    succeeded: Array,
+    topic: NumberedNames,
+    key: NumberedNames,
 ) -> Array:
-    """Return whether each attempt belongs to a broadcast. All arguments have one entry for each attempt.
+    """Return whether each attempt belongs to a broadcast. All arrays have one entry for each attempt.
 
     A topic is a broadcast at a service if most of its messages are handled by several replicas. But the attempts of one
     key must stay comparable. So if a key has topics of both sorts, the majority of the whole service decides.
@@ -123,14 +153,22 @@ def _find_broadcasts(
     done = done[np.unique(combine(message[done], process[done]), return_index=True)[1]]
     _, first, replicas = np.unique(combine(service[done], message[done]), return_index=True, return_counts=True)
 
-    def is_mostly_shared(scope: Array) -> Array:
-        """Return, for each attempt, whether most messages in its scope were handled by several replicas."""
-        votes = np.bincount(scope[done[first]], np.where(replicas > 1, 1, -1), scope.max(initial=0) + 1)
-        return votes[scope] > 0  # type: ignore[no-any-return]
+    def is_mostly_shared(question: str, topic: NumberedNames) -> Array:
+        """Return, for each attempt, whether most messages of its service and topic were handled by several replicas."""
+        subscription = combine(service, topic.number)
+        example = np.zeros(subscription.max(initial=-1) + 1, np.int64)
+        example[subscription] = np.arange(len(subscription))
+        votes = np.bincount(subscription[done[first]], np.where(replicas > 1, 1, -1), len(example))
+        return scope.are_positive(question, votes, lambda some: topic.label(service, example[some]))[subscription]
 
-    by_topic, group = is_mostly_shared(combine(service, topic)), combine(service, key)
-    is_mixed = np.isin(group, group[by_topic]) & np.isin(group, group[~by_topic])
-    return np.where(is_mixed, is_mostly_shared(service), by_topic)
+    by_topic = is_mostly_shared("a topic is a broadcast", topic)
+    by_service = is_mostly_shared("a service gets broadcasts", topic._replace(number=np.full(len(service), -1)))
+    is_exception = by_topic != by_service
+    if not scope.any("a service has topics of both sorts", is_exception.any()):
+        return by_topic
+    group = combine(service, key.number)
+    is_mixed = scope.find_mixed("a key has both sorts", group, is_exception, lambda some: key.label(service, some))
+    return np.where(is_mixed, by_service, by_topic)
 
 
 def strip_replica(name: str) -> str:
@@ -143,7 +181,7 @@ def _name_group(group: str, service: str) -> str:
     return group if group == service else f"{service} (group {group})"
 
 
-def _merge_groups(rows: list[list[int]]) -> Array:
+def _merge_groups(rows: list[Label]) -> Array:
     """Return a label for each (group, service, topic). Services are one consumer if they share a group and a topic."""
     labels = list(range(len(rows)))  # a union-find forest: the parent of each row
 
@@ -153,7 +191,7 @@ def _merge_groups(rows: list[list[int]]) -> Array:
             i = labels[i]
         return i
 
-    first: dict[tuple[int, str, int], int] = {}
+    first: dict[Label, int] = {}
     for i, (group, service, topic) in enumerate(rows):
         for shared in ((group, "service", service), (group, "topic", topic)):
             roots = root(i), root(first.setdefault(shared, i))

@@ -45,11 +45,18 @@ def describe_finding(handlers: Handlers, pairs: Pairs, index: int, files: Sequen
 
 def group_findings(handlers: Handlers, kind: str, pairs: Pairs, files: Sequence[str]) -> list[dict[str, Any]]:
     """Return the largest groups of pairs by consumer and topic, each with its first example."""
+    return list(describe_groups(handlers, kind, pairs, files, MAX_GROUPS).values())
+
+
+def describe_groups(
+    handlers: Handlers, kind: str, pairs: Pairs, files: Sequence[str], limit: int
+) -> dict[int, dict[str, Any]]:
+    """Like `group_findings`, for at most `limit` groups, by the delivery event of each example."""
     consumer, topic = handlers.consumer[pairs.event], handlers.topic[handlers.execution.message[pairs.event]]
     _, firsts, counts = np.unique(combine(consumer, topic), return_index=True, return_counts=True)
-    largest_first = np.lexsort((firsts, -counts))[:MAX_GROUPS]
-    return [
-        {
+    largest_first = np.lexsort((firsts, -counts))[:limit]
+    return {
+        int(pairs.event[first]): {
             "kind": kind,
             "consumer": handlers.consumers[consumer[first]],
             "topic": handlers.topics[topic[first]].as_py() if topic[first] >= 0 else None,
@@ -57,7 +64,7 @@ def group_findings(handlers: Handlers, kind: str, pairs: Pairs, files: Sequence[
             "example": describe_finding(handlers, pairs, first, files),
         }
         for first, count in zip(firsts[largest_first], counts[largest_first], strict=True)
-    ]
+    }
 
 
 def list_keys(handlers: Handlers, pairs: Pairs) -> list[str]:

@@ -28,6 +28,7 @@ from __future__ import annotations
 
 from copy import copy as shallow_copy
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import NamedTuple
 
 import numpy as np
@@ -35,14 +36,24 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from ..execution import Array, Execution, dictionary_encode
-from ..matching.message_pairs import ARRIVAL, DELIVERED_TWICE, Pairing, order_events
+from ..matching.message_pairs import DELIVERED_TWICE, Pairing, find_arrival_loggers, order_by_roles
 from ..readers.fields import is_partition
 from ..readers.times import units_per_second
 from ..tables import DELIVER, OTHER, RECEIVE, UNHANDLED, UNMATCHED
 from .concurrency import Order, split_threads
-from .consumers import find_consumers
-from .ordered_pairs import OrderingGroups, build_flow, combine
-from .ordered_runs import NO_ORDERED_RUN, read_ordered_runs
+from .consumers import NumberedNames, find_consumers
+from .ordered_pairs import (
+    CausalOrder,
+    OrderingGroups,
+    Weights,
+    build_flow,
+    combine,
+    find_latest_times,
+    has_several_values,
+)
+
+HAS_EARLY = "a delivery is early"
+"""The question (see `scope`) that decides whether concurrent requests must be told apart."""
 
 
 class OrderRules(NamedTuple):
@@ -102,7 +113,7 @@ def find_attempts(execution: Execution, paired: Pairing) -> Array:
     # `role` says how the audit counts an event, and `fault` why it does not count it.
     is_again = paired.fault == DELIVERED_TWICE
     if is_again.any():  # a repeated receipt is no attempt at a process that logs its deliveries separately
-        logs_both = np.isin(execution.process, execution.process[paired.role == ARRIVAL])
+        logs_both = find_arrival_loggers(execution, paired)[execution.process]
         is_again &= ~((execution.kind == RECEIVE) & logs_both)
     return np.flatnonzero((paired.role == DELIVER) | is_again)
 
@@ -116,6 +127,8 @@ class Handlers:
 
     `execution` and `table` have the same events, as arrays and as rows of `tables.EVENTS`. `paired` links each message
     to its send, copies and deliveries. `failed` marks the attempts that are already known to have failed.
+
+    On Spark, a subclass runs the same checks on a partition, and `execution.scope` answers for the whole run.
     """
 
     def __init__(
@@ -129,7 +142,7 @@ class Handlers:
         self._mark_failures(attempts)
         self.role = paired.role.copy()  # every attempt carries causality, also one that does not count
         self.role[attempts] = DELIVER
-        self.order = order_events(execution, paired._replace(role=self.role))  # one that respects causality
+        self.order = order_by_roles(execution, self.role)  # one that respects causality
         attempts = attempts[self.order.rank[attempts] >= 0]
         self.attempts, self.calls = attempts[~self.is_call[attempts]], attempts[self.is_call[attempts]]
         is_repeated = (paired.fault[attempts] == DELIVERED_TWICE).any()
@@ -144,6 +157,7 @@ class Handlers:
             self.order.events, execution.process, execution.message, self.role, paired.send, self.position
         )
         self.sender = self.flow.sender  # of each message; `flow` has the sends and deliveries that define causal order
+        self.causality: CausalOrder = self.flow
         self.has_spans = table["sequence"].null_count < table.num_rows  # only spans fill this column
         # `keys`, `topics` and `consumers` are names. `key` and `topic` number them for each message (-1: none), and
         # `consumer` for each event.
@@ -152,23 +166,23 @@ class Handlers:
         if channel.null_count < len(channel):
             channel = pc.replace_substring_regex(channel, r"/\d+$", "")  # without the partition
         self.topics, self.topic = self._per_message(channel)
-        succeeded = ~self.failed[self.attempts]
-        self.consumer, self.consumers = find_consumers(execution, table, self.attempts, succeeded, self.topic, self.key)
+        self.consumer, self.consumers = self._find_consumers()
         # Whether the log says which processes are replicas of one consumer.
         self.names_consumers = min(table[name].null_count for name in ("group", "service")) < table.num_rows
         self.unit = units_per_second(np.fmax.reduce(execution.time, initial=0))  # 1000 for milliseconds
-        self.contradiction = self._find_contradiction(attempts)  # a lower bound on the skew, in seconds
-        # On Spark, the stretches of deliveries that are already known to be in order (`ordered_runs`); else None.
-        is_as_logged = (self.start == execution.time) & (self.position == paired.position)
-        self.ordered_run = read_ordered_runs(execution, table, paired, self.flow, is_as_logged)
+
+    def _find_consumers(self) -> tuple[Array, list[str]]:
+        topic, key = NumberedNames(self.topics, self.topic), NumberedNames(self.keys, self.key)
+        return find_consumers(self.execution, self.table, self.attempts, ~self.failed[self.attempts], topic, key)
 
     def _find_intervals(self, attempts: Array) -> tuple[Array, Array]:
         """Return when each event starts and ends. With --order lines, a line of a single file may stand for a time."""
-        time = self.execution.time
+        time, scope = self.execution.time, self.execution.scope
         if self.has_ends:
             return time, np.fmax(time, self.table["end"].to_numpy())
-        if self.rules.order == "lines" and np.isnan(time[attempts]).any() and _is_one_file(self.execution):
-            time = np.arange(len(time), dtype=np.float64)
+        has_ordered_lines = self.rules.order == "lines" and _is_one_file(self.execution)
+        if has_ordered_lines and scope.any("a delivery has no time", np.isnan(time[attempts]).any()):
+            time = scope.rank_events(len(time)).astype(np.float64)
         return time, time
 
     def _mark_failures(self, attempts: Array) -> None:
@@ -217,7 +231,7 @@ class Handlers:
             identity = dictionary_encode(pc.replace_substring_regex(self.keys, r"^.*/", ""))[1]
         differs = (self.key[message] >= 0) & (identity[own[events]] != identity[self.key[message]])
         firsts = np.unique(message[differs], return_index=True)[1]
-        return np.sort(events[differs][firsts])
+        return self.select_own(np.sort(events[differs][firsts]))
 
     def with_keys_in_lower_case(self) -> Handlers | None:
         """Return the same handlers, with one key for all that differ only in case; None if no two keys do."""
@@ -228,18 +242,22 @@ class Handlers:
         handlers.keys, handlers.key = keys, np.where(self.key >= 0, numbers[self.key], -1)
         return handlers
 
-    def _find_contradiction(self, attempts: Array) -> float:
-        """Return the most seconds by which a delivery is stamped before its send; the clocks differ by that much."""
+    @cached_property
+    def contradiction(self) -> float:
+        """The most seconds by which a delivery is stamped before its send; the clocks differ by that much."""
+        attempts = np.concatenate([self.attempts, self.calls])
         sends = self.paired.send[self.execution.message[attempts]]
-        return float(np.fmax.reduce(self.start[sends] - self.start[attempts], initial=0)) / self.unit
+        lead = float(np.fmax.reduce(self.start[sends] - self.start[attempts], initial=0))
+        return float(self.execution.scope.maximum("the lead of a delivery", lead)) / self.unit
 
     @property
     def skew(self) -> float:
         """The tolerance between two processes in the log's unit; infinite if their clocks contradict --skew."""
+        largest = self.execution.scope.maximum("the largest time", np.fmax.reduce(np.abs(self.start), initial=0))
         if self.contradiction > self.rules.skew:
             return np.inf
         # Times since 1970 are coarse as floats. A gap of exactly --skew must not be decided by their rounding.
-        rounding = 2 * np.spacing(np.fmax.reduce(np.abs(self.start), initial=0)) if self.rules.skew else 0
+        rounding = 2 * np.spacing(largest) if self.rules.skew else 0
         return float(self.rules.skew * self.unit + rounding)
 
     def choose(self, per_key: bool, last: bool) -> Array:
@@ -252,22 +270,46 @@ class Handlers:
             copy = combine(self.consumer[events], execution.message[events])
             # Drop the failed attempts, except for a message that never succeeds at this consumer.
             events = events[~self.failed[events] | ~np.isin(copy, copy[~self.failed[events]])]
+        has_times = execution.scope.all("attempts have times", np.isfinite(self.start[events]).all())
         if np.bincount(execution.message[events]).max(initial=0) < 2:  # no message has two attempts
             return events
-        if per_key and np.isfinite(self.start[events]).all():  # only times order the attempts of different replicas
+        if per_key and has_times:  # only times order the attempts of different replicas
             events = events[np.argsort(self.start[events], kind="stable")]
         events = events[::-1] if last else events
         receiver = self.consumer[events] if per_key else combine(self.consumer[events], execution.process[events])
         return np.sort(events[np.unique(combine(receiver, execution.message[events]), return_index=True)[1]])
+
+    def choose_last_if_different(self, chosen: Array, per_key: bool) -> Array | None:
+        """Return the last attempts; None if they are the `chosen` ones."""
+        last = self.choose(per_key, last=True)
+        return None if self.execution.scope.all("each message succeeds once", np.array_equal(last, chosen)) else last
+
+    def select_own(self, events: Array) -> Array:
+        """Return the events on which this check reports. Only a partition has others."""
+        return events
+
+    def find_latest_times(self) -> Array:
+        """Return the latest time in the causal past of each message."""
+        return find_latest_times(self.flow, self.execution.time)
+
+    def count_all_pairs(self, group: Array) -> int:
+        """Return the number of pairs, ordered or not, within ordering groups that are numbered from 0."""
+        sizes = np.bincount(group)
+        return int((sizes * (sizes - 1) // 2).sum())
 
     def build_pairs(self, events: Array, latest: Array) -> Pairs:
         """Pair each `events[i]` with `events[latest[i]]`, except where `latest[i]` is -1."""
         others = events[latest[latest >= 0]]
         return Pairs(events[latest >= 0], others, self.execution.message[others].astype(np.int64))
 
-    def _groups(self, events: Array, group: Array) -> OrderingGroups:
+    def _groups(self, events: Array, group: Array, are_batches: bool = False) -> OrderingGroups:
         """Return the messages of `events`, each in its `group`, ready for the search of predecessors."""
-        return OrderingGroups(self.flow, self.execution.message[events], group)
+        message = self.execution.message[events]
+        return OrderingGroups(self.causality, message, group, self.sender, self._weigh(events, are_batches))
+
+    def _weigh(self, events: Array, are_batches: bool) -> Weights | None:
+        """Return how the events count in ordered pairs; None if each counts once, as it does outside a partition."""
+        return None
 
     def split_failures(self, events: Array) -> tuple[Array, Array]:
         """Return the events that count as deliveries, and those that do not because they failed."""
@@ -285,7 +327,7 @@ class Handlers:
         message = np.concatenate([self.execution.message[events], messages])
         is_missing = np.arange(len(message)) >= len(events)
         dense = np.unique(np.concatenate([group, groups]), return_inverse=True)[1]  # the groups, numbered from 0
-        latest = OrderingGroups(self.flow, message, dense).find_latest(is_missing)[0][: len(events)]
+        latest = OrderingGroups(self.causality, message, dense, self.sender).find_latest(is_missing)[0][: len(events)]
         found = latest >= len(events)
         return Pairs(events[found], np.full(found.sum(), -1), message[latest[found]].astype(np.int64))
 
@@ -303,7 +345,7 @@ class Handlers:
         """Return the numbers of ordered pairs that a check of each process compares and does not compare."""
         process, consumer = self.execution.process[events], self.consumer[events]
         check = OrderCheck(self._groups(events, process).count_pairs())
-        if _has_several_values(consumer, process).any():  # pairs across the replicas of a consumer are not compared
+        if has_several_values(consumer, process).any():  # pairs across the replicas of a consumer are not compared
             together = self._groups(events, consumer).count_pairs()
             apart = self._groups(events, combine(consumer, process)).count_pairs()
             check.not_compared["replicas"] = together - apart
@@ -311,39 +353,49 @@ class Handlers:
         return check
 
     def _record_omissions(self, check: OrderCheck, events: Array, group: Array) -> None:
-        """Count what is not compared: pairs within a batch, spans that consume a message without a known send or only
-        fetch it, and sends that nobody consumes."""
+        """Count what is not compared: pairs within a batch, and those of `count_unpaired`."""
         if self.has_batches:
-            check.not_compared["batches"] = self._groups(events, combine(group, self.position[events])).count_pairs()
+            batches = self._groups(events, combine(group, self.position[events]), are_batches=True)
+            check.not_compared["batches"] = batches.count_pairs()
             check.pairs -= check.not_compared["batches"]
-        sent = self.paired.send[(self.paired.send >= 0) & (self.paired.copy_end == self.paired.copy_start)]
-        for cause, word in (("unmatched", UNMATCHED), ("unhandled", UNHANDLED)):
-            check.not_compared[cause] = pc.sum(pc.equal(self.table["word"], word)).as_py() or 0
-        check.not_compared["unconsumed"] = int((~self.is_call[sent]).sum())
+        check.not_compared |= self.count_unpaired()
 
-    def check(self, chosen: Array, per_key: bool) -> OrderCheck:
-        """Check the `chosen` attempts. In spans, an early delivery must not rest on the order of concurrent events."""
+    def count_unpaired(self) -> dict[str, int]:
+        """Count the spans that consume a message without a known send or only fetch it, and the unconsumed sends."""
+        sent = self.paired.send[(self.paired.send >= 0) & (self.paired.copy_end == self.paired.copy_start)]
+        words = {"unmatched": UNMATCHED, "unhandled": UNHANDLED}
+        counts = {cause: pc.sum(pc.equal(self.table["word"], word)).as_py() or 0 for cause, word in words.items()}
+        return counts | {"unconsumed": int((~self.is_call[sent]).sum())}
+
+    def check(self, chosen: Array, per_key: bool, name: str = "main") -> OrderCheck:
+        """Check the `chosen` attempts. In spans, an early delivery must not rest on the order of concurrent events.
+
+        `name` tells several checks of one execution apart.
+        """
         run = Handlers._check_keys if per_key else Handlers._check_processes
         sequential = run(self, chosen)
-        if not (self.has_spans and len(sequential.early.event)):
+        if not (self.has_spans and self._has_early(sequential, name)):
             return sequential
         # The requests that a process serves at once need not be ordered as they are logged. So check again: with the
         # order that they possibly have, and with the one that they certainly have. Only the latter shows a violation.
         check, certain = run(self._with_threads("possible"), chosen), run(self._with_threads("certain"), chosen)
         event, other, _ = certain.early
-        process, tick = self.execution.process, self.table["tick"].to_numpy()
-        # Two deliveries of one process at the same tick (the rank of their time) have no known order.
-        is_tied = (other >= 0) & (process[event] == process[other]) & (tick[event] == tick[other])
+        process, tick = self.execution.process, pc.fill_null(self.table["tick"], -1).to_numpy()
+        # Two deliveries of one process at the same tick (their exact time) have no known order.
+        is_tied = (other >= 0) & (process[event] == process[other]) & (tick[event] == tick[other]) & (tick[event] >= 0)
         early = certain.early.select(~is_tied)
         check.concurrent = check.early.select(~np.isin(check.early.event, early.event))
         check.early_fifo = certain.early_fifo.select(np.isin(certain.early_fifo.event, early.event))
         check.early, check.not_compared["concurrent"] = early, sequential.pairs - check.pairs
         return check
 
+    def _has_early(self, check: OrderCheck, name: str) -> bool:
+        return self.execution.scope.any(f"{HAS_EARLY}: {name}", len(check.early.event))
+
     def _with_threads(self, order: Order) -> Handlers:
         """Return the same handlers, with no order between concurrent requests of a process (see `concurrency`)."""
         handlers = shallow_copy(self)
-        handlers.flow = split_threads(self.flow, self.table, order)
+        handlers.causality = split_threads(self.flow, self.table, order)
         return handlers
 
     def _check_processes(self, chosen: Array) -> OrderCheck:
@@ -352,8 +404,7 @@ class Handlers:
         events, failures = self.split_failures(chosen)
         check, group = self.count_pairs(events), execution.process[events].astype(np.int64)
         # A process may belong to several consumers, and handle a message once for each. Then each is checked apart.
-        _, first, counts = np.unique(combine(group, execution.message[events]), return_index=True, return_counts=True)
-        has_groups = np.isin(group, group[first[counts > 1]])
+        has_groups = self.find_processes_in_groups(events)[group]
         group = np.where(has_groups, len(execution.processes) + combine(group, self.consumer[events]), group)
         lost, to = self.find_undelivered()
 
@@ -371,12 +422,12 @@ class Handlers:
                 group * n + sender[execution.message[events]], to.astype(np.int64) * n + sender[lost]
             )
         # A predecessor that always failed, or was only fetched, leaves the answer open.
-        check.not_compared["failed"] = len(failures)
+        check.not_compared["failed"] = len(self.select_own(failures))
         check.skipped = join_pairs(
             self._find_overtakers(
                 events, execution.process[events], execution.message[failures], execution.process[failures]
             ),
-            self._find_overtakers(events, execution.process[events], *self._find_only_received()),
+            self._find_overtakers(events, execution.process[events], *self.find_only_received()),
         )
         if self.has_ends:
             found = self.build_pairs(
@@ -388,7 +439,14 @@ class Handlers:
             check.races = overlaps.select(self.end[overlaps.other] > self.end[overlaps.event])
         return check
 
-    def _find_only_received(self) -> tuple[Array, Array]:
+    def find_processes_in_groups(self, events: Array) -> Array:
+        """Return for each process whether two of `events` deliver one message there."""
+        execution, process = self.execution, self.execution.process[events]
+        copy = combine(process, execution.message[events])
+        found = process[np.bincount(copy)[copy] > 1]
+        return execution.scope.mark_processes("is in several groups", found, len(execution.processes))
+
+    def find_only_received(self) -> tuple[Array, Array]:
         """Return the messages that a receive span fetched and their consumer never handles, and those processes."""
         execution, send = self.execution, self.paired.send
         events = np.flatnonzero(_to_mask(pc.equal(self.table["word"], UNHANDLED)) & (execution.message >= 0))
@@ -421,22 +479,44 @@ class Handlers:
                 events, group, possibly_failed, self._key_group(self.consumer[possible_failures], possibly_failed)
             ),
         )
-        check.not_compared |= {"keyless": int((~has_key).sum()), "failed": len(failures)}
-        # If each message has one handler, and the log names neither consumers nor destinations (`known`), the processes
-        # may be unrecognised replicas. Count the pairs that this would add.
-        if (
-            not (self.names_consumers or execution.known.any())
-            and np.bincount(execution.message[events]).max(initial=0) == 1
-        ):
+        check.not_compared["keyless"] = len(self.select_own(chosen[~has_key]))
+        check.not_compared["failed"] = len(self.select_own(failures))
+        if self.may_hide_replicas(events):  # count the pairs that these would add
             everywhere = self._groups(events, self.key[execution.message[events]]).count_pairs()
             check.not_compared["processes"] = everywhere - check.pairs
         return check
 
+    def may_hide_replicas(self, events: Array) -> bool:
+        """Return whether each message has one handler, and the log names neither consumers nor destinations."""
+        execution = self.execution
+        if self.names_consumers or execution.known.any():
+            return False
+        most = np.bincount(execution.message[events]).max(initial=0)
+        return bool(execution.scope.maximum("the most handlers of a message", most) == 1)
+
+    def find_last_consumers(self, events: Array) -> Array:
+        """Return the consumer of the last of `events` at each process, or -1."""
+        execution, count = self.execution, len(self.consumers)
+        last = np.full(len(execution.processes), -1)
+        rank = execution.scope.rank_events(execution.events)[events]
+        last[execution.process[events]] = rank * count + self.consumer[events]
+        last = execution.scope.maximum("the last consumer", last)
+        return np.where(last < 0, -1, last % count)
+
+    def find_subscriptions(self, chosen: Array) -> dict[int, list[int]]:
+        """Return the topics that each consumer takes (-1: messages without one)."""
+        consumer, topic = self.consumer[chosen], NumberedNames(self.topics, self.topic[self.execution.message[chosen]])
+        firsts = np.unique(combine(consumer, topic.number), return_index=True)[1]
+        numbers = {name: number for number, name in enumerate([None, *self.topics.to_pylist()], -1)}
+        found: dict[int, list[int]] = {}
+        for one, name in self.execution.scope.unite("subscriptions", topic.label(consumer, firsts)):
+            if name in numbers:
+                found.setdefault(one, []).append(numbers[name])
+        return found
+
     def _find_missing(self, events: Array, failures: Array) -> tuple[Array, Array]:
         """Return the messages that a consumer of `events` certainly lacks (failed or undelivered), and their groups."""
-        execution = self.execution
-        consumer_of = np.full(len(execution.processes), -1)
-        consumer_of[execution.process[events]] = self.consumer[events]
+        execution, consumer_of = self.execution, self.find_last_consumers(events)
         lost, to = self.find_undelivered()
         matters = (self.key[lost] >= 0) & (consumer_of[to] >= 0)
         messages = np.concatenate([execution.message[failures], lost[matters]])
@@ -459,53 +539,34 @@ class Handlers:
         """Return one ordering group number for each combination of a consumer and the key of a message."""
         return consumer.astype(np.int64) * len(self.keys) + self.key[message]  # type: ignore[no-any-return]
 
-    def _find_unhandled(self, chosen: Array) -> tuple[Array, Array]:
-        """Return the messages that a consumer never tries although it takes their topic and key, and their groups."""
+    def find_open_messages(self, chosen: Array) -> Array:
+        """Return the messages that some consumer may lack: they are sent with a key, and without named destinations."""
         execution, send = self.execution, self.paired.send
-        # The candidates are sent with a key, and without named destinations.
         is_open = (send >= 0) & (self.key >= 0) & (execution.known[send] == 0) & (self.order.rank[send] >= 0)
         is_handled = np.bincount(execution.message[chosen], minlength=len(send)) > 0
         if self.names_consumers:
             is_open &= ~is_handled
         else:  # without named consumers, a message that one process has handled may still be missing at another
             is_open &= ~is_handled | (self.topic >= 0)
-        candidates, messages, groups = np.flatnonzero(is_open), [Pairs().message], [Pairs().message]
+        return np.flatnonzero(is_open)
+
+    def _find_unhandled(self, chosen: Array) -> tuple[Array, Array]:
+        """Return the messages that a consumer never tries although it takes their topic and key, and their groups."""
+        candidates, messages, groups = self.find_open_messages(chosen), [Pairs().message], [Pairs().message]
         if not len(candidates):
             return candidates, candidates
-        for consumer in np.unique(self.consumer[chosen]):
-            own = execution.message[chosen[self.consumer[chosen] == consumer]]
-            found = candidates[np.isin(self.topic[candidates], self.topic[own]) & ~np.isin(candidates, own)]
+        for consumer, topics in self.find_subscriptions(chosen).items():
+            own = self.execution.message[chosen[self.consumer[chosen] == consumer]]
+            found = candidates[np.isin(self.topic[candidates], topics) & ~np.isin(candidates, own)]
             found = found[np.isin(self.key[found], self.key[own])]
             messages.append(found)
             groups.append(self._key_group(np.full(len(found), consumer), found))
         return np.concatenate(messages), np.concatenate(groups)
 
     def _compare(self, events: Array, group: Array) -> OrderCheck:
-        """Compare the handlers in each group. In the groups that Spark has found in order, only count the pairs."""
-        group = np.unique(group, return_inverse=True)[1]
-        if self.ordered_run is None:
-            return self._compare_handlers(events, group)
-        # A group is in order if all its deliveries lie in one *ordered run*, a stretch that Spark has checked.
-        # It is *shared* if several replicas handle it.
-        process, ordered_run = self.execution.process[events], self.ordered_run[events]
-        is_shared = _has_several_values(group, process)
-        is_in_order = (ordered_run != NO_ORDERED_RUN) & ~_has_several_values(group, ordered_run)
-        if self.skew:  # an ordered run may have gaps that are too short to decide between replicas
-            is_in_order &= ~is_shared
-        check = self._compare_handlers(events[~is_in_order], group[~is_in_order])
-        if is_shared.any():  # `_compare_replicas` sorts all races, and the report takes the first as its example
-            check.races = join_pairs(check.races)
-        # Given the processes, `find_latest` returns a predecessor only if another replica handled it.
-        events, group, process = events[is_in_order], group[is_in_order], process[is_in_order]
-        at_other_replica, pairs = self._groups(events, group).find_latest(np.zeros(len(events)), process)
-        check.pairs += pairs
-        check.uses_clocks |= bool((at_other_replica >= 0).any())
-        return check
-
-    def _compare_handlers(self, events: Array, group: Array) -> OrderCheck:
-        """Compare by position within a process, and by the clocks between processes. Groups are numbered from 0."""
-        process = self.execution.process[events]
-        is_shared = _has_several_values(group, process)
+        """Compare the handlers in each group: by position within a process, and by the clocks between processes."""
+        group, process = np.unique(group, return_inverse=True)[1], self.execution.process[events]
+        is_shared = has_several_values(group, process)
         local_group = combine(group, process) if is_shared.any() else group  # the part of a group at one replica
         latest, pairs = self._groups(events, local_group).find_latest(self.position[events])
         found = self.build_pairs(events, latest)
@@ -567,15 +628,6 @@ class Handlers:
         rank[by_end] = np.arange(len(events))
         latest = np.roll(by_end[np.maximum.accumulate(rank)], 1)
         return self.build_pairs(events, np.where(np.diff(group, prepend=-1) == 0, latest, -1))
-
-
-def _has_several_values(group: Array, values: Array) -> Array:
-    """Return for each entry whether the entries of its ordering group differ in `values`, such as their processes."""
-    some_value = np.zeros(group.max(initial=0) + 1, np.int64)
-    some_value[group] = values
-    is_mixed = np.zeros(len(some_value), bool)
-    is_mixed[group[some_value[group] != values]] = True
-    return is_mixed[group]
 
 
 def _is_one_file(execution: Execution) -> bool:

@@ -12,14 +12,37 @@ last, and the caller reports c as early if that position is greater than its own
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from itertools import pairwise
+from typing import NamedTuple, Protocol
 
 import numpy as np
 
-from precede.checker.support.native.arrays import Floats, Int32s, Int64s
+from precede.checker.support.native.arrays import Bools, Floats, Int32s, Int64s
 from precede.checker.support.native.kernels import kernel
 from ..execution import Array
 from ..tables import DELIVER, SEND
+
+
+class CausalOrder(Protocol):
+    """The causal order of the sends of some messages m: a `CausalFlow`, or on Spark their vector clocks."""
+
+    @property
+    def sender(self) -> Array:
+        """[m]: the process or thread that sends it."""
+
+    @property
+    def number(self) -> Array:
+        """[m]: grows with each send of its sender, from 1; equal within a batch."""
+
+    def find_known(self, sender: int) -> Array:
+        """Return for each message the number up to which the sends of `sender` are in its causal past."""
+
+
+class Weights(NamedTuple):
+    """How the entries of a partition count in the number of ordered pairs (see `distributed.witnesses`)."""
+
+    is_counted: Array  # whether the pairs with its predecessors are counted here
+    weight: Array  # for how many entries it stands as a predecessor
 
 
 class CausalFlow(NamedTuple):
@@ -32,6 +55,12 @@ class CausalFlow(NamedTuple):
     is_send: Array
     sender: Array  # [m]
     number: Array  # [m]: grows with each send of its sender, from 1; equal within a batch
+
+    def find_known(self, sender: int) -> Array:
+        """See `CausalOrder`."""
+        known_at_send = np.zeros(len(self.sender), np.int32)
+        _spread_sends(self, sender, np.zeros(int(self.process.max()) + 1, np.int32), known_at_send)
+        return known_at_send
 
 
 def build_flow(order: Array, process: Array, message: Array, role: Array, send: Array, position: Array) -> CausalFlow:
@@ -55,6 +84,15 @@ def combine(first: Array, second: Array) -> Array:
     return np.unique(pairs, return_inverse=True)[1]
 
 
+def has_several_values(group: Array, values: Array) -> Array:
+    """Return for each entry whether the entries of its ordering group differ in `values`, such as their processes."""
+    some_value = np.zeros(group.max(initial=0) + 1, np.int64)
+    some_value[group] = values
+    is_mixed = np.zeros(len(some_value), bool)
+    is_mixed[group[some_value[group] != values]] = True
+    return is_mixed[group]
+
+
 class _Runs(NamedTuple):
     """The *runs*, sorted by sender. A run is the range of the sorted entries that have one group and one sender."""
 
@@ -66,21 +104,36 @@ class _Runs(NamedTuple):
 
 class _Entries(NamedTuple):
     """The entries of all ordering groups, sorted by group, sender and number. The first three arrays are as in
-    `CausalFlow`, and the last two are the arguments of `find_latest`."""
+    `CausalFlow`, the next two are the arguments of `find_latest`, and the last two are `Weights`."""
 
     message: Int32s
     sender: Int32s
     number: Int32s
     value: Floats
     owner: Int32s
+    priority: Int64s  # of two predecessors with one value, that with the lower priority is returned
+    is_counted: Bools
+    weight: Int64s
 
 
 class OrderingGroups:
     """Entries that each have a message and a group number. An entry's *predecessors* are the entries of its group whose
-    messages were sent in the causal past of its own."""
+    messages were sent in the causal past of its own.
 
-    def __init__(self, flow: CausalFlow, message: Array, group: Array) -> None:
-        self.flow, self.size = flow, len(message)
+    If the senders of `flow` are threads, `process` has the sending process of each message. Then no result depends on
+    how the threads are numbered.
+    """
+
+    def __init__(
+        self,
+        flow: CausalOrder,
+        message: Array,
+        group: Array,
+        process: Array | None = None,
+        weights: Weights | None = None,
+    ) -> None:
+        self.flow, self.size, self.weights = flow, len(message), weights
+        self.process = flow.sender if process is None else process
         # An entry that is alone in its ordering group has no predecessor, and is nobody's.
         entries = np.flatnonzero(np.bincount(group)[group] > 1) if len(group) else np.zeros(0, np.int64)
         # Two sorts by a single integer key are faster than one `np.lexsort` by ordering group, sender and number.
@@ -107,11 +160,14 @@ class OrderingGroups:
             number=flow.number[self.message],
             value=value[self.entries].astype(np.float64),
             owner=owners.astype(np.int32),
+            priority=self.process[self.message].astype(np.int64) << 32 | flow.number[self.message],
+            is_counted=self.weights.is_counted[self.entries] if self.weights else np.ones(len(owners), bool),
+            weight=self.weights.weight[self.entries] if self.weights else np.ones(len(owners), np.int64),
         )
-        known_at_process = np.zeros(int(flow.process.max()) + 1, np.int32)
-        known_at_send = np.zeros(len(flow.sender), np.int32)
-        latest = np.full(len(self.entries), -1, np.int32)
-        pairs = _find_latest(flow, self.runs, entries, known_at_process, known_at_send, latest)
+        latest, pairs = np.full(len(self.entries), -1, np.int32), 0
+        sender = entries.sender[self.runs.begin]
+        for first, end in pairwise([*np.flatnonzero(np.diff(sender, prepend=-1)).tolist(), len(sender)]):
+            pairs += _merge_runs(self.runs, first, end, entries, flow.find_known(int(sender[first])), latest)
         found[self.entries] = np.where(latest >= 0, self.entries[latest], -1)
         return found, int(pairs)
 
@@ -133,18 +189,10 @@ def _find_runs(group: Array, sender: Array) -> _Runs:
 
 
 @kernel
-def _find_latest(
-    flow: CausalFlow, runs: _Runs, entries: _Entries, known_at_process: Int32s, known_at_send: Int32s, latest: Int32s
-) -> int:
-    """Fill `latest` with each entry's best predecessor, and return the number of ordered pairs.
-
-    A `@kernel` is compiled, and gets its working memory as arguments: here the two arrays of `_spread_sends`.
-    """
-    pairs, current_sender = 0, -1
-    for run in range(len(runs.begin)):
-        if entries.sender[runs.begin[run]] != current_sender:
-            current_sender = entries.sender[runs.begin[run]]
-            _spread_sends(flow, current_sender, known_at_process, known_at_send)
+def _merge_runs(runs: _Runs, first: int, end: int, entries: _Entries, known_at_send: Int32s, latest: Int32s) -> int:
+    """Apply `_merge_run` to a range of runs with one sender. A `@kernel` is compiled."""
+    pairs = 0
+    for run in range(first, end):
         pairs += _merge_run(runs, run, entries, known_at_send, latest)
     return pairs
 
@@ -171,10 +219,10 @@ def _merge_run(runs: _Runs, run: int, entries: _Entries, known_at_send: Int32s, 
     """
     value, owner = entries.value, entries.owner
     pairs = 0
-    j, best, second = runs.begin[run], -1, -1
+    j, best, second, predecessors = runs.begin[run], -1, -1, 0
     for i in range(runs.group_begin[run], runs.group_end[run]):
         if i > runs.group_begin[run] and entries.sender[i] != entries.sender[i - 1]:
-            j, best, second = runs.begin[run], -1, -1
+            j, best, second, predecessors = runs.begin[run], -1, -1, 0
         while j < runs.end[run] and entries.number[j] <= known_at_send[entries.message[i]]:
             if best < 0 or value[j] > value[best]:
                 if best >= 0 and owner[best] != owner[j]:
@@ -182,9 +230,40 @@ def _merge_run(runs: _Runs, run: int, entries: _Entries, known_at_send: Int32s, 
                 best = j
             elif owner[j] != owner[best] and (second < 0 or value[j] > value[second]):
                 second = j
+            predecessors += entries.weight[j]
             j += 1
-        pairs += j - runs.begin[run]
+        if entries.is_counted[i]:
+            pairs += predecessors
         found = second if best >= 0 and owner[best] == owner[i] else best
-        if found >= 0 and (latest[i] < 0 or value[found] > value[latest[i]]):
+        if found >= 0 and (latest[i] < 0 or _is_better(entries, found, latest[i])):
             latest[i] = found
     return pairs
+
+
+@kernel
+def _is_better(entries: _Entries, one: int, other: int) -> bool:
+    if entries.value[one] == entries.value[other]:
+        return bool(entries.priority[one] < entries.priority[other])
+    return bool(entries.value[one] > entries.value[other])
+
+
+def find_latest_times(flow: CausalFlow, time: Array) -> Array:
+    """Return the latest time in the causal past of each message, with its send. `time` has one for each event."""
+    at_process, at_send = np.full(flow.process.max(initial=0) + 1, -np.inf), np.full(len(flow.sender), -np.inf)
+    spread_maxima(flow.process, flow.message, flow.is_send, time[flow.event], at_process, at_send)
+    return at_send
+
+
+@kernel
+def spread_maxima(
+    process: Int32s, message: Int32s, is_send: Int32s, value: Array, at_process: Array, at_send: Array
+) -> None:
+    """Carry the greatest `value` of any event along a flow, from what `at_process` and `at_send` start with."""
+    for e in range(len(process)):
+        p, m = process[e], message[e]
+        if value[e] > at_process[p]:  # never true of NaN
+            at_process[p] = value[e]
+        if is_send[e]:
+            at_send[m] = at_process[p]
+        elif at_send[m] > at_process[p]:
+            at_process[p] = at_send[m]

@@ -21,7 +21,6 @@ import numpy as np
 from ..execution import Array
 from .handler_order import Handlers, OrderCheck, Pairs, join_pairs
 from .ordered_pairs import combine
-from .ordered_runs import find_latest_times
 
 MARGIN_SECONDS = 1.0
 """By how much two send times must differ, beyond --skew. Synchronised clocks agree within milliseconds, and producers
@@ -34,11 +33,11 @@ def add_unordered_pairs(check: OrderCheck, handlers: Handlers, chosen: Array) ->
     events, _ = handlers.split_failures(chosen[handlers.key[message[chosen]] >= 0])
     group = combine(handlers.consumer[events], handlers.key[message[events]])
     # All pairs within the groups, minus those that the check has compared, or has left out for another cause.
-    sizes = np.bincount(group)
     ordered = check.pairs + sum(check.not_compared.get(cause, 0) for cause in ("batches", "concurrent"))
-    check.not_compared["unordered"] = max(0, int((sizes * (sizes - 1) // 2).sum()) - ordered)
-    if check.not_compared["unordered"]:
-        found = _find_reversed(handlers, events, group)
+    unordered = check.not_compared["unordered"] = handlers.count_all_pairs(group) - ordered
+    scope = handlers.execution.scope
+    found = _find_reversed(handlers, events, group) if unordered or not scope.is_whole else Pairs()
+    if scope.are_positive("unordered pairs", np.array([unordered]), lambda _: [()], len(found.event) > 0)[0]:
         # A causally ordered pair that is handled in reverse has been reported already.
         known = np.concatenate([check.early.event, check.undecided.event, check.concurrent.event])
         check.reversed = found.select(~np.isin(found.event, known))
@@ -50,14 +49,20 @@ def measure_send_gap(handlers: Handlers, earlier: int, later: int) -> float:
     return float(second - first) / handlers.unit
 
 
+def find_time_limits(handlers: Handlers, events: Array) -> tuple[Array, Array]:
+    """Return for each delivery how old its message counts, and the time before which a send is much older (or NaN)."""
+    message = handlers.execution.message[events]
+    sent = handlers.execution.time[handlers.paired.send[message]]
+    # A message counts as no older than its causal past, so a wrong clock never puts an effect before its cause.
+    latest = handlers.find_latest_times()[message]
+    return latest, sent - handlers.rules.skew * handlers.unit - MARGIN_SECONDS * handlers.unit
+
+
 def _find_reversed(handlers: Handlers, events: Array, group: Array) -> Pairs:
     """Pair each delivery with one of its group that was sent much earlier, but is handled later."""
-    execution, skew = handlers.execution, handlers.rules.skew * handlers.unit
-    sent = execution.time[handlers.paired.send[execution.message[events]]]
-    events, group, sent = (column[np.isfinite(sent)] for column in (events, group, sent))
-    # A message counts as no older than its causal past, so a wrong clock never puts an effect before its cause.
-    latest = find_latest_times(execution, handlers.paired, handlers.flow)[1][execution.message[events]]
-    limit, process = sent - skew - MARGIN_SECONDS * handlers.unit, execution.process
+    process, skew = handlers.execution.process, handlers.rules.skew * handlers.unit
+    latest, limit = find_time_limits(handlers, events)
+    events, group, latest, limit = (column[np.isfinite(limit)] for column in (events, group, latest, limit))
 
     def find_last_handled(groups: Array, handled: Array) -> Pairs:
         """Pair each delivery with the last one `handled` among those of its group that were sent before its `limit`."""

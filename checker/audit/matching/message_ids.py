@@ -21,6 +21,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from ..execution import Array, Execution, dictionary_encode, execution_from_table
+from ..scope import WHOLE, Scope
 from ..tables import OTHER, SEND, shorten
 
 BROADCAST_NAMES = ("*", "all", "everyone", "everybody", "broadcast", "others")
@@ -28,11 +29,11 @@ MAX_NAME_COMPARISONS = 1_000_000
 """The most (destination, process) pairs whose names are compared."""
 
 
-def build_execution(name: str, table: pa.Table, notes: list[str]) -> Execution:
+def build_execution(name: str, table: pa.Table, notes: list[str], scope: Scope = WHOLE) -> Execution:
     """Build an execution from `EVENTS` rows with message ids. Append a note for each reinterpretation of the ids."""
-    table = _prefix_ids_with_channels(_resolve_destinations(table, notes))
-    execution = execution_from_table(name, table)
-    if np.bincount(execution.message[execution.kind == SEND]).max(initial=0) > 1:
+    table = _prefix_ids_with_channels(_resolve_destinations(table, notes), scope)
+    execution = execution_from_table(name, table, scope)
+    if scope.any("an id is sent twice", np.bincount(execution.message[execution.kind == SEND]).max(initial=0) > 1):
         execution = _split_ids_by_sender(execution, table["sender"], notes)
         execution = _merge_multicast_lines(_split_ids_by_destination(execution, notes), notes)
         execution = _split_ids_by_key(execution, table["key"], notes)
@@ -90,7 +91,7 @@ def _resolve_destinations(table: pa.Table, notes: list[str]) -> pa.Table:
     return replace_column(table, "destinations", pa.chunked_array(chunks))
 
 
-def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
+def _prefix_ids_with_channels(table: pa.Table, scope: Scope) -> pa.Table:
     """Prefix ids with their topic ("orders 17"), unless the ids are unique and receivers name topics differently."""
     has_only_spans = not table["sequence"].null_count  # the reader of OpenTelemetry's spans has made their ids unique
     if has_only_spans or table["channel"].null_count == table.num_rows:
@@ -98,7 +99,7 @@ def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
     is_send, plain = pc.equal(table["kind"], SEND), table["message"]
     prefixed = pc.coalesce(pc.binary_join_element_wise(table["channel"], plain, " "), plain)
     # Where each id has one topic, the prefix separates nothing. That is usual, and quicker to test than what follows.
-    if _has_one_channel_for_each_id(table):
+    if scope.all("each id has one topic", _has_one_channel_for_each_id(table)):
         return replace_column(table, "message", prefixed)
     # For both forms of id: the lines whose id has a send, and the distinct ids that are sent.
     matched_plain, matched_prefixed = (
@@ -106,10 +107,11 @@ def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
     )
     sent_plain, sent_prefixed = (pc.count_distinct(ids.filter(is_send)).as_py() for ids in (plain, prefixed))
     # Bare numbers are probably counted per topic, provided that some receipt still finds its send with the prefix.
-    are_numbers = pc.all(pc.utf8_is_digit(plain)).as_py() and matched_prefixed > pc.sum(is_send).as_py()
-    if matched_prefixed != matched_plain:  # the prefix separates receipts from their sends, so it needs a reason
-        all_have_topics = not table["channel"].filter(pc.is_valid(plain)).null_count
-        if not (all_have_topics and (sent_prefixed > sent_plain or are_numbers)):
+    are_numbers = scope.all("ids are digits", pc.all(pc.utf8_is_digit(plain), min_count=0).as_py())
+    are_numbers &= scope.any("a receipt has the topic of its send", matched_prefixed > pc.sum(is_send).as_py())
+    if scope.any("topics separate receipts from sends", matched_prefixed != matched_plain):  # that needs a reason
+        all_have_topics = scope.all("ids have topics", not table["channel"].filter(pc.is_valid(plain)).null_count)
+        if not (all_have_topics and (scope.any("topics separate sends", sent_prefixed > sent_plain) or are_numbers)):
             return table
     return replace_column(table, "message", prefixed)
 
@@ -141,19 +143,20 @@ def _split_ids_by_sender(execution: Execution, senders: pa.ChunkedArray, notes: 
     """If several processes send the same id, tell the messages apart by the sender that each receipt names."""
     is_send = execution.kind == SEND
     # Keep any one sender of each id. The id is shared if one of its sends comes from another process.
-    one_sender = np.full(len(execution.messages), -1, np.int32)
+    one_sender = np.full(len(execution.messages) + 1, -1, np.int32)  # the last entry is for events without an id
     one_sender[execution.message[is_send]] = execution.process[is_send]
     is_shared = np.isin(
         execution.message, execution.message[is_send & (one_sender[execution.message] != execution.process)]
     )
-    distinct = pc.unique(senders)
-    if not is_shared.any() or len(distinct) * len(execution.processes) > 20 * MAX_NAME_COMPARISONS:
+    distinct, scope = pc.unique(senders), execution.scope
+    is_too_slow = scope.any("too many senders", len(distinct) * len(execution.processes) > 20 * MAX_NAME_COMPARISONS)
+    if is_too_slow or not scope.any("an id has two senders", is_shared.any()):
         return execution
     numbers = {name: number for number, name in enumerate(execution.processes.to_pylist())}
     names = distinct.to_pylist()
     known = [numbers.get((resolve_process_name(name, numbers) or [""])[0], -1) if name else -1 for name in names]
     sender = np.where(is_send, execution.process, np.array(known)[np.asarray(pc.index_in(senders, distinct))])
-    if (sender[~is_send] < 0).all():
+    if scope.all("receipts name no sender", (sender[~is_send] < 0).all()):
         return execution
     notes.append("ids are unique only for each sender, so a message is called SENDER#ID")
     # A receipt that names no sender belongs to the only sender of its id, if there is just one.
@@ -166,18 +169,19 @@ def _split_ids_by_destination(execution: Execution, notes: list[str]) -> Executi
 
     The evidence for this is a number that recurs for another destination after the sender has sent other numbers.
     """
-    sends = np.flatnonzero(execution.kind == SEND)
-    are_numbers = pc.all(pc.match_substring_regex(execution.messages, r"(^|#)\d+$")).as_py()
-    if not are_numbers or (np.diff(execution.dest_start)[sends] != 1).any():
+    sends, scope = np.flatnonzero(execution.kind == SEND), execution.scope
+    are_numbers = pc.all(pc.match_substring_regex(execution.messages, r"(^|#)\d+$"), min_count=0).as_py()
+    if not scope.all("numbers go to one process", are_numbers and (np.diff(execution.dest_start)[sends] == 1).all()):
         return execution
+    sends = sends[np.argsort(execution.process[sends], kind="stable")]
     # `to` gets the destination of each event: of a send, or the process of a receipt.
-    by_sender = execution.message[sends[np.argsort(execution.process[sends], kind="stable")]]
     to = execution.process.copy()
     to[sends] = execution.dest[execution.dest_start[sends]]
     copies = execution.message[sends].astype(np.int64) * len(execution.processes) + to[sends]
-    never_recurs = 1 + np.count_nonzero(np.diff(by_sender)) == len(np.unique(by_sender))  # equal ids are adjacent
-    is_sent_again = len(np.unique(copies)) < len(sends)  # to the same destination
-    if never_recurs or is_sent_again:
+    ids = execution.message[sends]
+    adjacent_repeats = np.count_nonzero((np.diff(ids) == 0) & (np.diff(scope.rank_sends(sends)) == 1))
+    never_recurs = scope.all("equal ids are adjacent", len(ids) - adjacent_repeats == len(np.unique(ids)))
+    if scope.any("an id goes twice to one process", len(np.unique(copies)) < len(sends)) or never_recurs:
         return execution
     notes.append("senders number their messages for each destination apart, so each line is a send of its own")
     return _qualify_ids(execution, "to", to)
@@ -185,15 +189,16 @@ def _split_ids_by_destination(execution: Execution, notes: list[str]) -> Executi
 
 def _split_ids_by_key(execution: Execution, keys: pa.ChunkedArray, notes: list[str]) -> Execution:
     """If one id is sent with several keys, as a version number is, tell the messages apart by their keys."""
-    has_id, is_send = execution.message >= 0, execution.kind == SEND
-    if keys.filter(has_id).null_count:
+    has_id, is_send, scope = execution.message >= 0, execution.kind == SEND, execution.scope
+    if scope.any("an id has no key", keys.filter(has_id).null_count):
         return execution
     ids = execution.messages.take(pa.array(execution.message, mask=~has_id))
     names, message = dictionary_encode(pc.binary_join_element_wise(keys, ids, "#"))
-    if len(np.unique(message[is_send])) == len(np.unique(execution.message[is_send])):
+    if scope.all("each id has one key", len(np.unique(message[is_send])) == len(np.unique(execution.message[is_send]))):
         return execution
-    if (np.isin(execution.message, execution.message[is_send]) & ~np.isin(message, message[is_send])).any():
-        return execution  # deliveries have other keys than their sends
+    loses_send = np.isin(execution.message, execution.message[is_send]) & ~np.isin(message, message[is_send])
+    if scope.any("deliveries have other keys than their sends", loses_send.any()):
+        return execution
     notes.append("ids are unique only for each key, so a message is called KEY#ID")
     return replace(execution, messages=names, message=message)
 

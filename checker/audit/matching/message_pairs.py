@@ -104,10 +104,16 @@ def pair_messages(execution: Execution) -> Pairing:
     return paired
 
 
+def find_arrival_loggers(execution: Execution, paired: Pairing) -> Array:
+    """Return for each process whether it logs both the arrival and the delivery of some message."""
+    loggers = execution.process[paired.role == ARRIVAL]
+    return execution.scope.mark_processes("logs arrivals", loggers, len(execution.processes))
+
+
 def _mark_arrivals_only(execution: Execution, paired: Pairing) -> None:
     """At a process that logs both arrivals and deliveries, treat a receipt without a delivery as a mere arrival."""
     held = np.flatnonzero((execution.kind == RECEIVE) & (paired.role == DELIVER))
-    held = held[np.isin(execution.process[held], execution.process[paired.role == ARRIVAL])]
+    held = held[find_arrival_loggers(execution, paired)[execution.process[held]]]
     paired.role[held] = ARRIVAL
     paired.arrived[paired.copy[held]], paired.delivered[paired.copy[held]] = held, -1
     np.subtract.at(paired.deliveries, execution.message[held], 1)
@@ -277,8 +283,13 @@ class _Scheduler(NamedTuple):
 
 def order_events(execution: Execution, paired: Pairing) -> EventOrder:
     """Sort the events so that sends precede their deliveries, omitting the events that a causal cycle blocks."""
+    return order_by_roles(execution, paired.role)
+
+
+def order_by_roles(execution: Execution, role: Array) -> EventOrder:
+    """Like `order_events`, given only whether each event counts as a SEND, as a DELIVER, or as neither."""
     processes, messages = len(execution.processes), len(execution.messages)
-    if _sends_precede_deliveries(paired.role, execution.message, np.zeros(messages, np.bool_)):
+    if _sends_precede_deliveries(role, execution.message, np.zeros(messages, np.bool_)):
         events = np.arange(execution.events, dtype=np.int64)
         return EventOrder(events, events, np.full(processes, -1, np.int64))
     cursors = start_replay(execution)
@@ -289,7 +300,7 @@ def order_events(execution: Execution, paired: Pairing) -> EventOrder:
         next_waiting=np.full(processes, -1, np.int32),
     )
     order, rank = np.zeros(execution.events, np.int64), np.full(execution.events, -1)
-    count = _sort_topologically(execution.message, paired.role, cursors, scheduler, order, rank)
+    count = _sort_topologically(execution.message, role, cursors, scheduler, order, rank)
     return EventOrder(order[:count], rank, blocked=cursors.list_next_events())
 
 

@@ -24,7 +24,7 @@ import numpy as np
 from precede.checker.support.verdicts import CheckedVerdict, Verdict, require_evidence
 from ..execution import Array
 from ..handlers.handler_order import Handlers, OrderCheck
-from ..handlers.ordered_pairs import CausalFlow, OrderingGroups, build_flow, combine
+from ..handlers.ordered_pairs import CausalOrder, OrderingGroups, build_flow, combine
 from ..tables import shorten
 
 MAX_EXCUSED_MESSAGES = 20
@@ -139,10 +139,15 @@ def find_cause(handlers: Handlers, check: OrderCheck, by_clocks: bool) -> str | 
     flow = build_flow(
         handlers.order.events, execution.process, execution.message, handlers.role, paired.send, paired.position
     )
+    return find_cause_in(handlers, check, flow, by_clocks)
+
+
+def find_cause_in(handlers: Handlers, check: OrderCheck, flow: CausalOrder, by_clocks: bool) -> str:
+    """Like `find_cause`, for a check that has deliveries but no pair, given the causal order of its messages."""
     return _find_hiding_cause(handlers, check, flow) or _find_absence_cause(handlers, check, flow, by_clocks)
 
 
-def _find_hiding_cause(handlers: Handlers, check: OrderCheck, flow: CausalFlow) -> str | None:
+def _find_hiding_cause(handlers: Handlers, check: OrderCheck, flow: CausalOrder) -> str | None:
     """Return why the causally ordered messages of a consumer were left out; None if no consumer has any."""
     per_key = bool(handlers.rules.key)
     events = handlers.choose(per_key, last=False)  # one attempt for each message and receiver
@@ -171,7 +176,7 @@ def _blame_key(key: Array) -> str:
     return "keyless" if len(known) < len(key) else "unordered-keys"
 
 
-def _find_absence_cause(handlers: Handlers, check: OrderCheck, flow: CausalFlow, by_clocks: bool) -> str:
+def _find_absence_cause(handlers: Handlers, check: OrderCheck, flow: CausalOrder, by_clocks: bool) -> str:
     """Return why the log shows no consumer that gets two causally ordered messages."""
     execution, omitted = handlers.execution, check.not_compared
     # First the signs that the log lacks something. "unconsumed" counts the sends that nobody delivers.
@@ -193,7 +198,7 @@ def _find_absence_cause(handlers: Handlers, check: OrderCheck, flow: CausalFlow,
     return "clocked-exchange" if has_clocks and is_small else "different-consumers"
 
 
-def _has_pairs(flow: CausalFlow, message: Array, group: Array) -> bool:
+def _has_pairs(flow: CausalOrder, message: Array, group: Array) -> bool:
     """Return whether two causally ordered messages share a group. `message[i]` is in the group number `group[i]`."""
     return OrderingGroups(flow, message, group).count_pairs() > 0
 

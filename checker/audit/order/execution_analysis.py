@@ -37,20 +37,15 @@ options --key, --attempt, --skew and --order, and `words` the log's verbs for se
 
 from __future__ import annotations
 
-from collections import Counter
-from dataclasses import dataclass, field, replace
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from ..execution import Array, Execution
+from ..execution import Array, Execution, dictionary_encode
 from ..handlers.consumers import split_replicas
 from ..handlers.findings import list_keys
-from ..handlers.handler_order import Handlers, OrderCheck, OrderRules, Pairs, join_pairs
-from ..handlers.unordered_pairs import add_unordered_pairs, measure_send_gap
-from ..matching import message_pairs
-from ..matching.clock_checks import Inference, LogProblem
+from ..handlers.handler_order import Handlers, OrderRules, Pairs, join_pairs
+from ..matching.clock_checks import Inference
 from ..matching.clock_inference import IDS_FROM_TEXTS, add_ids_from_texts, read_clocks
 from ..matching.message_ids import build_execution, replace_column
 from ..matching.message_pairs import EventOrder, Pairing, find_causal_cycle, group_by_process, pair_messages
@@ -58,71 +53,32 @@ from ..matching.retries import merge_retries
 from ..matching.span_readings import read_as_handlers, read_at_worst
 from ..problem_codes import PROBLEM_CODES as PROBLEM_CODES  # earlier releases defined it here
 from ..readers.vocabulary import Vocabulary
-from ..tables import BROKEN, DELIVER, OTHER, RECEIVE, SEND, UNCLEAR, events_from_columns, shorten
-from .causal_chains import ViolatingPair, find_chain, find_smallest_causal_pair, find_smallest_fifo_pair
-from .crowns import Crown, find_smallest_crown
-from .early_deliveries import NEVER, HoldBack, find_early_deliveries
+from ..tables import BROKEN, DELIVER, OTHER, SEND, UNCLEAR, events_from_columns, shorten
+from .analysis import FAULT_MESSAGES as FAULT_MESSAGES
+from .analysis import MAX_LISTED as MAX_LISTED
+from .analysis import Analysis as Analysis
+from .analysis import report_faults, report_pairs, report_rows
+from .causal_chains import find_smallest_causal_pair, find_smallest_fifo_pair
+from .crowns import find_smallest_crown
+from .early_deliveries import NEVER, find_early_deliveries
 from .evidence import find_cause
+from .handler_analysis import check_handlers, check_likely_key, link_handlers
 from .mixed_sources import find_mixed_processes
 
-FAULT_MESSAGES = {
-    message_pairs.SENT_TWICE: ("sent-twice", "message {} is sent again (first in line {})"),
-    message_pairs.NEVER_SENT: ("never-sent", "message {} is delivered or received, and never sent"),
-    message_pairs.DELIVERED_TWICE: ("received-twice", "message {} arrives again at {}"),
-    message_pairs.NOT_ADDRESSED: ("not-addressed", "message {} is delivered at {}, to which it is not addressed"),
-}
-"""For each reason why pairing ignores an event: the problem's code, and its text."""
 MAX_PROCESSES = 4096
 MAX_EXAMPLES = 20
 """The most violations among which the one with the shortest chain is chosen, in a check of handlers."""
-MAX_LISTED = 100
-"""The most problems to list for one code. All problems are counted."""
-
-
-@dataclass
-class Analysis:
-    """All findings about one execution."""
-
-    name: str
-    verdict: str
-    problems: list[LogProblem] = field(default_factory=list)
-    problem_counts: Counter[str] = field(default_factory=Counter)
-    """The number of problems with each code."""
-    ambiguities: Counter[str] = field(default_factory=Counter)
-    """How often the vector clocks left messages unclear, by cause."""
-    execution: Execution | None = None  # the events as arrays; None if the log has no usable one
-    paired: Pairing | None = None  # links deliveries to sends
-    order: EventOrder | None = None  # the events in an order that respects causality
-    held: HoldBack | None = None  # for each copy, the delivery that it should have waited for
-    early: Array = field(default_factory=lambda: np.zeros(0, np.int64))  # copies delivered too early, in order
-    early_fifo: Array = field(default_factory=lambda: np.zeros(0, np.int64))  # those that also violate FIFO
-    overtook_undelivered: int = 0  # copies that overtook only messages that were never delivered
-    causal_pair: ViolatingPair | None = None  # the simplest example of a violation of causal order
-    fifo_pair: ViolatingPair | None = None  # the same for FIFO
-    crown: Crown | None = None  # a cycle of messages that rules out synchronous communication
-    by_clocks: bool = False  # the messages were inferred from vector clocks
-    notes: list[str] = field(default_factory=list)
-    handlers: Handlers | None = None  # the attempts, with their consumers, keys and times
-    check: OrderCheck = field(default_factory=OrderCheck)  # its early deliveries are those of `early`, in that order
-    key_check: OrderCheck | None = None  # without --key: what it would find with the log's likeliest key
-    uncertain_keys: list[str] = field(default_factory=list)  # those with a finding in only some readings of the spans
-    why_no_pairs: str | None = None  # a code of `evidence.CAUSES`, if there are deliveries but nothing was compared
-
-    @property
-    def is_violated(self) -> bool:
-        """Whether a delivery is early, or handlers of one key race."""
-        return bool(len(self.early) or len(self.check.races.event))
-
-    def report(self, problems: list[LogProblem]) -> None:
-        """Count the problems, and list the first `MAX_LISTED` of each code."""
-        for problem in problems:
-            self.problem_counts[problem.code] += 1
-            if self.problem_counts[problem.code] <= MAX_LISTED:
-                self.problems.append(problem)
-
-    def report_at(self, execution: Execution, event: int, code: str, text: str) -> None:
-        """Report one problem in the line of an event."""
-        self.report([LogProblem(int(execution.file[event]), int(execution.line[event]), code, text)])
+EARLIEST_TIME = -1e300
+"""Where events are sorted by time, that of those before the first one with a time."""
+UNDECIDED_CODES = ("overlap", "concurrent", "within-skew", "clock-skew")
+"""The problems that another reading of the spans may cause."""
+NO_KIND = "the line names a message, but has no kind"
+NO_TIME = "an event without a time; it stays behind the line before it"
+EQUAL_TIME = "another event of its process has the same time"
+BACKWARD_TIME = "the time of {} goes backwards; by the times, causal order {}"
+OVERTAKEN_CLOCK = "the clock knows less than an earlier one here"
+ONLY_AS_POLLS = "{} comes before {} if the receive spans are polls, but not if they are handlers"
+ONLY_AT_WORST = "{} may be handled before or during {}"
 
 
 def analyse_execution(
@@ -143,14 +99,14 @@ def analyse_execution(
         analysis.report_at(execution, 0, "too-large", text)
         return analysis
     _check_order(analysis, execution, table, rules)
-    _report_case_variants(analysis, execution)
+    report_case_variants(analysis, execution)
     _report_mixed_processes(analysis, execution)
     if rules.order is None and not analysis.by_clocks:
         _compare_with_times(analysis, execution, table, rules)
     if not (rules.has_row_order or analysis.by_clocks):
         _report_equal_times(analysis, execution, table, rules)
     _compare_span_readings(analysis, table, rules)
-    _classify(analysis)
+    classify(analysis)
     if analysis.handlers and not analysis.is_violated:
         analysis.why_no_pairs = find_cause(analysis.handlers, analysis.check, analysis.by_clocks)
     return analysis
@@ -158,15 +114,24 @@ def analyse_execution(
 
 def _remove_unusable_rows(analysis: Analysis, table: pa.Table, words: Vocabulary) -> pa.Table:
     """Report and remove the broken lines, and turn the events without a known verb into local events."""
+    table = remove_broken_lines(analysis, table)
+    kinds = table["kind"].to_numpy()
+    if np.isin(kinds, (OTHER, UNCLEAR)).any():
+        rows, _ = list_mentions(table, words, table["message"].filter(pc.equal(table["kind"], SEND)).drop_null())
+        report_rows(analysis, table.take(np.unique(rows)) if len(rows) else table[:0], "no-kind", NO_KIND)
+    return unclear_to_other(table) if (kinds == UNCLEAR).any() else table
+
+
+def remove_broken_lines(analysis: Analysis, table: pa.Table) -> pa.Table:
+    """Report the broken lines, and return the events."""
     kinds = table["kind"].to_numpy()
     if (kinds < OTHER).any():  # the kinds below OTHER are lines that are not events
         broken = table.filter(kinds == BROKEN).sort_by([(name, "ascending") for name in ("file", "sequence", "line")])
         codes = pc.fill_null(broken["word"], "broken-line")
         for code in pc.unique(codes).to_pylist():
-            _report_rows(analysis, broken.filter(pc.equal(codes, code)), code, "{text}")
+            report_rows(analysis, broken.filter(pc.equal(codes, code)), code, "{text}")
         table = table.filter(kinds >= OTHER)
-    _report_missing_kinds(analysis, table, words)
-    return _unclear_to_other(table) if (kinds == UNCLEAR).any() else table
+    return table
 
 
 def _sort_events(analysis: Analysis, table: pa.Table, rules: OrderRules) -> pa.Table:
@@ -180,7 +145,7 @@ def _sort_events(analysis: Analysis, table: pa.Table, rules: OrderRules) -> pa.T
             table = _sort_by_time(table)
     if rules.order == "time":
         untimed = table.filter(pc.and_(pc.is_null(table["time"]), pc.is_valid(table["message"])))
-        _report_rows(analysis, untimed, "time-order", "an event without a time; it stays behind the line before it")
+        report_rows(analysis, untimed, "time-order", NO_TIME)
         table = _sort_by_time(table)
     return table
 
@@ -206,33 +171,29 @@ def _find_messages(analysis: Analysis, table: pa.Table, words: Vocabulary) -> tu
     return build_execution(analysis.name, table, analysis.notes), table
 
 
-def _report_rows(analysis: Analysis, table: pa.Table, code: str, text: str) -> None:
-    """Report a problem for each row of `table`. `text` may name columns, such as `{text}`."""
-    listed = table.slice(0, MAX_LISTED).to_pylist()
-    analysis.report([LogProblem(row["file"], row["line"], code, text.format(**row)) for row in listed])
-    if listed:
-        analysis.problem_counts[code] = table.num_rows
+def list_mentions(table: pa.Table, words: Vocabulary, ids: pa.Array | None = None) -> tuple[Array, pa.Array]:
+    """Return the rows without a kind that may be unrecognised sends or deliveries, once with each id that they mention.
 
-
-def _report_missing_kinds(analysis: Analysis, table: pa.Table, words: Vocabulary) -> None:
-    """Report the lines without a kind that may be unrecognised sends or deliveries.
-
-    Such a line has the id of a sent message: in its field for the id, or as a word of a text that also has a verb.
+    That is the value of the field for the id, and each word of a text that also has a verb. Only `ids` count, if given.
     """
     has_none = np.asarray(pc.and_(pc.is_null(table["word"]), pc.is_null(table["clock"])))
-    kindless = table.filter(has_none & np.isin(table["kind"].to_numpy(), (OTHER, UNCLEAR)))
-    if not kindless.num_rows:
-        return
-    sent = table["message"].filter(pc.equal(table["kind"], SEND)).drop_null()
-    texts = pc.coalesce(kindless["message"], kindless["text"], "")
+    kindless = np.flatnonzero(has_none & np.isin(table["kind"].to_numpy(), (OTHER, UNCLEAR)))
+    if not len(kindless):
+        return kindless, pa.array([], pa.string())
+    own = table["message"].take(kindless).combine_chunks()
+    texts = pc.coalesce(own, table["text"].take(kindless).combine_chunks(), "")
     parts = pc.utf8_split_whitespace(texts)
-    rows = pc.unique(pc.list_parent_indices(parts).filter(pc.is_in(pc.list_flatten(parts), sent))).to_pylist()
-    names_message = np.array(pc.is_in(kindless["message"], sent))
-    names_message[[row for row in rows if words.find_verb(texts[row].as_py())]] = True
-    _report_rows(analysis, kindless.filter(names_message), "no-kind", "the line names a message, but has no kind")
+    row = np.append(np.arange(len(own)), pc.list_parent_indices(parts))
+    mentioned = pa.concat_arrays([own, pc.list_flatten(parts)])
+    counts = np.array(mentioned.is_valid() if ids is None else pc.is_in(mentioned, ids))
+    in_texts = len(own) + np.flatnonzero(counts[len(own) :])
+    distinct, text = dictionary_encode(texts)
+    with_verb = [one for one in np.unique(text[row[in_texts]]) if words.find_verb(distinct[one].as_py())]
+    counts[in_texts] = np.isin(text[row[in_texts]], with_verb)
+    return kindless[row[counts]], mentioned.filter(counts)
 
 
-def _unclear_to_other(table: pa.Table) -> pa.Table:
+def unclear_to_other(table: pa.Table) -> pa.Table:
     """Return the table with `UNCLEAR` events (those without a known verb) turned into `OTHER` events."""
     is_unclear = pc.equal(table["kind"], UNCLEAR)
     table = replace_column(table, "message", pc.if_else(is_unclear, None, table["message"]))
@@ -245,7 +206,7 @@ def _is_newest_first(times: Array) -> bool:
 
 def _sort_by_time(table: pa.Table) -> pa.Table:
     """Sort the events by time. Ties keep their order, or reverse it if the log lists the newest event first."""
-    times = pc.fill_null(pc.fill_null_forward(table["time"]), -1e300).to_numpy()
+    times = pc.fill_null(pc.fill_null_forward(table["time"]), EARLIEST_TIME).to_numpy()
     direction = -1 if _is_newest_first(times) else 1
     return table.take(np.lexsort((direction * np.arange(len(times)), times)))
 
@@ -264,7 +225,7 @@ def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Tabl
     if not by_times.problem_counts["cycle"] and is_different:
         e, verdict = int(backward_events.min()), "is violated" if by_times.is_violated else "holds"
         process = shorten(execution.process_name(int(execution.process[e])))
-        text = f"the time of {process} goes backwards; by the times, causal order {verdict}"
+        text = BACKWARD_TIME.format(process, verdict)
         analysis.report_at(execution, e, "time-order", text)
         _withdraw_violations(analysis)
 
@@ -279,7 +240,7 @@ def _report_equal_times(analysis: Analysis, execution: Execution, table: pa.Tabl
     tied = events[1:][(np.diff(execution.time[events]) == 0) & (np.diff(execution.process[events]) == 0)]
     if not len(tied):
         return
-    analysis.report_at(execution, int(tied[0]), "equal-times", "another event of its process has the same time")
+    analysis.report_at(execution, int(tied[0]), "equal-times", EQUAL_TIME)
     analysis.problem_counts["equal-times"] = len(tied)
     if analysis.is_violated:
         other = Analysis(analysis.name, "incomplete")
@@ -306,20 +267,26 @@ def _compare_span_readings(analysis: Analysis, table: pa.Table, rules: OrderRule
         assert finder.handlers is not None
         analysis.uncertain_keys += list_keys(finder.handlers, pairs) if rules.key else []
         if not analysis.is_violated:
-            _report_pairs(analysis, finder.handlers, "two-readings", pairs, text)
+            report_pairs(analysis, finder.handlers, "two-readings", pairs, text)
 
     if analysis.is_violated and (events := read_as_handlers(table)) and not analyse(events).is_violated:
         found = join_pairs(analysis.check.early, analysis.check.races)
         _withdraw_violations(analysis)
-        report(analysis, found, "{} comes before {} if the receive spans are polls, but not if they are handlers")
+        report(analysis, found, ONLY_AS_POLLS)
     elif events := read_at_worst(table):
         # Report the violations under the worst assumptions. If there are none, report what these leave undecided.
         worst = analyse(events)
-        report(worst, join_pairs(worst.check.early, worst.check.races), "{} may be handled before or during {}")
-        for code in ("overlap", "concurrent", "within-skew", "clock-skew"):
-            if worst.problem_counts[code] and not (analysis.is_violated or analysis.problem_counts):
-                analysis.report([one._replace(code="two-readings") for one in worst.problems if one.code == code])
-                analysis.problem_counts["two-readings"] = worst.problem_counts[code]  # with those not listed
+        report(worst, join_pairs(worst.check.early, worst.check.races), ONLY_AT_WORST)
+        if not analysis.is_violated:
+            report_undecided_reading(analysis, worst)
+
+
+def report_undecided_reading(analysis: Analysis, worst: Analysis) -> None:
+    """Unless there is a problem already, report what the `worst` reading of the spans leaves undecided."""
+    for code in UNDECIDED_CODES:
+        if worst.problem_counts[code] and not analysis.problem_counts:
+            analysis.report([one._replace(code="two-readings") for one in worst.problems if one.code == code])
+            analysis.problem_counts["two-readings"] = worst.problem_counts[code]  # with those not listed
 
 
 def _withdraw_violations(analysis: Analysis) -> None:
@@ -341,7 +308,7 @@ def _report_mixed_processes(analysis: Analysis, execution: Execution) -> None:
         _withdraw_violations(analysis)
 
 
-def _report_case_variants(analysis: Analysis, execution: Execution) -> None:
+def report_case_variants(analysis: Analysis, execution: Execution) -> None:
     """Report process names such as Mail and mail: splitting one process in two would hide its violations."""
     spellings: dict[str, str] = {}
     for p, name in enumerate(execution.processes.to_pylist()):
@@ -351,189 +318,36 @@ def _report_case_variants(analysis: Analysis, execution: Execution) -> None:
             analysis.report_at(execution, e, "two-spellings", text)
 
 
+def note_retries(analysis: Analysis, execution: Execution, table: pa.Table) -> tuple[Execution, Array]:
+    """Return the result of `merge_retries`, and note how many there are."""
+    merged, failed = merge_retries(execution, table)
+    retries = np.count_nonzero(execution.kind == SEND) - np.count_nonzero(merged.kind == SEND)
+    analysis.note_count("sends that repeat an id were taken as retries", int(retries))
+    return merged, failed
+
+
 def _check_order(analysis: Analysis, execution: Execution, table: pa.Table, rules: OrderRules) -> None:
     """Find the early deliveries. Plain deliveries at each process take the faster way of `early_deliveries`."""
     if analysis.by_clocks:
         table, failed = events_from_columns({}, execution.events), np.zeros(execution.events, bool)
     else:
-        sends = np.count_nonzero(execution.kind == SEND)
-        execution, failed = merge_retries(execution, table)
-        if retries := sends - np.count_nonzero(execution.kind == SEND):
-            analysis.notes.append(f"sends that repeat an id were taken as retries: {retries:,}")
+        execution, failed = note_retries(analysis, execution, table)
     paired = pair_messages(execution)
     handlers = analysis.handlers = Handlers(execution, table, paired, failed, rules)
     analysis.execution, analysis.paired, analysis.order = execution, paired, handlers.order
     _report_cycle(analysis, execution, paired, handlers.order)
     if rules.key or not handlers.is_plain:
-        _check_handlers(analysis, handlers)
+        check_handlers(analysis, handlers)
     else:
-        _report_faults(analysis, execution, paired)
+        report_faults(analysis, execution, paired)
         analysis.check = handlers.count_pairs(handlers.attempts)
         _check_deliveries(analysis, execution, paired, handlers.order)
     if analysis.by_clocks and analysis.is_violated:  # consistent clocks cannot show an overtaken message
         event = int(analysis.check.early.event[0])
-        analysis.report_at(execution, event, "clocks-disagree", "the clock knows less than an earlier one here")
+        analysis.report_at(execution, event, "clocks-disagree", OVERTAKEN_CLOCK)
         _withdraw_violations(analysis)
     if len(handlers.keys) and not rules.key:
-        chosen = handlers.choose(True, rules.attempt == "last")
-        analysis.key_check = handlers.check(chosen, True)
-        add_unordered_pairs(analysis.key_check, handlers, chosen)
-
-
-def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
-    """Check the attempts that count, and make them the deliveries of the execution."""
-    rules, per_key = handlers.rules, bool(handlers.rules.key)
-    chosen = handlers.choose(per_key, last=rules.attempt == "last")
-    check = analysis.check = handlers.check(chosen, per_key)
-    _report_pairs(analysis, handlers, "never-handled", check.skipped, "{} is handled, but the earlier {} never is")
-    text = "{} is handled before {}, which may be the earlier one"
-    _report_pairs(analysis, handlers, "concurrent", check.concurrent, text)
-    # If every attempt was left out, "no violation" would say nothing.
-    left_out = check.not_compared["failed"] + check.not_compared.get("keyless", 0)
-    if left_out == len(chosen) > 1:
-        analysis.report_at(handlers.execution, int(chosen[0]), "none-compared", "each delivery failed or lacks the key")
-    if per_key:
-        add_unordered_pairs(check, handlers, chosen)
-        _report_reversed(analysis, handlers)
-        _report_other_keys(analysis, handlers)
-        _report_key_spellings(analysis, handlers, chosen)
-    else:
-        if not len(handlers.keys):  # if the log has keys, `key_check` tells whether the overlap matters
-            text = "the handler of {} ends before that of the earlier {}"
-            _report_pairs(analysis, handlers, "overlap", check.races, text)
-        check.races = Pairs()
-    _report_undecided(analysis, handlers)
-    if rules.attempt == "successful":
-        _report_repeated_successes(analysis, handlers, chosen)
-    check.undecided = join_pairs(check.undecided, check.skipped, check.concurrent, check.reversed)
-    _keep_only(analysis, handlers, chosen)
-    analysis.early, analysis.early_fifo = (_find_copies(analysis, pairs) for pairs in (check.early, check.early_fifo))
-    analysis.overtook_undelivered = int((check.early.other < 0).sum())
-
-
-def _report_pairs(analysis: Analysis, handlers: Handlers, code: str, pairs: Pairs, text: str) -> None:
-    """Report a problem for each pair. `text` has a `{}` for the delivered message, and one for the other."""
-    execution = handlers.execution
-    for event, other in zip(pairs.event[:MAX_LISTED], pairs.message[:MAX_LISTED], strict=True):
-        names = (shorten(execution.message_name(int(m))) for m in (execution.message[event], other))
-        analysis.report_at(execution, event, code, text.format(*names))
-    if len(pairs.event):
-        analysis.problem_counts[code] = len(pairs.event)
-
-
-def _report_reversed(analysis: Analysis, handlers: Handlers) -> None:
-    """Report the pairs that only the times of their sends put in order, each at its later delivery."""
-    execution, pairs = handlers.execution, analysis.check.reversed
-    for event, other, late in zip(*(column[:MAX_LISTED].tolist() for column in pairs), strict=True):
-        early = int(execution.message[event])
-        first, second = (shorten(execution.message_name(m)) for m in (late, early))
-        one, another = (shorten(execution.process_name(int(handlers.sender[m]))) for m in (late, early))
-        text = (
-            f"key {shorten(handlers.keys[handlers.key[late]].as_py())}: {first} is handled after {second}, although "
-            f"{one} sent it {measure_send_gap(handlers, late, early):,.1f} s before {another} sent {second}"
-        )
-        analysis.report_at(execution, other, "reversed-by-time", text)
-    if len(pairs.event):
-        analysis.problem_counts["reversed-by-time"] = len(pairs.event)
-
-
-def _report_undecided(analysis: Analysis, handlers: Handlers) -> None:
-    """Report the pairs at different replicas that the times do not decide, by cause."""
-    pairs = analysis.check.undecided
-    is_untimed = np.isnan(handlers.start[pairs.event]) | np.isnan(handlers.start[pairs.other])
-    untimed, timed = pairs.select(is_untimed), pairs.select(~is_untimed)
-    _report_pairs(analysis, handlers, "no-times", untimed, "{} and {} are handled by different replicas")
-    if np.isinf(handlers.skew):
-        text = f"{{}} and {{}} are handled by replicas whose clocks differ by {handlers.contradiction:.3g} s or more"
-        _report_pairs(analysis, handlers, "clock-skew", timed, text)
-    else:
-        _report_pairs(analysis, handlers, "within-skew", timed, "{} and {} are too close")
-
-
-def _report_repeated_successes(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
-    """Report what is in order by the first successful attempt of each message, but not by the last one.
-
-    That is harmless only if handling a message twice has no effect, which a log cannot show.
-    """
-    check, per_key = analysis.check, bool(handlers.rules.key)
-    last = handlers.choose(per_key, last=True)
-    if np.array_equal(last, chosen):
-        return
-    by_last = handlers.check(last, per_key)
-    found = join_pairs(by_last.early, by_last.concurrent)
-    if per_key:
-        found = join_pairs(found, by_last.races, by_last.undecided)
-    known = np.concatenate([check.early.event, check.races.event, check.undecided.event])
-    found = found.select(~np.isin(found.event, known))
-    _report_pairs(analysis, handlers, "delivered-twice", found, "{} is not in order with the last delivery of {}")
-    check.undecided = join_pairs(check.undecided, found)
-
-
-def _keep_only(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
-    """Turn the attempts that are not `chosen` into local events, and pair the events again.
-
-    Then report the events that could not be paired (*faults*), except those that are merely repeated attempts.
-    """
-    execution, fault = handlers.execution, handlers.paired.fault.copy()
-    fault[handlers.attempts] = 0
-    dropped = handlers.attempts[~np.isin(handlers.attempts, chosen, kind="table")]
-    if len(dropped):
-        fault[fault == message_pairs.RECEIVED_TWICE] = 0
-        kind = execution.kind.copy()
-        # A receipt would become the delivery at a process where no attempt counts, so it goes too.
-        copy = execution.message.astype(np.int64) * len(execution.processes) + execution.process
-        kind[(kind == RECEIVE) & np.isin(copy, np.setdiff1d(copy[dropped], copy[chosen]))] = OTHER
-        kind[dropped] = OTHER
-        analysis.execution = replace(execution, kind=kind)
-        analysis.paired = pair_messages(analysis.execution)
-        which = "first successful" if handlers.rules.attempt == "successful" else handlers.rules.attempt
-        analysis.notes.append(f"the {which} attempt of each message counts; other attempts: {len(dropped):,}")
-    _report_faults(analysis, execution, handlers.paired._replace(fault=fault))
-
-
-def _report_other_keys(analysis: Analysis, handlers: Handlers) -> None:
-    """Report the messages with two keys. Each was compared under one of them only, which may be the wrong one."""
-    execution, events = handlers.execution, handlers.find_other_keys()
-    for event in events[:MAX_LISTED].tolist():
-        message = int(execution.message[event])
-        here, elsewhere = handlers.table["key"][event].as_py(), handlers.keys[handlers.key[message]].as_py()
-        name = shorten(execution.message_name(message))
-        text = f"{name} is delivered with the key {shorten(here)}, but also has the key {shorten(elsewhere)}"
-        analysis.report_at(execution, event, "two-keys", text)
-    if len(events):
-        analysis.problem_counts["two-keys"] = len(events)
-
-
-def _report_key_spellings(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
-    """Report what is in order only if keys that differ in case are different keys, which a log cannot show."""
-    merged = handlers.with_keys_in_lower_case()
-    if merged is None:
-        return
-    check = merged.check(chosen, per_key=True)
-    found = join_pairs(check.early, check.races)
-    found = found.select(handlers.key[handlers.execution.message[found.event]] != handlers.key[found.message])
-    _report_pairs(analysis, handlers, "key-spellings", found, "{} and {} are not in order; their keys differ in case")
-
-
-def _find_copies(analysis: Analysis, pairs: Pairs) -> Array:
-    """Return the copy that each event delivers. A process that delivers a message for two groups has only one."""
-    execution, paired = analysis.execution, analysis.paired
-    assert execution is not None and paired is not None
-    copies = paired.copy[pairs.event]
-    for i in np.flatnonzero(copies < 0):
-        event = pairs.event[i]
-        copies[i] = next(c for c in paired.copies(execution.message[event]) if paired.to[c] == execution.process[event])
-    return copies  # type: ignore[no-any-return]
-
-
-def link_handlers(analysis: Analysis, pairs: Pairs, index: int) -> ViolatingPair:
-    """Return one of `pairs` with a shortest causal chain between its sends."""
-    handlers, (event, other, late) = analysis.handlers, (int(column[index]) for column in pairs)
-    assert handlers is not None
-    first, last = (int(handlers.paired.send[m]) for m in (late, handlers.execution.message[event]))
-    chain = find_chain(handlers.execution, handlers.order, handlers.role, first, last) or ()
-    copy = int(_find_copies(analysis, pairs.select(np.array([index])))[0])
-    return ViolatingPair(copy, late, chain, not chain, (event, other))
+        analysis.key_check = check_likely_key(handlers)
 
 
 def _check_deliveries(analysis: Analysis, execution: Execution, paired: Pairing, order: EventOrder) -> None:
@@ -565,19 +379,25 @@ def _check_deliveries(analysis: Analysis, execution: Execution, paired: Pairing,
         )
 
 
-def _classify(analysis: Analysis) -> None:
+def name_verdict(early: int, early_fifo: int, races: int, is_synchronous: bool) -> str:
+    """Return the strongest order that an execution satisfies, given the numbers of its findings."""
+    if early:
+        return "none" if early_fifo else "fifo"
+    if races:
+        return "race"
+    return "synchronous" if is_synchronous else "causal"
+
+
+def classify(analysis: Analysis) -> None:
     """Fill in the verdict of `analysis`, with the smallest violating pairs and a crown."""
     execution, paired, order, check = analysis.execution, analysis.paired, analysis.order, analysis.check
     if execution is None or paired is None or order is None or analysis.problem_counts["too-large"]:
         return
     analysis.crown = find_smallest_crown(execution, paired, order)
-    if not len(analysis.early):
-        if len(check.races.event):
-            analysis.verdict = "race"
-        else:
-            analysis.verdict = "causal" if analysis.crown else "synchronous"
+    early, early_fifo = len(analysis.early), len(analysis.early_fifo)
+    analysis.verdict = name_verdict(early, early_fifo, len(check.races.event), analysis.crown is None)
+    if not early:
         return
-    analysis.verdict = "none" if len(analysis.early_fifo) else "fifo"
     if analysis.held is not None:  # the plain check ran, for which the smallest pairs can be searched
         analysis.causal_pair = find_smallest_causal_pair(execution, paired, order, analysis.early)
         if len(analysis.early_fifo):
@@ -591,24 +411,6 @@ def _classify(analysis: Analysis) -> None:
 
 def _sort_by_delivery(copies: Array, paired: Pairing, order: EventOrder) -> Array:
     return copies[np.argsort(order.rank[paired.delivered[copies]], kind="stable")]
-
-
-def _report_faults(analysis: Analysis, execution: Execution, paired: Pairing) -> None:
-    """Report the events that pairing had to ignore, such as a delivery without a send."""
-    faulty = np.nonzero(paired.fault)[0]
-    if repeated := np.count_nonzero(paired.fault[faulty] == message_pairs.RECEIVED_TWICE):
-        analysis.notes.append(f"repeated arrivals, which do not change the order of deliveries: {repeated:,}")
-    for fault, (code, template) in FAULT_MESSAGES.items():
-        events = faulty[paired.fault[faulty] == fault]
-        if not len(events):
-            continue
-        for e in events[:MAX_LISTED]:
-            m = int(execution.message[e])
-            first = int(execution.line[paired.send[m]]) if fault == message_pairs.SENT_TWICE else 0
-            other = f"{first:,}" if first else shorten(execution.process_name(int(execution.process[e])))
-            text = template.format(shorten(execution.message_name(m)), other)
-            analysis.report_at(execution, e, code, text)
-        analysis.problem_counts[code] = len(events)
 
 
 def _report_cycle(analysis: Analysis, execution: Execution, paired: Pairing, order: EventOrder) -> None:

@@ -30,7 +30,7 @@ from ..execution import Execution
 from ..matching.message_pairs import EventOrder, Pairing
 from ..order.causal_chains import ViolatingPair, find_smallest_causal_pair, link_pair
 from ..order.crowns import Crown
-from ..order.execution_analysis import link_handlers
+from ..order.handler_analysis import link_handlers
 from ..tables import DELIVER, SEND, shorten
 from .documents import DocumentBuilder, format_violation
 

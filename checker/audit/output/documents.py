@@ -28,7 +28,7 @@ import numpy as np
 
 from ..execution import Array, Execution
 from ..handlers.findings import group_findings, list_keys
-from ..handlers.handler_order import join_pairs
+from ..handlers.handler_order import OrderCheck, join_pairs
 from ..matching.message_pairs import Pairing
 from ..matching.span_readings import count_uncertain_spans
 from ..order.causal_chains import ViolatingPair
@@ -114,21 +114,27 @@ class DocumentBuilder:
             "verdict": analysis.verdict,
             "well_formed": not analysis.problem_counts,
             "messages_from": FROM_CLOCKS if analysis.by_clocks else FROM_IDS,
-            **self._sizes(),
+            **self.count_sizes(),
             "problem_counts": dict(sorted(analysis.problem_counts.items())),
             "problems": self.problem_rows(),
             "not_told": dict(sorted(analysis.ambiguities.items())),
             "early_deliveries": len(analysis.early),
             "early_before_undelivered": analysis.overtook_undelivered,
             "early_in_channel": len(analysis.early_fifo),
-            "crown": self._describe_crown(analysis.crown),
-            "causal_pair": self.describe_pair(analysis.causal_pair),
-            "fifo_pair": self.describe_pair(analysis.fifo_pair),
+            **self.describe_examples(),
             "violations": self.violation_rows(SHOWN_VIOLATIONS),
             "delays": summarise_delays(analysis, self.delays),
             "control_information": costs,
             "notes": notes,
             **self._describe_check(),
+        }
+
+    def describe_examples(self) -> dict[str, Any]:
+        """Return the fields with the crown and the simplest violations."""
+        return {
+            "crown": self._describe_crown(self.analysis.crown),
+            "causal_pair": self.describe_pair(self.analysis.causal_pair),
+            "fifo_pair": self.describe_pair(self.analysis.fifo_pair),
         }
 
     def _describe_check(self) -> dict[str, Any]:
@@ -143,22 +149,12 @@ class DocumentBuilder:
             return dict(NOTHING_COMPARED)
         kinds = {"early": check.early, "race": check.races, "undecided": check.undecided}
         keys = {kind: list_keys(handlers, pairs) for kind, pairs in kinds.items()}
-        decided = {*keys["early"], *keys["race"]}
-        # Add the keys whose result depends on how an ambiguous span is read.
-        keys["undecided"] += [key for key in self.analysis.uncertain_keys if key not in decided]
-        keys["undecided"] = list(dict.fromkeys(keys["undecided"]))
         within = None
         if by_likely_key:
             # No --key was given, but a field looks like a key. Say how much would remain if it were given.
             # `by_likely_key` is the result of the same check with that field as the key.
             involved = np.concatenate([by_likely_key.early.event, by_likely_key.races.other])
-            within = {
-                "early": int(np.isin(check.early.event, involved).sum()),
-                "findings": len(join_pairs(by_likely_key.early, by_likely_key.races).event),
-                "undecided": len(by_likely_key.undecided.event),
-                "unordered": by_likely_key.not_compared["unordered"],
-                "reversed": len(by_likely_key.reversed.event),
-            }
+            within = {"early": int(np.isin(check.early.event, involved).sum()), **count_key_findings(by_likely_key)}
         return {
             "ordered_pairs": check.pairs,
             "why_no_pairs": self.analysis.why_no_pairs,
@@ -170,11 +166,11 @@ class DocumentBuilder:
             "groups": [
                 group for kind, pairs in kinds.items() for group in group_findings(handlers, kind, pairs, self.files)
             ],
-            "keys": keys if handlers.rules.key else None,
+            "keys": add_uncertain_keys(keys, self.analysis.uncertain_keys) if handlers.rules.key else None,
             "within_key": within,
         }
 
-    def _sizes(self) -> dict[str, Any]:
+    def count_sizes(self) -> dict[str, Any]:
         """Return the numbers of processes, events, messages, copies, and copies that are never delivered."""
         execution, paired = self.analysis.execution, self.analysis.paired
         if execution is None or paired is None:
@@ -285,6 +281,23 @@ class DocumentBuilder:
             for m, chain, e in zip(crown.messages, crown.chains, crown.reached, strict=True)
         ]
         return {"size": len(crown.messages), "messages": links, "smallest": crown.exact}
+
+
+def add_uncertain_keys(keys: dict[str, list[str]], uncertain: list[str]) -> dict[str, list[str]]:
+    """Return the keys of each kind of finding. Those that depend on how an ambiguous span is read are undecided."""
+    decided = {*keys["early"], *keys["race"]}
+    undecided = [*keys["undecided"], *(key for key in uncertain if key not in decided)]
+    return keys | {"undecided": list(dict.fromkeys(undecided))}
+
+
+def count_key_findings(check: OrderCheck) -> dict[str, int]:
+    """Return the fields of `within_key` that come from the check of the likeliest key alone."""
+    return {
+        "findings": len(join_pairs(check.early, check.races).event),
+        "undecided": len(check.undecided.event),
+        "unordered": check.not_compared["unordered"],
+        "reversed": len(check.reversed.event),
+    }
 
 
 def format_violation(pair: dict[str, Any]) -> str:

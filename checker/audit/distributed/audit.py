@@ -1,0 +1,256 @@
+"""Audit one execution in partitions. The steps are those of `order.execution_analysis`, which explains them."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import partial
+from typing import Any, NamedTuple
+
+import pyarrow as pa
+
+from ..execution_audit import AuditOptions, mark_incomplete
+from ..matching.clock_inference import LogProblem
+from ..matching.span_readings import read_as_handlers, read_at_worst
+from ..order import execution_analysis as texts
+from ..order.analysis import Analysis
+from ..order.execution_analysis import MAX_EXAMPLES, name_verdict, report_case_variants, report_undecided_reading
+from ..order.handler_analysis import NONE_COMPARED, compares_nothing
+from ..output.diagrams import Diagram, draw_diagrams
+from ..output.documents import MAX_VIOLATIONS, SHOWN_VIOLATIONS, DocumentBuilder, add_uncertain_keys
+from ..replay.costs import ALGORITHMS
+from ..tables import shorten
+from . import partitioning
+from .checks import Checker
+from .datasets import Block, CannotPartition, Dataset, drop_empty_columns
+from .directory import Directory, build_directory
+from .examples import analyse_excerpt, find_chains
+from .findings import Findings, Listing
+from .logged_clocks import read_logged_clocks
+from .messages import Messages, add_counts, match_messages
+from .problems import add_problems, merge_problems
+from .ranges import Ranges, sort_events
+from .slices import Slices, gather_slices
+from .synchrony import allows_rendezvous, find_crown
+from .vector_clocks import CausalCycle, ClocksTooWide, require_room
+
+NO_COSTS_NOTE = "control information: not computed for an execution that is audited in partitions"
+COUNTED_FIELDS = (
+    "early_deliveries", "early_before_undelivered", "early_in_channel", "races", "ordered_pairs", "reversed_by_time",
+)  # fmt: skip
+
+
+def audit_in_partitions(
+    name: str, events: Dataset, count: int, options: AuditOptions, progress: Callable[[str], None]
+) -> dict[str, Any]:
+    """Return the row of `PARTS` for the `count` `EVENTS` in the stream "rows". Raises CannotPartition."""
+    if options.algorithm:
+        raise CannotPartition("--model replays its events one after the other")
+    size = partitioning.PARTITION_EVENTS
+    while True:
+        try:
+            return _Audit(name, options, progress).run(events, count, size)
+        except ClocksTooWide as error:
+            size = error.size
+
+
+class _Reading(NamedTuple):
+    """The check of the events in one order, and under one interpretation of their spans."""
+
+    analysis: Analysis  # has only the problems and notes
+    messages: Messages
+    slices: Slices
+    checker: Checker
+    findings: Findings
+
+
+class _Audit:
+    """One audit. `analysis` collects the problems and notes, and `fields` the other fields of the document."""
+
+    def __init__(self, name: str, options: AuditOptions, progress: Callable[[str], None]) -> None:
+        self.options, self.rules, self.progress = options, options.rules, progress
+        self.analysis = Analysis(name, "incomplete")
+        self.fields: dict[str, Any] = {}
+        self.violations: list[dict[str, Any]] = []
+        self.diagrams: list[Diagram] = []
+
+    def run(self, events: Dataset, count: int, size: int) -> dict[str, Any]:
+        """Return the row of `PARTS`."""
+        analysis, options = self.analysis, self.options
+        self.progress(f"Spark sorts the {count:,} events of {shorten(analysis.name)}")
+        logged = sort_events(events, count, size, ("sequence", "file", "line", "serial"), words=options.words)
+        merge_problems(analysis, logged.problems)
+        if logged.count:
+            ordered = self._put_in_order(logged)
+            ranges = self._read_clocks(ordered)
+            if ranges and ranges.count:
+                self._analyse(ranges, logged.blocks.select("mentions") if ranges is ordered else None)
+        document = DocumentBuilder(analysis, options.files).document(needs_costs=False)
+        document |= self.fields | {"delays": document["delays"] | self.fields.get("delays", {}), "model": None}
+        if options.needs_costs and document["copies"]:
+            document["control_information"] = dict.fromkeys(ALGORITHMS)
+            document["notes"].append(NO_COSTS_NOTE)
+        mark_incomplete(document, not options.partly_read.isdisjoint(logged.files))
+        return {
+            "execution": analysis.name,
+            "document": json.dumps(document),
+            "problems": document["problems"],
+            "violations": self.violations if options.is_stored else [],
+            "diagrams": [diagram.svg for diagram in self.diagrams],
+            "traces": [diagram.trace for diagram in self.diagrams],
+            "shiviz": None,
+        }
+
+    def _put_in_order(self, ranges: Ranges) -> Ranges:
+        if spans := ranges.count_values("sequence"):
+            if spans < ranges.count:
+                raise CannotPartition("it has both spans and lines")
+            return ranges
+        if self.rules.order == "time":
+            for untimed in (survey["untimed"] for survey in ranges.surveys.values()):
+                listed = [LogProblem(**row, code="time-order", text=texts.NO_TIME) for row in untimed["first"]]
+                add_problems(self.analysis, listed, Counter({"time-order": untimed["count"]}))
+        has_times = self.rules.order is None and ranges.count_values("time") == ranges.count
+        if self.rules.order == "time" or (has_times and (ranges.count_values("end") or ranges.is_newest_first)):
+            return ranges.sort_by_time(ranges.is_newest_first)
+        return ranges
+
+    def _read_clocks(self, ranges: Ranges) -> Ranges | None:
+        """Check the logged vector clocks. Return the events with message ids, or None if none is usable."""
+        analysis, directory = self.analysis, build_directory(ranges)
+        require_room(ranges.size, len(directory.execution.processes))
+        self.fields["events"] = ranges.count
+        if not ranges.count_values("clock"):
+            return ranges
+        self.progress("Spark checks the logged vector clocks")
+        rows = ranges.blocks.select("rows").map(partial(_name_replicas, ranges.read, directory))
+        has_ids = ranges.count_values("message") > 0
+        clocks = read_logged_clocks(rows, ranges.partitions, has_ids, self.options.words)
+        add_problems(analysis, clocks.problems, clocks.problem_counts)
+        analysis.notes += clocks.notes
+        if has_ids:
+            return ranges
+        analysis.by_clocks, analysis.ambiguities = clocks.by_clocks, clocks.ambiguities
+        self.fields["events"] = clocks.event_count
+        return sort_events(clocks.events, ranges.count, ranges.size, ("rank",)) if clocks.events else None
+
+    def _check(self, ranges: Ranges, analysis: Analysis | None = None, mentions: Dataset | None = None) -> _Reading:
+        analysis, options = analysis or Analysis("", "incomplete"), self.options
+        self.progress("Spark matches deliveries with sends")
+        messages = match_messages(analysis, ranges, build_directory(ranges), self.rules, mentions)
+        self.progress("Spark follows causality")
+        slices = gather_slices(messages.blocks, ranges.partitions, ranges.size)
+        checker = Checker(messages, slices)
+        self.progress("Spark compares the deliveries")
+        violations = MAX_VIOLATIONS if options.is_stored else SHOWN_VIOLATIONS
+        listing = Listing(options.files, violations, max(MAX_EXAMPLES, options.diagrams), ranges.partitions)
+        checked = checker.check(bool(self.rules.key), listing)
+        merge_problems(analysis, (report["problems"] for report in checked.reports))
+        return _Reading(analysis, messages, slices, checker, Findings(checked, listing))
+
+    def _analyse(self, ranges: Ranges, mentions: Dataset | None) -> None:
+        analysis = self.analysis
+        main = self._check(ranges, analysis, mentions)
+        messages, findings = main.messages, main.findings
+        not_compared = {**add_counts(findings.checked.reports, "not_compared"), **messages.facts.unpaired}
+        if messages.first_attempt and compares_nothing(not_compared, messages.sizes["attempts"]):
+            analysis.report([LogProblem(*messages.first_attempt, "none-compared", NONE_COMPARED)])
+        report_case_variants(analysis, messages.facts.directory.execution)
+        if analysis.by_clocks:
+            analysis.report(findings.describe_violations("clocks-disagree", texts.OVERTAKEN_CLOCK)[:1])
+            findings.withdraw_violations()
+        else:
+            self._compare_with_times(ranges, main)
+            self._compare_span_readings(ranges, findings)
+        if ranges.count_values("key") and not self.rules.key:
+            self.fields["within_key"] = findings.compare_with_key(main.checker.check(True, findings.listing))
+        self.violations, keys = findings.fetch_lists()
+        self.fields |= {
+            **{name: findings.counts[name] for name in COUNTED_FIELDS},
+            **{name: messages.sizes[name] for name in ("messages", "copies", "undelivered")},
+            "processes": len(messages.facts.directory.execution.processes),
+            "violations": self.violations[:SHOWN_VIOLATIONS],
+            "delays": findings.merge_delays(),
+            "why_no_pairs": findings.find_cause(bool(self.rules.key)),
+            "not_compared": {cause: count for cause, count in not_compared.items() if count},
+            "compares_clocks": findings.counts["compares_clocks"] > 0,
+            "uncertain_spans": sum(survey["uncertain_spans"] for survey in ranges.surveys.values()),
+            "groups": findings.merge_groups(),
+            "keys": add_uncertain_keys(keys, analysis.uncertain_keys) if self.rules.key else None,
+        }
+        self._classify(main)
+
+    def _compare_with_times(self, ranges: Ranges, main: _Reading) -> None:
+        """Withdraw the violations that depend on whether lines or times order the events, or on equal times."""
+        findings = main.findings
+        _, step = main.slices.find_failures("backward time")
+        if self.rules.order is None and step:
+            with suppress(CausalCycle):  # then the times cannot be the order
+                is_violated = self._check(ranges.sort_by_time(ranges.is_newest_first)).findings.is_violated
+                if is_violated != findings.is_violated:
+                    process = shorten(main.messages.facts.directory.execution.process_name(step["process"]))
+                    text = texts.BACKWARD_TIME.format(process, "is violated" if is_violated else "holds")
+                    self.analysis.report([LogProblem(step["file"], step["line"], "time-order", text)])
+                    findings.withdraw_violations()
+        count, step = main.slices.find_failures("equal time")
+        if not self.rules.has_row_order and step:
+            problem = LogProblem(step["file"], step["line"], "equal-times", texts.EQUAL_TIME)
+            add_problems(self.analysis, [problem], Counter({problem.code: count}))
+            if findings.is_violated and not self._check(ranges.sort_by_time(reverses_ties=True)).findings.is_violated:
+                findings.withdraw_violations()
+
+    def _compare_span_readings(self, ranges: Ranges, findings: Findings) -> None:
+        """Report the findings that depend on how a span is interpreted, as problems and not as violations."""
+        may_move = ranges.count_values("earliest_tick")
+        keys = ("tick", "sequence") if may_move else ("rank",)
+
+        def report(found: Findings, text: str | None) -> None:
+            _, of_kind = found.fetch_lists()
+            self.analysis.uncertain_keys += [*of_kind["early"], *of_kind["race"]]
+            if text:
+                counts = Counter({"two-readings": found.counts["violating"]})
+                add_problems(self.analysis, found.describe_violations("two-readings", text), counts)
+
+        is_doubtful = findings.is_violated and may_move
+        if is_doubtful and not self._check(ranges.rewrite(read_as_handlers, keys)).findings.is_violated:
+            report(findings, texts.ONLY_AS_POLLS)
+            findings.withdraw_violations()
+        elif ranges.count_values("latest_end") or ranges.count_values("is_presumed"):
+            if findings.is_violated and not self.rules.key:
+                return  # the worst reading could only add keys
+            worst = self._check(ranges.rewrite(read_at_worst, keys))
+            report(worst.findings, None if findings.is_violated else texts.ONLY_AT_WORST)
+            if not findings.is_violated:
+                report_undecided_reading(self.analysis, worst.analysis)
+
+    def _classify(self, main: _Reading) -> None:
+        """Find the verdict, the examples and the diagrams."""
+        self.progress("Spark collects examples")
+        slices, findings, options = main.slices, main.findings, self.options
+        early, early_fifo = findings.list_examples(False), findings.list_examples(True)
+        if early_fifo:  # it is the simplest example, so the others are needed only for diagrams
+            early = early[: max(0, options.diagrams - 1)]
+        chains = find_chains(slices.blocks, [*early_fifo, *early], self.fields["processes"])
+        ids = [id for example, chain in chains.items() for id in (example.early, example.late, *chain)]
+        with_crown = [number for number, report in slices.reports.items() if report.get("has_crown")]
+        ids += find_crown(slices.blocks, with_crown[0]) if with_crown else ()
+        early = [example for example in early if example in chains]
+        builder = DocumentBuilder(
+            analyse_excerpt(self.analysis.name, main.messages, ids, early, early_fifo), options.files
+        )
+        self.fields |= builder.describe_examples()
+        if options.diagrams and (options.is_stored or chains):
+            self.diagrams = draw_diagrams(builder, options.diagrams)
+        may_be_synchronous = not (findings.is_violated or with_crown or slices.find_failures("interrupted")[0])
+        is_synchronous = may_be_synchronous and allows_rendezvous(slices.blocks, slices.count, slices.size)
+        counts = findings.counts
+        self.analysis.verdict = name_verdict(
+            counts["early_deliveries"], counts["early_in_channel"], counts["races"], is_synchronous
+        )
+
+
+def _name_replicas(read: Callable[[Block], pa.Table], directory: Directory, block: Block) -> Iterator[Block]:
+    table, own = directory.surround(read(block).drop_columns("identity"))
+    yield block._replace(table=drop_empty_columns(table[own]))

@@ -1,0 +1,146 @@
+"""Divide the messages and their vector clocks among partitions, and run the checks of one process in each.
+
+Of 2 n partitions, the first n get the messages of frequent keys by their homes, and then their `witnesses`. Without
+--key, that is all messages. The other n get all other messages by the hashes of their keys, and need nothing more.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from functools import partial
+
+import numpy as np
+import pyarrow.compute as pc
+
+from ..execution import Array
+from ..handlers.handler_order import HAS_EARLY
+from . import partitioning
+from .consensus import Agreed, Totals, run_until_agreed
+from .datasets import Block, CannotPartition, Dataset, Streams, build_report
+from .findings import Listing, check_partition
+from .messages import MessageFacts, Messages
+from .partition_handlers import SEQUENTIAL, PartitionHandlers
+from .partitioning import find_indices, hash_numbers, scatter
+from .prefix_search import offer_rows, search_prefixes
+from .slices import Slices
+from .threads import compute_thread_clocks
+from .vector_clocks import compute_clocks
+from .witnesses import Witnesses
+
+FREQUENT = "frequent "
+"""The prefix of the streams of the first n partitions, so that they can be read without the others."""
+
+
+@dataclass(frozen=True)
+class _Plan:
+    """What the tasks of one check need to know."""
+
+    facts: MessageFacts
+    partitions: int
+    size: int
+    per_key: bool
+    frequent_keys: Array
+    senders: dict[str, Array]  # for each causal order
+    all_pairs: tuple[int, int] = (0, 0)  # a partition that counts all pairs of frequent keys, and their number
+
+    def divide(self, stream: str, block: Block) -> Iterator[Block]:
+        """Address "rows" or clocks to their partitions. Calls have carried causality, and are needed no longer."""
+        table = block.table
+        if "call" in table.column_names:
+            table = table.filter(pc.invert(pc.fill_null(table["call"], False)))
+        if not table.num_rows:
+            return
+        partition = table["home"].to_numpy() if stream == "rows" else np.full(table.num_rows, block.partition)
+        if self.per_key:
+            key = table["key_hash"].to_numpy()
+            by_hash = np.where(key < 0, hash_numbers(table["message"].to_numpy()), key) % self.partitions
+            partition = np.where(find_indices(key, self.frequent_keys) >= 0, partition, self.partitions + by_hash)
+        for part in scatter(stream, table.drop_columns("key_hash"), partition):
+            yield part._replace(stream=FREQUENT + stream) if part.partition < self.partitions else part
+
+    def load(self, totals: Totals, partition: int, streams: Streams) -> PartitionHandlers:
+        """Return the handlers of a partition."""
+        for name in list(streams):
+            streams[name.removeprefix(FREQUENT)] = streams.pop(name)
+        home = partition if partition < self.partitions else None
+        return PartitionHandlers(self.facts, streams, self.senders, totals, home)
+
+
+class Checker:
+    """Checks the messages of an execution. Its methods raise CannotPartition or ClocksTooWide."""
+
+    def __init__(self, messages: Messages, slices: Slices) -> None:
+        self.messages, self.slices = messages, slices
+        self.clocks = {SEQUENTIAL: compute_clocks(slices.blocks, slices.count, slices.size)}
+
+    def check(self, per_key: bool, listing: Listing) -> Agreed:
+        """Return the results of `check_partition`."""
+        plan, rows = self._divide(per_key)
+
+        def run(totals: Totals) -> Dataset:
+            nonlocal plan, rows
+            if len(self.clocks) == 1 and any(totals[question] for question in totals if question.startswith(HAS_EARLY)):
+                self.clocks |= compute_thread_clocks(self.slices)
+                plan, rows = self._divide(per_key)
+            return rows.reduce(partial(_check, plan, listing, totals), plan.partitions)
+
+        return run_until_agreed(run)
+
+    def _divide(self, per_key: bool) -> tuple[_Plan, Dataset]:
+        messages, senders = self.messages, {name: clocks.senders for name, clocks in self.clocks.items()}
+        plan = _Plan(messages.facts, messages.partitions, messages.size, per_key, messages.frequent_keys, senders)
+        rows = messages.blocks.select("rows").map(partial(plan.divide, "rows"))
+        rows = rows.union(*(clocks.blocks.map(partial(plan.divide, name)) for name, clocks in self.clocks.items()))
+        return (plan, rows) if per_key and not len(plan.frequent_keys) else _add_witnesses(plan, rows.cache())
+
+
+def _add_witnesses(plan: _Plan, rows: Dataset) -> tuple[_Plan, Dataset]:
+    streams = [FREQUENT + name for name in ("rows", *plan.senders)]
+    frequent = rows.select(*streams)
+    offered = frequent.reduce(partial(_offer, plan), plan.partitions).cache()
+    if plan.per_key and (groups := offered.collect_reports()):
+        pairs = sum(size * (size - 1) // 2 for size in _add_up(groups).values())
+        plan = replace(plan, all_pairs=(groups[0][0], pairs))
+    answers = search_prefixes(offered, plan.size)
+    supplied = frequent.union(answers.select("requests")).reduce(_supply, plan.partitions).cache()
+    if max(_add_up(supplied.collect_reports()).values(), default=0) > partitioning.MAX_TASK_ROWS:
+        raise CannotPartition("the deliveries of one partition must be compared with too many of other partitions")
+    offered.release()
+    return plan, rows.union(supplied.select(*streams), answers.select("ordinals"))
+
+
+def _add_up(reports: list[tuple[int, list[tuple[int, int]]]]) -> Counter[int]:
+    total: Counter[int] = Counter()
+    for _, counts in reports:
+        total.update(dict(counts))
+    return total
+
+
+def _offer(plan: _Plan, partition: int, streams: Streams) -> Iterator[Block]:
+    witnesses = Witnesses(plan.load({}, partition, streams), plan.per_key)
+    for stream, table in witnesses.list_rows():
+        yield from offer_rows(partition, stream, table, plan.size)
+    yield build_report(partition, witnesses.count_groups())
+
+
+def _supply(partition: int, streams: Streams) -> Iterator[Block]:
+    """Send each partition the messages that it has asked for, and report how many rows each gets."""
+    if not (requests := streams.pop("requests", None)):
+        return
+    wanted = {name: table.filter(pc.is_in(table["message"], requests["message"])) for name, table in streams.items()}
+    counts = []
+    for _, asker, own in scatter("", requests, requests["asker"].to_numpy()):
+        tables = {name: table.filter(pc.is_in(table["message"], own["message"])) for name, table in wanted.items()}
+        yield from (Block(name, asker, table) for name, table in tables.items())
+        counts.append((asker, tables[f"{FREQUENT}rows"].num_rows))
+    yield build_report(partition, counts)
+
+
+def _check(plan: _Plan, listing: Listing, totals: Totals, partition: int, streams: Streams) -> Iterator[Block]:
+    handlers = plan.load(totals, partition, streams)
+    if handlers.home is not None:
+        Witnesses(handlers, plan.per_key).weigh(streams.get("ordinals"))
+        handlers.all_pairs = plan.all_pairs[1] if partition == plan.all_pairs[0] else 0
+    return check_partition(handlers, plan.per_key, listing, partition)

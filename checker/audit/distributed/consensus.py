@@ -1,0 +1,157 @@
+"""Answer the questions of `scope.Scope` for a whole execution, although each task has only a partition of it.
+
+A task answers each question from the *totals* that it was given, or else from its own events. It reports both its
+contributions and the answers that it used. The driver adds the contributions up, and accepts the results only if every
+answer agrees with these new totals; otherwise the step runs again with them. Partitions are chosen by hashes, so they
+resemble each other, and the first round is usually the last.
+
+This is exact by induction over the questions: all tasks reach the first one alike, so its total is right. If all have
+used that, they also reach the second one alike.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from ..execution import Array
+from ..scope import Label, Labeller, Scope
+from .datasets import CannotPartition, Dataset
+
+MAX_ROUNDS = 30
+"""Each round settles at least one more question, and fewer than so many depend on each other."""
+MAX_LABELS = 1_000_000
+Totals = Mapping[str, Any]
+"""For each question, its maximum, or a `Counter` of labels."""
+
+
+class PartitionScope(Scope):
+    """The scope of a task. An earlier step has `settled` some questions, to which this one contributes nothing."""
+
+    is_whole = False
+
+    def __init__(self, totals: Totals, settled: Totals, rank: Array, send_rank: Array | None = None) -> None:
+        self.totals, self.settled, self.rank, self.send_rank = totals, settled, rank, send_rank
+        self.maxima: list[tuple[str, Any]] = []
+        self.sums: list[tuple[str, list[Label], list[int]]] = []
+        self.answers: list[tuple[str, str, Any]] = []  # the method, the question, and what was used
+        self.must_repeat = False
+
+    def maximum(self, question: str, value: Any) -> Any:
+        """See `Scope`."""
+        if question in self.settled:
+            return self.settled[question]
+        answer = np.maximum(value, self.totals.get(question, value))
+        self.maxima.append((question, np.asarray(value).tolist()))
+        self.answers.append(("maximum", question, answer.tolist()))
+        return answer
+
+    def offer(self, question: str, labels: list[Label]) -> None:
+        """Contribute to `unite` without using its answer."""
+        self.sums.append((question, labels, [1] * len(labels)))
+
+    def unite(self, question: str, labels: list[Label]) -> list[Label]:
+        """See `Scope`. The labels are sorted, so that their indices mean the same everywhere."""
+        if question in self.settled:
+            return _sort(set(self.settled[question]))
+        self.offer(question, labels)
+        answer = _sort({*labels, *self.totals.get(question, ())})
+        self.answers.append(("unite", question, _digest(answer)))
+        return answer
+
+    def are_positive(self, question: str, numbers: Array, label: Labeller, is_needed: bool = True) -> Array:
+        """See `Scope`."""
+        labels, own = label(np.arange(len(numbers))), numbers.astype(np.int64).tolist()
+        known = self.totals.get(question, {})
+        answer = [known.get(one, number) > 0 for one, number in zip(labels, own, strict=True)]
+        self.sums.append((question, labels, own))
+        if is_needed:
+            self.answers.append(("are_positive", question, list(zip(labels, answer, strict=True))))
+        return np.array(answer, bool)
+
+    def find_mixed(self, question: str, group: Array, is_rare: Array, label: Labeller) -> Array:
+        """See `Scope`. Only the groups of the rare entries reach the driver."""
+        rare = label(np.flatnonzero(is_rare))
+        candidates = set(self.unite(f"{question}: candidates", list(set(rare))))
+        mixed = set(self.unite(question, list(candidates.intersection(label(np.flatnonzero(~is_rare))))))
+        found = np.zeros(len(group), bool)
+        found[is_rare] = [one in mixed for one in rare]
+        return found
+
+    def rank_events(self, count: int) -> Array:
+        """See `Scope`."""
+        return self.rank
+
+    def rank_sends(self, sends: Array) -> Array:
+        """See `Scope`."""
+        assert self.send_rank is not None
+        return np.asarray(self.send_rank[sends])
+
+    @contextmanager
+    def contribute_only(self) -> Iterator[None]:
+        """Within the block, questions are asked for a later step, and their answers are not used."""
+        used = len(self.answers)
+        yield
+        del self.answers[used:]
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the field `scope` of the task's report."""
+        return {"maxima": self.maxima, "sums": self.sums, "answers": self.answers, "must_repeat": self.must_repeat}
+
+
+def _sort(labels: set[Label]) -> list[Label]:
+    return sorted(labels, key=lambda label: [(part is not None, part) for part in label])
+
+
+def _digest(labels: list[Label]) -> str:
+    return hashlib.sha256(json.dumps(labels).encode()).hexdigest()
+
+
+class Agreed(NamedTuple):
+    """The cached results of a step, the reports of its tasks, and the totals."""
+
+    results: Dataset
+    reports: list[dict[str, Any]]
+    totals: Totals
+
+
+def run_until_agreed(run: Callable[[Totals], Dataset]) -> Agreed:
+    """Repeat a step until its tasks have used the right answers. Raises CannotPartition."""
+    totals: Totals = {}
+    for _ in range(MAX_ROUNDS):
+        results = run(totals).cache()
+        reports = [report for _, report in results.collect_reports()]
+        scopes = [report.pop("scope") for report in reports]
+        totals = _add_up(scopes)
+        is_finished = not any(scope["must_repeat"] for scope in scopes)
+        if is_finished and all(_is_right(totals, *answer) for scope in scopes for answer in scope["answers"]):
+            return Agreed(results, reports, totals)
+        results.release()
+    raise CannotPartition("its partitions do not agree on how to read it")
+
+
+def _add_up(scopes: list[dict[str, Any]]) -> Totals:
+    totals: dict[str, Any] = {}
+    for scope in scopes:
+        for question, value in scope["maxima"]:
+            totals[question] = np.maximum(value, totals.get(question, value))
+        for question, labels, numbers in scope["sums"]:
+            totals.setdefault(question, Counter()).update(dict(zip(map(tuple, labels), numbers, strict=True)))
+            if len(totals[question]) > MAX_LABELS:
+                raise CannotPartition(f"it has more than {MAX_LABELS:,} topics, consumer groups or keys of broadcasts")
+    return totals
+
+
+def _is_right(totals: Totals, method: str, question: str, answer: Any) -> bool:
+    total = totals[question]
+    if method == "maximum":
+        return np.array_equal(total, answer)
+    if method == "unite":
+        return bool(_digest(_sort(set(total))) == answer)
+    return all((total[tuple(label)] > 0) == is_positive for label, is_positive in answer)

@@ -1,0 +1,238 @@
+"""Describe the findings of each partition, and merge them into the fields of the execution's document.
+
+Counts are added, and lists are cut to their first entries in the order of the log. The reports hold what is short. The
+long lists, "violations" and the keys of each kind of finding, are streams that shrink on their way to the driver.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+
+from ..execution import Array, dictionary_encode
+from ..handlers.findings import MAX_GROUPS, MAX_KEYS, describe_groups
+from ..handlers.handler_order import Pairs, join_pairs
+from ..matching.clock_inference import LogProblem
+from ..order.analysis import MAX_LISTED
+from ..order.evidence import CAUSES, find_cause_in
+from ..order.handler_analysis import check_likely_key, compare_attempts, record_early_copies
+from ..output.documents import DocumentBuilder, count_key_findings, summarise_delays
+from ..tables import VIOLATION_COLUMNS, shorten
+from . import partitioning
+from .consensus import Agreed
+from .datasets import Block, Streams, build_report, merge_blocks, set_columns
+from .messages import add_counts
+from .partition_handlers import PartitionHandlers
+from .partitioning import hash_numbers, scatter, sort_by_rank
+from .problems import PartitionAnalysis
+
+KINDS = ("early", "race", "undecided")
+MAX_PARTITION_GROUPS = 10_000
+MERGED_LISTS = 4
+"""How many partitions' lists one task merges."""
+
+
+class Listing(NamedTuple):
+    """How findings are listed: the names of the logs, and the most violations and examples."""
+
+    files: Sequence[str]
+    violations: int
+    examples: int
+    partitions: int
+
+
+class Example(NamedTuple):
+    """An early delivery: its rank and that of the overtaken one (-1: none), and for both messages the id and the
+    process and position of the send."""
+
+    event: int
+    other: int
+    early: int
+    early_sender: int
+    early_sent: int
+    late: int
+    late_sender: int
+    late_sent: int
+
+
+def check_partition(handlers: PartitionHandlers, per_key: bool, listing: Listing, partition: int) -> Iterator[Block]:
+    """Check a partition: as the rules say, or `per_key` without --key for the field that looks like a key."""
+
+    def scatter_ranks(stream: str, events: Array) -> Iterator[Block]:
+        rank = np.unique(handlers.rank[events])
+        return scatter(stream, pa.table({"rank": rank}), hash_numbers(rank) % listing.partitions)
+
+    if per_key and not handlers.rules.key:
+        check = check_likely_key(handlers)
+        yield from scatter_ranks("within key", np.concatenate([check.early.event, check.races.other]))
+        yield build_report(partition, {"scope": handlers.scope.as_json(), "counts": count_key_findings(check)})
+        return
+    analysis = PartitionAnalysis(execution=handlers.execution, paired=handlers.paired, handlers=handlers)
+    compare_attempts(analysis, handlers, handlers.choose(per_key, handlers.rules.attempt == "last"))
+    record_early_copies(analysis)
+    check, builder = analysis.check, DocumentBuilder(analysis, listing.files)
+    kinds = dict(zip(KINDS, (check.early, join_pairs(check.races), check.undecided), strict=True))
+    violations = pa.Table.from_pylist(builder.violation_rows(listing.violations), pa.schema(VIOLATION_COLUMNS))
+    lists = {"violations": set_columns(violations, rank=handlers.rank[check.early.event[: listing.violations]])}
+    if per_key:
+        lists |= {kind: _list_keys(handlers, pairs.event) for kind, pairs in kinds.items()}
+    elif len(handlers.keys):
+        yield from scatter_ranks("early ranks", check.early.event)
+    yield from (Block(name, partition, table) for name, table in lists.items() if table.num_rows)
+    violating, has_cause = join_pairs(check.early, check.races), not check.pairs and len(handlers.attempts)
+    report = {
+        "problems": analysis.as_json(),
+        "counts": {
+            "early_deliveries": len(analysis.early),
+            "early_before_undelivered": analysis.overtook_undelivered,
+            "early_in_channel": len(analysis.early_fifo),
+            "races": len(check.races.event),
+            "ordered_pairs": check.pairs,
+            "reversed_by_time": len(check.reversed.event),
+            "compares_clocks": check.uses_clocks,
+            "violating": len(violating.event),
+            "listed": sum(map(len, lists.values())),
+        },
+        "not_compared": check.not_compared,
+        "delays": summarise_delays(analysis, builder.delays),
+        "groups": [
+            (int(handlers.rank[event]), int(handlers.consumer[event]), group)
+            for kind, pairs in kinds.items()
+            for event, group in describe_groups(handlers, kind, pairs, listing.files, MAX_PARTITION_GROUPS).items()
+        ],
+        "examples": _list_examples(handlers, check.early, listing.examples),
+        "fifo_examples": _list_examples(handlers, check.early_fifo, 1),
+        "violating": _name_pairs(handlers, violating),
+        "cause": find_cause_in(handlers, check, handlers.causality, False) if has_cause else None,
+    }
+    yield build_report(partition, report | {"scope": handlers.scope.as_json()})
+
+
+def _list_keys(handlers: PartitionHandlers, events: Array) -> pa.Table:
+    keys, first = np.unique(handlers.key[handlers.execution.message[events]], return_index=True)
+    return sort_by_rank(pa.table({"key": handlers.keys.take(keys), "rank": handlers.rank[events[first]]}))[:MAX_KEYS]
+
+
+def _list_examples(handlers: PartitionHandlers, pairs: Pairs, limit: int) -> list[list[int]]:
+    event, other, late = (column[:limit] for column in pairs)
+    columns = [handlers.rank[event], np.where(other < 0, -1, handlers.rank[other])]
+    for message in (handlers.execution.message[event], late):
+        send = handlers.paired.send[message]
+        columns += [handlers.ids[message], handlers.execution.process[send], handlers.paired.position[send]]
+    return list(np.stack(columns, axis=1).tolist())
+
+
+def _name_pairs(handlers: PartitionHandlers, pairs: Pairs) -> list[tuple[Any, ...]]:
+    """Return the rank, file and line of the first pairs, and the names of their two messages."""
+    execution = handlers.execution
+    return [
+        (
+            *(int(column[event]) for column in (handlers.rank, execution.file, execution.line)),
+            *(shorten(execution.message_name(int(message))) for message in (execution.message[event], other)),
+        )
+        for event, other in zip(pairs.event[:MAX_LISTED], pairs.message, strict=False)
+    ]
+
+
+@dataclass
+class Findings:
+    """The findings of all partitions."""
+
+    checked: Agreed
+    listing: Listing
+
+    def __post_init__(self) -> None:
+        self.counts = add_counts(self.checked.reports, "counts")
+
+    @property
+    def is_violated(self) -> bool:
+        """Whether a delivery is early, or handlers of one key race."""
+        return self.counts["violating"] > 0
+
+    def withdraw_violations(self) -> None:
+        """Drop the early deliveries and races."""
+        for name in ("early_deliveries", "early_before_undelivered", "early_in_channel", "races", "violating"):
+            self.counts[name] = 0
+
+    def _take_first(self, name: str, limit: int) -> list[Any]:
+        return sorted(row for report in self.checked.reports for row in report[name])[: limit * self.is_violated]
+
+    def list_examples(self, are_fifo: bool) -> list[Example]:
+        """Return the first early deliveries, or the first that also violates FIFO."""
+        rows = self._take_first("fifo_examples", 1) if are_fifo else self._take_first("examples", self.listing.examples)
+        return [Example(*row) for row in rows]
+
+    def describe_violations(self, code: str, text: str) -> list[LogProblem]:
+        """Return the first violations as problems. `text` has a `{}` for each of the two messages."""
+        rows = self._take_first("violating", MAX_LISTED)
+        return [LogProblem(file, line, code, text.format(*names)) for _, file, line, *names in rows]
+
+    def merge_delays(self) -> dict[str, Any]:
+        """Return those fields of `delays` that have a value."""
+        values: dict[str, list[float]] = {}
+        for report in self.checked.reports if self.is_violated else ():
+            for name, value in report["delays"].items():
+                if value is not None:
+                    values.setdefault(name, []).append(value)
+        return {name: max(some) if name.endswith("_most") else sum(some) for name, some in values.items()}
+
+    def merge_groups(self) -> list[dict[str, Any]]:
+        """Return the field `groups`."""
+        merged: dict[tuple[Any, ...], dict[str, Any]] = {}
+        parts = (group for report in self.checked.reports for group in report["groups"])
+        for _, consumer, group in sorted(parts, key=lambda one: one[0]):
+            merged.setdefault((group["kind"], consumer, group["topic"]), group | {"count": 0})["count"] += group[
+                "count"
+            ]
+        largest_first = sorted(merged.values(), key=lambda group: -group["count"])
+        kinds = KINDS if self.is_violated else ["undecided"]
+        return [group for kind in kinds for group in [one for one in largest_first if one["kind"] == kind][:MAX_GROUPS]]
+
+    def find_cause(self, per_key: bool) -> str | None:
+        """Return why nothing was compared (see `evidence`): the most specific cause that any partition has."""
+        causes = {report["cause"] for report in self.checked.reports}
+        code = next((code for code in CAUSES if code in causes), None)
+        if code is None or self.counts["ordered_pairs"] or self.is_violated:
+            return None
+        if per_key and not CAUSES[code].hides_pairs:  # no partition sees the pairs between all keys
+            return "unordered-keys"
+        return "many-senders" if CAUSES[code].excuse else code  # only a small log has an excuse
+
+    def fetch_lists(self) -> tuple[list[dict[str, Any]], dict[str, list[str]]]:
+        """Return the first violations, and the keys of each kind of finding."""
+        lists = self.checked.results.select(*(("violations", *KINDS) if self.is_violated else ["undecided"]))
+        partitions = 2 * self.listing.partitions
+        while self.counts["listed"] > partitioning.MAX_TASK_ROWS and partitions > 1:
+            partitions = partitioning.count_partitions(partitions, MERGED_LISTS)
+            lists = lists.map(lambda block: [block._replace(partition=block.partition // MERGED_LISTS)])
+            lists = lists.reduce(partial(_shorten_lists, self.listing.violations), partitions)
+        fetched = merge_blocks(lists.collect()) if self.counts["listed"] else {}
+        shortened = _shorten_lists(self.listing.violations, 0, fetched)
+        rows = {name: table.drop_columns("rank").to_pylist() for name, _, table in shortened}
+        return rows.get("violations", []), {kind: [row["key"] for row in rows.get(kind, ())] for kind in KINDS}
+
+    def compare_with_key(self, by_key: Agreed) -> dict[str, int]:
+        """Return the field `within_key`, given the check of the field that looks like a key."""
+        counts, early = add_counts(by_key.reports, "counts"), 0
+        if self.is_violated and counts["findings"]:
+            ranks = self.checked.results.select("early ranks").union(by_key.results.select("within key"))
+            early = sum(count for _, count in ranks.reduce(_count_common, self.listing.partitions).collect_reports())
+        return {"early": early} | {name: counts[name] for name in ("findings", "undecided", "unordered", "reversed")}
+
+
+def _shorten_lists(violations: int, partition: int, streams: Streams) -> Iterator[Block]:
+    for name, unsorted in streams.items():
+        table = sort_by_rank(unsorted)
+        if name in KINDS:
+            table = table.take(np.unique(dictionary_encode(table["key"])[1], return_index=True)[1])
+        yield Block(name, partition, table[: MAX_KEYS if name in KINDS else violations])
+
+
+def _count_common(partition: int, streams: Streams) -> Iterator[Block]:
+    if len(streams) == 2:
+        yield build_report(partition, len(np.intersect1d(*(table["rank"].to_numpy() for table in streams.values()))))

@@ -1,0 +1,224 @@
+"""Bring all events with one message id into one task, and match them there with the rules of one process.
+
+That settles ambiguous ids, retries, which attempt of a message counts, and who its consumer is. From here on, processes
+are numbers, and a message is the rank of its first event. Its *home* is the slice of its send. The results are:
+
+- "rows": the events of each message that has a send, for `checks`. `key_hash` is that of the message's key in lower
+  case, or -1, and `position`, `tied_position` and `is_tied` come from `positions`.
+- "steps": all but the local events, in a short form and addressed to their slices. `role` is as in `Handlers`. A step
+  `is_paired` if it is a delivery that counts, or the send of one. `sender` and `sent` locate the send of its message.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from ..execution import Array, Execution
+from ..handlers.handler_order import Handlers, OrderRules
+from ..matching.message_ids import build_execution
+from ..matching.message_pairs import pair_messages
+from ..order.analysis import Analysis, report_rows
+from ..order.execution_analysis import NO_KIND, note_retries
+from ..order.handler_analysis import keep_only
+from ..output.documents import DocumentBuilder
+from ..tables import DELIVER, OTHER, SEND
+from . import partitioning
+from .consensus import PartitionScope, Totals, run_until_agreed
+from .datasets import Block, CannotPartition, Dataset, Streams, build_report, drop_empty_columns, set_columns
+from .directory import Directory
+from .partitioning import choose_sample, hash_numbers, hash_strings, scatter, sort_by_rank
+from .positions import plan_positions
+from .problems import PartitionAnalysis, merge_problems
+from .ranges import Ranges
+from .vector_clocks import CausalCycle
+
+UNUSED_COLUMNS = ["execution", "clock", "unusable", "batch", "earliest_tick", "earliest_time", "latest_end"]
+COMMON_COLUMNS = ["rank", "position", "tied_position", "time", "tick", "call", "file", "line"]
+ROW_COLUMNS = [*COMMON_COLUMNS, "is_tied", "end", "key", "channel", "word", "trace", "text"]
+STEP_COLUMNS = [*COMMON_COLUMNS, "request", "request_start", "settled"]
+
+
+@dataclass(frozen=True)
+class MessageFacts:
+    """What later tasks need to know about all messages."""
+
+    directory: Directory
+    rules: OrderRules
+    totals: Totals
+    consumers: list[str]
+    unpaired: dict[str, int]  # see `Handlers.count_unpaired`
+
+
+@dataclass(frozen=True)
+class Messages:
+    """The cached streams "rows" and "steps", and what the driver knows about them."""
+
+    blocks: Dataset
+    partitions: int
+    size: int
+    facts: MessageFacts
+    sizes: Counter[str]  # the messages, copies and undelivered copies, and the attempts that count
+    first_attempt: tuple[int, int] | None  # its file and line
+    frequent_keys: Array
+    """The hashes of the keys that would fill more than a quarter of a partition."""
+
+
+def match_messages(
+    analysis: Analysis, ranges: Ranges, directory: Directory, rules: OrderRules, mentions: Dataset | None
+) -> Messages:
+    """Match all messages, and add the problems and notes to `analysis`. Raises CannotPartition."""
+    partitions, step = ranges.partitions, max(1, ranges.size // partitioning.SAMPLES_PER_PARTITION)
+    loads = Counter(id % partitions for survey in ranges.surveys.values() for id in survey["sampled_ids"])
+    if step * max(loads.values(), default=0) > partitioning.MAX_TASK_ROWS:
+        raise CannotPartition("very many of its messages have the same id")
+    positions = plan_positions(ranges, directory)
+
+    def divide(block: Block) -> Iterator[Block]:
+        table = positions.number(block).drop_columns(UNUSED_COLUMNS)
+        hashes = hash_strings(table["message"])
+        hashes = np.where(hashes < 0, hash_numbers(table["rank"].to_numpy()), hashes)
+        return scatter("rows", drop_empty_columns(table), hashes % partitions)
+
+    rows = ranges.blocks.select("rows").map(divide)
+    rows = rows.union(mentions) if mentions else rows
+    blocks, reports, totals = run_until_agreed(
+        lambda totals: rows.reduce(partial(_match, directory, rules, ranges.size, totals), partitions)
+    )
+    if any(report["has_cycle"] for report in reports):
+        raise CausalCycle
+    if any(report["has_kindless"] for report in reports):
+        kindless = blocks.select("kindless").reduce(_report_kindless, partitions).collect_reports()
+        merge_problems(analysis, (report for _, report in kindless))
+    merge_problems(analysis, (report["problems"] for report in reports))
+    facts = MessageFacts(directory, rules, totals, reports[0]["consumers"], add_counts(reports, "unpaired"))
+    first = min((report["first_attempt"] for report in reports if report["first_attempt"]), default=None)
+    keys = Counter(key for report in reports for key in report["sampled_keys"] if key >= 0)
+    frequent = np.array([key for key, count in keys.items() if 4 * step * count > ranges.size], np.int64)
+    return Messages(blocks, partitions, ranges.size, facts, add_counts(reports, "sizes"), first and first[1:], frequent)
+
+
+def add_counts(reports: list[dict[str, Any]], name: str) -> Counter[str]:
+    """Add up a field of some reports that holds counts, which may be negative."""
+    total: Counter[str] = Counter()
+    for report in reports:
+        total.update(report[name])
+    return total
+
+
+def _match(
+    directory: Directory, rules: OrderRules, size: int, totals: Totals, partition: int, streams: Streams
+) -> Iterator[Block]:
+    if "rows" not in streams:
+        return
+    table, _ = directory.surround(sort_by_rank(streams.pop("rows")))
+    scope = PartitionScope(totals, {}, read_numbers(table, "rank"), read_numbers(table, "send_rank"))
+    analysis = PartitionAnalysis()
+    logged = build_execution("", table, analysis.notes, scope)
+    execution, failed = note_retries(analysis, logged, table)
+    handlers = Handlers(execution, table, pair_messages(execution), failed, rules)
+    analysis.execution, analysis.paired, analysis.handlers = execution, handlers.paired, handlers
+    chosen = handlers.choose(bool(rules.key), rules.attempt == "last")
+    keep_only(analysis, handlers, chosen)
+    with scope.contribute_only():
+        _ask_for_checks(handlers, chosen)
+    rows, steps = _build_results(analysis, logged)
+    yield Block("rows", partition, drop_empty_columns(rows))
+    yield from scatter("steps", drop_empty_columns(steps.drop_columns("slice")), steps["slice"].to_numpy())
+    if kindless := streams.get("mentions"):
+        kindless = kindless.filter(
+            pc.is_in(kindless["message"], table["message"].filter(pc.equal(table["kind"], SEND)))
+        )
+        yield from scatter("kindless", kindless, kindless["place"].to_numpy())
+    sizes = DocumentBuilder(analysis, ()).count_sizes()
+    report = {
+        "scope": scope.as_json(),
+        "problems": analysis.as_json(),
+        "has_cycle": len(handlers.order.events) < execution.events,
+        "has_kindless": bool(kindless),
+        "consumers": handlers.consumers,
+        "unpaired": handlers.count_unpaired(),
+        "sizes": {name: sizes[name] for name in ("messages", "copies", "undelivered")} | {"attempts": len(chosen)},
+        "first_attempt": [
+            int(column[e]) for e in chosen[:1] for column in (scope.rank, execution.file, execution.line)
+        ],
+        "sampled_keys": rows["key_hash"].take(choose_sample(rows["rank"].to_numpy(), size)).to_pylist(),
+    }
+    yield build_report(partition, report)
+
+
+def read_numbers(table: pa.Table, name: str) -> Array:
+    """Return a column of integers, with -1 in the rows of the directory."""
+    return np.array(pc.fill_null(table[name], -1))
+
+
+def _ask_for_checks(handlers: Handlers, chosen: Array) -> None:
+    """Ask the questions of the later checks here, where each event occurs once, and no result depends on them yet."""
+    rules = handlers.rules
+    _ = handlers.skew
+    handlers.choose_last_if_different(chosen, bool(rules.key))
+    if not rules.key:
+        handlers.find_processes_in_groups(handlers.split_failures(chosen)[0])
+    if rules.key or len(handlers.keys):
+        chosen = chosen if rules.key else handlers.choose(True, rules.attempt == "last")
+        events, _ = handlers.split_failures(chosen[handlers.key[handlers.execution.message[chosen]] >= 0])
+        handlers.find_subscriptions(chosen)
+        handlers.find_last_consumers(events)
+        handlers.may_hide_replicas(events)
+
+
+def _build_results(analysis: Analysis, logged: Execution) -> tuple[pa.Table, pa.Table]:
+    """Return the "rows" and the "steps". In `logged`, retries are still sends."""
+    handlers, counted = analysis.handlers, analysis.paired
+    assert handlers is not None and counted is not None
+    execution, table, message = handlers.execution, handlers.table, handlers.execution.message
+
+    def of_message(values: Array) -> Array:
+        return np.asarray(np.append(values, -1)[message])
+
+    first = np.zeros(len(execution.messages) + 1, np.int64)
+    first[message[::-1]] = read_numbers(table, "rank")[::-1]
+    send, role = of_message(handlers.paired.send), handlers.role
+    common = {
+        "process": execution.process,
+        "message": first[message],
+        "home": read_numbers(table, "slice")[send],
+        "key_hash": np.append(hash_strings(pc.utf8_lower(handlers.keys)), -1)[of_message(handlers.key)],
+    }
+    rows = set_columns(
+        table.select(ROW_COLUMNS),
+        **common,
+        kind=execution.kind,
+        name=execution.messages.take(pa.array(message, mask=role != SEND)),
+        destinations=list_destinations(execution),
+        failed=handlers.failed,
+        consumer=handlers.consumer.astype(np.int32),
+    )
+    steps = set_columns(
+        table.select([*STEP_COLUMNS, "slice"]),
+        **common,
+        role=role,
+        is_paired=np.isin(counted.role, (SEND, DELIVER)) & (of_message(counted.deliveries) > 0),
+        sender=execution.process[send],
+        sent=read_numbers(table, "position")[send],
+    )
+    return rows.filter(send >= 0), steps.filter(logged.kind != OTHER)
+
+
+def list_destinations(execution: Execution) -> pa.Array:
+    """Return the names of the destinations of each event; null where it has none."""
+    offsets, names = execution.dest_start.astype(np.int32), execution.processes.take(execution.dest)
+    return pa.ListArray.from_arrays(pa.array(offsets), names, mask=pa.array(np.diff(offsets) == 0))
+
+
+def _report_kindless(partition: int, streams: Streams) -> Iterator[Block]:
+    table, analysis = streams["kindless"], PartitionAnalysis()
+    report_rows(analysis, table.take(np.unique(table["row"], return_index=True)[1]), "no-kind", NO_KIND)
+    yield build_report(partition, analysis.as_json())

@@ -1,0 +1,78 @@
+"""Decide from the slices whether an execution could have run with synchronous messages (see `order.crowns`).
+
+A crown within one slice is one of the execution, and nearly every long log has such a crown. If no slice has one, each
+message becomes a rendezvous: before it is sent, each of its receivers tells the sender that it is ready. The execution
+has a crown exactly if that creates a causal cycle, which `vector_clocks` detects.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import numpy as np
+import pyarrow as pa
+
+from ..execution import Execution
+from ..matching.message_pairs import EventOrder, Pairing, order_events, pair_messages
+from ..order.crowns import find_smallest_crown, remove_synchronous_messages
+from .datasets import Block, Dataset, Streams, build_report, set_columns
+from .partitioning import scatter
+from .vector_clocks import NOT_CHECKED, CausalCycle, SliceFlow, build_bare_execution, compute_clocks, prepare_flow
+
+
+def _pair(steps: pa.Table) -> tuple[Execution, Pairing, EventOrder]:
+    steps = steps.select(["process", "role", "message"]).filter(steps["is_paired"])
+    execution = build_bare_execution(*(column.to_numpy() for column in steps.columns))
+    paired = pair_messages(execution)
+    return execution, paired, order_events(execution, paired)
+
+
+def has_crown(steps: pa.Table) -> bool:
+    """Return whether the steps of a slice contain a crown."""
+    return bool((remove_synchronous_messages(*_pair(steps))[0] >= 0).any())
+
+
+def find_crown(slices: Dataset, number: int) -> list[int]:
+    """Return the messages of a crown, and of its chains, in a slice that has one."""
+
+    def search(block: Block) -> Iterator[Block]:
+        if block.partition == number:
+            execution, paired, order = _pair(block.table)
+            crown = find_smallest_crown(execution, paired, order)
+            assert crown is not None
+            involved = [*crown.messages, *(message for chain in crown.chains for message in chain)]
+            yield build_report(number, execution.messages.take(involved).to_pylist())
+
+    [(_, messages)] = slices.select("steps").map(search).collect_reports()
+    return list(messages)
+
+
+def allows_rendezvous(slices: Dataset, count: int, size: int) -> bool:
+    """Return whether all messages between different processes can be instantaneous."""
+    prepared = slices.select("steps").map(_announce).reduce(_prepare, count).cache()
+    try:
+        compute_clocks(prepared, count, size)
+    except CausalCycle:
+        return False
+    return True
+
+
+def _announce(block: Block) -> Iterator[Block]:
+    """Add the send and the delivery of "ready" before each delivery and its send. Its id is negative."""
+    steps = block.table.filter(block.table["is_paired"])
+    column = {name: steps[name].to_numpy() for name in steps.column_names}
+    own = steps.select(["process", "position", "message", "is_send", "home"])
+    yield Block("steps", block.partition, set_columns(own, number=column["position"] + 1))
+    is_remote = column["sender"] != column["process"]
+    ready = set_columns(own, message=-1 - column["rank"], home=np.full(len(own), block.partition, np.int32))
+    sent = set_columns(ready, is_send=is_remote, number=column["position"] + 1)
+    delivered = set_columns(ready, process=column["sender"], position=column["sent"], number=column["sent"])
+    yield Block("steps", block.partition, sent.filter(is_remote))
+    yield from scatter("steps", delivered.filter(is_remote), column["home"][is_remote])
+
+
+def _prepare(number: int, streams: Streams) -> Iterator[Block]:
+    steps = streams["steps"].sort_by([(name, "ascending") for name in ("process", "position", "message")])
+    steps = set_columns(steps, key_hash=np.full(len(steps), NOT_CHECKED), time=np.zeros(len(steps)))
+    if steps.num_rows:
+        yield from prepare_flow(number, SliceFlow(*(steps[name].to_numpy() for name in SliceFlow._fields)))

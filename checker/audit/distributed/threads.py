@@ -1,0 +1,136 @@
+"""Compute the vector clocks of spans with no order between concurrent requests (see `handlers.concurrency`).
+
+The slices of spans are periods of time, and each step goes to the slice in which it is due. A slice gives threads to
+the requests that lie within it. The few that *cross* from one slice into another get theirs from the driver.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow as pa
+
+from ..execution import Array
+from ..handlers import concurrency
+from ..handlers.concurrency import ENDS, HAPPENS, STARTS, Order, RequestEvents, assign_threads, list_steps, run_steps
+from .datasets import Block, CannotPartition, Streams, set_columns
+from .partitioning import encode_sort_keys, find_indices, find_ranges, find_shared, hash_numbers, scatter
+from .slices import Slices
+from .vector_clocks import NOT_CHECKED, Clocks, SliceFlow, compute_clocks, prepare_flow
+
+ORDERS: tuple[Order, ...] = ("possible", "certain")
+
+
+class _Periods(NamedTuple):
+    """The slices that have events, and the encoded tick and turn at which each but the first begins."""
+
+    slices: Array
+    bounds: Array
+
+    def place_steps(self, events: pa.Table, order: Order) -> pa.Table:
+        """Return the steps of some events, each with the columns of its event and the slice where it is due."""
+        steps = list_steps(RequestEvents(*(events[name].to_numpy() for name in RequestEvents._fields)), order)
+        place = self.slices[find_ranges(self.bounds, encode_sort_keys([steps.tick, steps.turn]))]
+        rows = events.select(["process", "request", "message", "is_send", "number", "home", "key_hash"])
+        return set_columns(rows.take(steps.event), kind=steps.kind, tick=steps.tick, turn=steps.turn, place=place)
+
+
+class _Crossing(NamedTuple):
+    """The requests that cross, with the turn at which each starts, and its thread."""
+
+    request: Array = np.zeros(0, np.int64)
+    start_turn: Array = np.zeros(0, np.int64)
+    thread: Array = np.zeros(0, np.int64)
+    first_sends: dict[tuple[int, int], int] = {}  # noqa: RUF012
+    """By request and tick, the number of its first send at the last tick of a slice."""
+
+
+def compute_thread_clocks(slices: Slices) -> dict[str, Clocks]:
+    """Return the clocks in each of the `ORDERS`. Raises CannotPartition or ClocksTooWide."""
+    periods, steps, count = _find_periods(slices), slices.blocks.select("steps"), slices.count
+    shared = find_shared(steps.map(partial(_list_requests, periods, count)), "requests", count)
+    crossing = _schedule_crossing(shared) if shared else _Crossing()
+    clocks: dict[str, Clocks] = {}
+    for order in ORDERS:
+        placed = steps.map(partial(_place, periods, order))
+        prepared = placed.reduce(partial(_run_slice, crossing, order), count).cache()
+        clocks[order] = compute_clocks(prepared, count, slices.size)
+        prepared.release()
+    return clocks
+
+
+def _find_periods(slices: Slices) -> _Periods:
+    reports = {number: report for number, report in slices.reports.items() if "ticks" in report}
+    ticks = [report["ticks"] for report in reports.values()]
+    if not (all(one["rise"] for one in ticks) and all(a["last"] <= b["first"] for a, b in pairwise(ticks))):
+        raise CannotPartition("its spans come from files that repeat each other's ids")
+    turns = concurrency.WITH_EVENTS + 4 * np.array([report["first_rank"] for report in reports.values()])
+    return _Periods(np.array(list(reports)), encode_sort_keys([np.array([one["first"] for one in ticks]), turns])[1:])
+
+
+def _list_requests(periods: _Periods, partitions: int, block: Block) -> Iterator[Block]:
+    """Yield the start and end of each request as this slice sees it, and its first send at the slice's last tick."""
+    steps = periods.place_steps(block.table, "certain")  # requests end no earlier than in the possible order
+    kind, request = steps["kind"].to_numpy(), steps["request"].to_numpy()
+    is_last = steps["tick"].to_numpy() == block.table["tick"][-1].as_py()
+    sends = np.flatnonzero((kind == HAPPENS) & steps["is_send"].to_numpy() & is_last)
+    is_listed = (kind == STARTS) | (kind == ENDS)
+    is_listed[sends[np.unique(request[sends], return_index=True)[1]]] = True
+    listed = set_columns(steps.select(["process", "kind", "tick", "turn", "number", "place"]), id=request)
+    return scatter("requests", listed.filter(is_listed), hash_numbers(request[is_listed]) % partitions)
+
+
+def _schedule_crossing(shared: pa.Table) -> _Crossing:
+    shared = shared.sort_by([("tick", "ascending"), ("turn", "ascending")])
+    kind, request, turn, process = (shared[name].to_numpy() for name in ("kind", "id", "turn", "process"))
+    # A request starts as its first event says, and ends with the last of its ends.
+    starts, ends = np.flatnonzero(kind == STARTS), np.flatnonzero(kind == ENDS)[::-1]
+    starts = starts[np.argsort(turn[starts])]
+    steps = np.sort(np.concatenate([some[np.unique(request[some], return_index=True)[1]] for some in (starts, ends)]))
+    thread = concurrency.MAX_THREADS + assign_threads(kind[steps], process[steps], request[steps])
+    is_start, sends = kind[steps] == STARTS, shared.filter(kind == HAPPENS).to_pylist()
+    first_sends = {(row["id"], row["tick"]): row["number"] for row in reversed(sends)}
+    return _Crossing(request[steps[is_start]], turn[steps[is_start]], thread[is_start], first_sends)
+
+
+def _place(periods: _Periods, order: Order, block: Block) -> Iterator[Block]:
+    steps = periods.place_steps(block.table, order)
+    return scatter("steps", steps.drop_columns("place"), steps["place"].to_numpy())
+
+
+def _run_slice(crossing: _Crossing, order: Order, number: int, streams: Streams) -> Iterator[Block]:
+    table = streams.pop("steps")
+    steps = {name: table[name].to_numpy() for name in table.column_names}
+    steps["crossing"] = find_indices(steps["request"], crossing.request)
+    is_other_turn = steps["turn"] != np.append(crossing.start_turn, 0)[steps["crossing"]]
+    is_false_start = (steps["kind"] == STARTS) & (steps["crossing"] >= 0) & is_other_turn
+    due = np.lexsort((steps["turn"], steps["tick"]))
+    due = due[~is_false_start[due]]
+    steps = {name: column[due] for name, column in steps.items()}
+    del table
+    thread, is_within = np.append(crossing.thread, 0)[steps["crossing"]], steps["crossing"] < 0
+    thread[is_within] = assign_threads(*(steps[name][is_within] for name in ("kind", "process", "request")))
+    if order == "certain":
+        sends, numbers = np.flatnonzero((steps["kind"] == HAPPENS) & steps["is_send"]), steps["number"]
+        for send in sends[~is_within[sends] & (steps["tick"][sends] == steps["tick"][0])]:
+            numbers[send] = crossing.first_sends.get((steps["request"][send], steps["tick"][send]), numbers[send])
+        numbers[sends] = concurrency.tie_simultaneous_sends(thread[sends], steps["tick"][sends], numbers[sends])
+    rows = run_steps(steps["kind"], thread, steps["is_send"], order)
+
+    def select(name: str, from_hub: Array | int) -> Array:
+        return np.where(rows.is_from_hub, from_hub, steps[name][rows.step])
+
+    flow = SliceFlow(
+        process=rows.process,
+        message=select("message", -1 - rows.step),
+        is_send=rows.is_send,
+        number=np.where(rows.is_send, select("number", 0), np.iinfo(np.int32).max),  # there is no cycle to look for
+        home=select("home", number),
+        key_hash=select("key_hash", NOT_CHECKED),
+        time=np.zeros(len(rows.step)),
+    )
+    return prepare_flow(number, flow)

@@ -1,0 +1,217 @@
+"""Give each send its vector clock, although each task sees only one slice: some consecutive events of each process.
+
+In each *round*, every slice runs vector clocks through its events, from what it has been told so far. It then tells
+the clock of each message to the other slices that deliver it. And a running maximum over the slices tells each of them
+how the clock of each process stands at its start. The clocks are exact once a round tells nothing new.
+
+So the slices need not be consistent cuts, and no timestamp is trusted. A round follows a process to its end, and one
+more message. A shortest causal chain visits each process once, so the rounds are bounded by the number of processes,
+not by the length of the log. Two or three are usual. The latest time in each causal past is carried in the same way.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterator
+from functools import partial
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow as pa
+
+from ..execution import Array, Execution, dictionary_encode
+from ..handlers.ordered_pairs import spread_maxima
+from ..matching.message_pairs import order_by_roles
+from ..tables import DELIVER, OTHER, SEND
+from .datasets import Block, CannotPartition, Dataset, Streams, build_report, pass_on, set_columns
+from .partitioning import find_indices, scatter
+
+MAX_ROUNDS = 64
+MAX_SENDERS = 4096
+MAX_CELLS = 40_000_000
+"""The most events of a partition times the entries of a clock."""
+NOT_CHECKED = -2
+"""The `key_hash` of a send whose clock is not needed in the end."""
+
+
+class CausalCycle(CannotPartition):
+    """Some event precedes itself."""
+
+    def __init__(self) -> None:
+        super().__init__("some deliveries come before their own sends (if lines are out of order, give --order time)")
+
+
+class ClocksTooWide(Exception):
+    """The clocks fit into memory only with partitions of `size` events."""
+
+    def __init__(self, size: int) -> None:
+        self.size = size
+
+
+def require_room(size: int, senders: int) -> None:
+    """Raise ClocksTooWide or CannotPartition unless partitions of `size` events have room for so many senders."""
+    if senders > MAX_SENDERS:
+        raise CannotPartition(f"more than {MAX_SENDERS:,} processes and concurrent requests send messages")
+    if size * senders > MAX_CELLS:
+        raise ClocksTooWide(MAX_CELLS // (2 * senders))  # smaller slices need somewhat more threads
+
+
+class SliceFlow(NamedTuple):
+    """The sends and deliveries of a slice, each process's in order. A process may be a thread."""
+
+    process: Array
+    message: Array  # an id for the whole execution
+    is_send: Array
+    number: Array
+    """Of a send: its entry in its own clock, or 0 for none. Of a delivery: the greatest that any earlier send has."""
+    home: Array  # the slice of the message's send
+    key_hash: Array
+    time: Array
+
+
+class Clocks(NamedTuple):
+    """The stream "clocks", addressed to the homes, with an entry of each `clock` for each of the `senders`.
+
+    Its other columns are `message`, `key_hash`, `sender`, `number`, and `latest` for the time.
+    """
+
+    blocks: Dataset
+    senders: Array
+
+
+def build_bare_execution(process: Array, kind: Array, message: Array) -> Execution:
+    """Return an execution without names, lines or destinations. Its `messages` are the distinct ones of `message`."""
+    ids, numbers = dictionary_encode(pa.array(message, pa.int64()))
+    zeros = np.zeros(len(process), np.int64)
+    return Execution(
+        name="", processes=pa.nulls(int(process.max(initial=0)) + 1), messages=ids, process=process.astype(np.int32),
+        kind=kind.astype(np.int8), message=numbers, dest_start=np.append(zeros, 0), dest=np.zeros(0, np.int32),
+        known=zeros.astype(np.uint8), time=zeros, file=zeros, line=zeros,
+    )  # fmt: skip
+
+
+def prepare_flow(number: int, flow: SliceFlow) -> Iterator[Block]:
+    """Yield what `compute_clocks` needs from a slice: its events in causal order, and which clocks it must be told."""
+    is_foreign = flow.home != number
+    role = np.where(flow.is_send, SEND, np.where(is_foreign, OTHER, DELIVER))
+    execution = build_bare_execution(flow.process, role, flow.message)
+    order = order_by_roles(execution, execution.kind).events
+    senders = np.flatnonzero(np.bincount(flow.process[flow.is_send & (flow.number > 0)]))
+    yield Block("senders", number, pa.table({"sender": np.array([-1]) if len(order) < len(role) else senders}))
+    columns = {"process": execution.process, "index": execution.message, "number": flow.number.astype(np.int32)}
+    yield Block("flow", number, pa.table(columns | {"is_send": flow.is_send, "time": flow.time}).take(order))
+    ids = execution.messages.to_numpy()
+    key_hash, home = np.full(len(ids), NOT_CHECKED), np.zeros(len(ids), np.int64)
+    key_hash[execution.message[flow.is_send]], home[execution.message] = flow.key_hash[flow.is_send], flow.home
+    yield Block("messages", number, pa.table({"message": ids, "key_hash": key_hash}))
+    wanted = pa.table({"message": ids, "slice": np.full(len(ids), number)}).filter(home != number)
+    yield from scatter("wanted", wanted, home[home != number])
+
+
+def compute_clocks(prepared: Dataset, slices: int, size: int) -> Clocks:
+    """Return the clocks, given the cached results of `prepare_flow`. Raises CannotPartition or ClocksTooWide."""
+    listed = prepared.collect_table("senders")
+    senders = np.unique(listed["sender"]) if listed else np.zeros(1, np.int64)
+    if senders[0] < 0:  # a slice has a cycle within itself
+        raise CausalCycle
+    require_room(size, len(senders))
+    inputs = flows = prepared.select("flow", "messages", "wanted")
+    previous, told = None, None
+    for _ in range(MAX_ROUNDS):
+        results = inputs.reduce(partial(_run_clocks, senders, slices, previous is not None), slices).cache()
+        reports = results.collect_reports()
+        if previous:
+            previous.release()
+        if any(report["has_cycle"] for _, report in reports):
+            raise CausalCycle
+        if reports == told:
+            return Clocks(results.select("clocks"), senders)
+        inputs = flows.union(results.select("carried", "final").reduce(_accumulate, slices))
+        previous, told = results, reports
+    raise CannotPartition(f"a shortest causal chain changes its partition more than {MAX_ROUNDS} times")
+
+
+def read_matrix(column: pa.ChunkedArray) -> Array:
+    """Return a column of clocks as a matrix with a row for each."""
+    return np.asarray(column.combine_chunks().flatten()).reshape(len(column), column.type.list_size)
+
+
+def _to_column(clocks: Array) -> pa.Array:
+    return pa.FixedSizeListArray.from_arrays(pa.array(clocks.reshape(-1)), clocks.shape[1])
+
+
+class _Knowledge:
+    """The clocks of some processes or messages of a slice: those that it was told, and those that it must tell."""
+
+    def __init__(self, ids: Array, told: pa.Table | None, wanted: Array, width: int) -> None:
+        self.ids, self.wanted = ids, wanted
+        self.told = find_indices(told["id"], ids) if told else np.zeros(0, np.int64)
+        self.inputs = [*read_matrix(told["clock"]).T, told["latest"].to_numpy()] if told else None
+        self.clocks, self.latest = np.zeros((width, len(wanted)), np.int32), np.zeros(len(wanted))
+
+    def load(self, entry: int) -> Array:
+        """Return one entry of all clocks; after the last entry, the latest times."""
+        values = np.zeros(len(self.ids), np.int32) if entry < len(self.clocks) else np.full(len(self.ids), -np.inf)
+        if self.inputs:
+            values[self.told] = self.inputs[entry]
+        return values
+
+    def store(self, entry: int, values: Array) -> None:
+        """Keep the wanted results."""
+        (self.clocks[entry] if entry < len(self.clocks) else self.latest)[:] = values[self.wanted]
+
+    def as_table(self) -> pa.Table:
+        """Return the wanted results."""
+        return pa.table({"id": self.ids[self.wanted], "clock": _to_column(self.clocks.T), "latest": self.latest})
+
+
+def _run_clocks(senders: Array, slices: int, may_be_last: bool, partition: int, streams: Streams) -> Iterator[Block]:
+    """Run one round in a slice, one entry of the clocks at a time."""
+    flow, messages = streams["flow"], streams["messages"]
+    names, process = dictionary_encode(flow["process"])
+    index, is_send, number = (np.array(flow[name], np.int32) for name in ("index", "is_send", "number"))
+    ids, names = messages["message"].to_numpy(), names.to_numpy()
+    is_checked = (messages["key_hash"].to_numpy() != NOT_CHECKED) & may_be_last
+    wanted = streams.get("wanted", pa.table({"message": ids[:0], "slice": ids[:0]}))
+    is_told = find_indices(ids, wanted["message"]) >= 0
+    sends = np.flatnonzero((is_send > 0) & (is_checked | is_told)[index])
+    at_processes = _Knowledge(names, streams.get("initial"), np.arange(len(names)), len(senders))
+    at_sends = _Knowledge(ids, streams.get("carried"), index[sends], len(senders))
+    has_cycle = False
+    for entry, sender in enumerate([*find_indices(senders, names), None]):
+        own = np.flatnonzero(process == sender) if sender is not None else index[:0]
+        value = np.array(flow["time"]) if sender is None else np.zeros(len(process), np.int32)
+        value[own] = number[own] * is_send[own]
+        at_process, at_send = at_processes.load(entry), at_sends.load(entry)
+        spread_maxima(process, index, is_send, value, at_process, at_send)
+        deliveries = own[is_send[own] == 0]
+        has_cycle |= bool((at_send[index[deliveries]] > number[deliveries]).any())
+        at_processes.store(entry, at_process)
+        at_sends.store(entry, at_send)
+    final, clocks = at_processes.as_table(), at_sends.as_table()
+    yield from scatter("final", set_columns(final, slice=np.full(len(names), partition)), names % slices)
+    for block in scatter(
+        "carried", pa.table({"row": find_indices(wanted["message"], clocks["id"])}), wanted["slice"].to_numpy()
+    ):
+        yield block._replace(table=clocks.take(block.table["row"]))
+    digest = hashlib.sha256()
+    for told in (final, clocks.filter(is_told[index[sends]])):
+        digest.update(read_matrix(told["clock"]).tobytes() + told["latest"].to_numpy().tobytes())
+    yield build_report(partition, {"told": digest.hexdigest(), "has_cycle": has_cycle})
+    key_hash = messages["key_hash"].take(index[sends])
+    clocks = set_columns(clocks, key_hash=key_hash, sender=names[process[sends]], number=number[sends])
+    yield Block("clocks", partition, clocks.rename_columns({"id": "message"}).filter(is_checked[index[sends]]))
+
+
+def _accumulate(partition: int, streams: Streams) -> Iterator[Block]:
+    """Tell each slice the maximum of the final clocks that each of its processes has in all earlier slices."""
+    yield from pass_on(partition, streams, "carried")
+    if final := streams.get("final"):
+        final = final.sort_by([("id", "ascending"), ("slice", "ascending")])
+        clocks, latest = read_matrix(final["clock"]).copy(), np.array(final["latest"])
+        is_same = np.diff(final["id"].to_numpy()) == 0
+        for values in (clocks, latest):
+            for part in np.split(values, np.flatnonzero(~is_same) + 1):
+                np.maximum.accumulate(part, out=part)
+        initial = pa.table({"id": final["id"], "clock": _to_column(clocks), "latest": latest})[:-1].filter(is_same)
+        yield from scatter("initial", initial, final["slice"].to_numpy()[1:][is_same])

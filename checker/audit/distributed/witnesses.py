@@ -1,0 +1,182 @@
+"""Find the messages that a partition needs from others, if the deliveries that must be in order fill more than one.
+
+That is so for a frequent key, and without --key. Those messages are divided by their homes, the slices of their sends.
+Each check compares a delivery with only one of all that come before it in some list: for example, of the messages that
+q sent before the point that its vector clock names, with the one that is handled last. That message is a *witness*. With
+its witnesses added, a partition gives each of its own deliveries the finding of the whole log.
+
+The lists are the chains of `prefix_search`. A category holds deliveries that every check treats alike, so an ordering
+group is a union of categories. For the number of ordered pairs, the last witness of a prefix gets a *weight*: how many
+deliveries of its category it stands for. Chains and categories are named by hashes of 63 bits.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import reduce
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from ..execution import Array
+from ..handlers.ordered_pairs import combine
+from ..handlers.unordered_pairs import find_time_limits
+from .datasets import set_columns
+from .partition_handlers import ClockOrder, PartitionHandlers
+from .partitioning import find_indices, hash_numbers, hash_strings, to_sortable_integers
+from .prefix_search import LAST, PLACE, VALUES
+
+RUNNING, OLDER, BATCH = range(-3, 0)
+"""The kinds of chains besides those of the causal orders, which are numbered from 0."""
+FAILED, UNDELIVERED, UNHANDLED, ONLY_RECEIVED = range(4)
+"""The ways in which a message may be missing at a consumer."""
+Rows = Iterator[tuple[str, pa.Table]]
+"""Tables of "entries" and of "queries"."""
+
+
+def _hash(*columns: Any) -> Array:
+    return reduce(lambda mixed, column: hash_numbers(mixed + column), columns, np.ones(1, np.int64))
+
+
+class Witnesses:
+    """The entries and queries of a partition, for a check `per_key` or of each process."""
+
+    def __init__(self, handlers: PartitionHandlers, per_key: bool) -> None:
+        self.handlers, self.per_key = handlers, per_key
+        execution, rules = handlers.execution, handlers.rules
+        # For each message, its key as logged and in lower case.
+        spellings = (handlers.keys, pc.utf8_lower(handlers.keys))
+        self.key, self.lower_key = (np.append(hash_strings(keys), 0)[handlers.key] * per_key for keys in spellings)
+        self.chosen = handlers.choose(per_key, rules.attempt == "last")
+        self.checks = np.zeros(execution.events, np.int64)  # a bit for each choice of attempts that has the event
+        self.checks[self.chosen] = 1
+        if rules.attempt == "successful":
+            self.checks[handlers.choose(per_key, last=True)] += 2
+        self.events, self.failures = handlers.split_failures(np.flatnonzero(self.checks))
+        self.message, self.category = execution.message[self.events], self._categorise(self.events)
+
+    def _categorise(self, events: Array) -> Array:
+        handlers, execution = self.handlers, self.handlers.execution
+        key = self.key[execution.message[events]]
+        return _hash(key, handlers.consumer[events], execution.process[events], self.checks[events])
+
+    def count_groups(self) -> list[tuple[int, int]]:
+        """Return a hash of each consumer and key, and the number of its deliveries."""
+        group = _hash(self.key[self.message], self.handlers.consumer[self.events])[self.checks[self.events] % 2 > 0]
+        groups, sizes = np.unique(group, return_counts=True)
+        return list(zip(groups.tolist(), sizes.tolist(), strict=True))
+
+    def list_rows(self) -> Rows:
+        """Yield the entries and the queries."""
+        missing = list(self._list_missing())
+        for tag, order in enumerate(self.handlers.orders.values()):
+            yield from self._list_predecessors(tag, order, missing)
+        yield from self._list_batches()
+        if self.per_key:
+            yield from self._list_by_time()
+
+    def _build_places(self, *place: Any) -> pa.Table:
+        columns = np.broadcast_arrays(*place, np.array(self.handlers.home))
+        return pa.table([column.astype(np.int64) for column in columns], [*PLACE, "home"])
+
+    def _build_entries(
+        self, place: Sequence[Any], message: Array, category: Array, values: Sequence[Array] = (), **others: Any
+    ) -> tuple[str, pa.Table]:
+        """Without `values`, the first entry is the witness. `others` are the `tag` and the `preference`."""
+        zeros = np.zeros(len(message), np.int64)
+        values = [column.astype(np.float64) for column in values or [zeros]]
+        columns = dict(zip(VALUES, values * len(VALUES), strict=False))
+        columns |= {name: zeros + value for name, value in ({"tag": -1, "preference": 0, "count": 1} | others).items()}
+        table = self._build_places(*place)
+        return "entries", set_columns(table, message=self.handlers.ids[message], category=category, **columns)
+
+    def _list_missing(self) -> Iterator[tuple[Array, Array]]:
+        """Yield the messages that some ordering group may lack, with their categories."""
+        handlers, message = self.handlers, self.handlers.execution.message
+        yield message[self.failures], _hash(FAILED, self._categorise(self.failures))
+        lost, destination = handlers.find_undelivered()
+        yield lost, _hash(UNDELIVERED, self.key[lost], destination)
+        if self.per_key:
+            consumers = np.zeros(len(self.key), np.int64)  # a hash of the set of those that have each message
+            np.add.at(consumers, message[self.chosen], _hash(handlers.consumer[self.chosen]))
+            topic = np.append(hash_strings(handlers.topics), 0)[handlers.topic]
+            some = handlers.find_open_messages(self.chosen)
+            yield some, _hash(UNHANDLED, self.key[some], topic[some], consumers[some])
+        else:
+            received, process = handlers.find_only_received()
+            yield received, _hash(ONLY_RECEIVED, process)
+
+    def _list_predecessors(self, tag: int, order: ClockOrder, missing: list[tuple[Array, Array]]) -> Rows:
+        """A chain has the messages of one key and sender, in the order of their sends."""
+        handlers, events, message = self.handlers, self.events, self.message
+        chain, values = _hash(tag, self.lower_key, order.sender), [handlers.position[events]]
+        if self.per_key:
+            values += [
+                np.nan_to_num(handlers.start[events], nan=-np.inf),
+                np.nan_to_num(handlers.end[events], nan=np.inf),
+            ]
+        elif handlers.has_ends:
+            values.append(np.nan_to_num(handlers.end[events]))
+        place = chain[message], order.number[message], 0, handlers.rank[events]
+        yield self._build_entries(place, message, self.category, values, tag=tag)
+        for some, category in missing:
+            yield self._build_entries((chain[some], order.number[some], 0, handlers.ids[some]), some, category)
+        keys, key = np.unique(self.lower_key[message], return_inverse=True)
+        queries = []
+        for sender in order.senders:
+            known, own = order.find_known(sender)[message], order.number[order.sender == sender]
+            if len(own):  # all sends between the first and the last of this slice are here already
+                known[(known > own.min()) & (known < own.max())] = own.min()
+            index, number = np.divmod(pc.unique((key << 32 | known)[known > 0]).to_numpy(), 1 << 32)
+            queries.append(self._build_places(_hash(tag, keys[index], sender), number, LAST, LAST))
+        yield "queries", pa.concat_tables(queries).combine_chunks()
+
+    def _list_batches(self) -> Rows:
+        """A chain has the deliveries of one batch, each in a category of its own."""
+        handlers = self.handlers
+        events = self.events[np.asarray(handlers.table["is_tied"].take(self.events), bool)]
+        message, rank = handlers.execution.message[events], handlers.rank[events]
+        chain = _hash(BATCH, self.lower_key[message], handlers.execution.process[events], handlers.position[events])
+        yield self._build_entries((chain, 0, 0, rank), message, rank)
+        yield "queries", self._build_places(np.unique(chain), LAST, LAST, LAST)
+
+    def _list_by_time(self) -> Rows:
+        """A chain has the deliveries of one key and consumer: by their starts for races, and by the ages of their
+        messages for `unordered_pairs`."""
+        handlers, events, message = self.handlers, self.events, self.message
+        group = _hash(self.lower_key[message], handlers.consumer[events])
+        position, rank = handlers.position[events], handlers.rank[events]
+        if handlers.has_ends:
+            start = to_sortable_integers(np.nan_to_num(handlers.start[events], nan=np.inf))
+            place, values = (_hash(RUNNING, group), start, position), [np.nan_to_num(handlers.end[events])]
+            yield self._build_entries((*place, rank), message, self.category, values, preference=rank)
+            yield "queries", self._build_places(*place, rank - 1)
+        latest, limit = find_time_limits(handlers, events)
+        chain, is_timed = _hash(OLDER, group), np.isfinite(limit)
+        values = [position, np.nan_to_num(handlers.start[events], nan=-np.inf)]
+        ages = chain, to_sortable_integers(latest), 0, rank
+        _, entries = self._build_entries(ages, message, self.category, values, preference=rank)
+        yield "entries", entries.filter(is_timed)
+        yield "queries", self._build_places(chain, to_sortable_integers(limit), -1, rank).filter(is_timed)
+
+    def weigh(self, ordinals: pa.Table | None) -> None:
+        """Set the weights of a partition that has got its witnesses."""
+        handlers, events = self.handlers, self.events
+        for tag, (name, order) in enumerate(handlers.orders.items()):
+            weight = handlers.weights[name] = handlers.is_own.astype(np.int64)
+            if not ordinals:
+                continue
+            category = combine(np.unique(self.category, return_inverse=True)[1], order.sender[self.message])
+            in_order = np.argsort(category << 32 | order.number[self.message], kind="stable")
+            category, sorted_events = category[in_order], events[in_order]
+            own = np.cumsum(weight[sorted_events])
+            own -= np.append(0, own)[np.searchsorted(category, category)]
+            known = ordinals.filter(pc.equal(ordinals["tag"], tag))
+            row = find_indices(handlers.rank[sorted_events], known["rank"])
+            lasts = np.flatnonzero(row >= 0)
+            # So many deliveries of other partitions lie up to each last witness. It stands for those since the one before.
+            foreign = known["ordinal"].to_numpy()[row[lasts]] - own[lasts]
+            is_first = np.diff(category[lasts], prepend=-1) != 0
+            weight[sorted_events[lasts]] += np.where(is_first, foreign, np.diff(foreign, prepend=0))

@@ -1,0 +1,188 @@
+"""Run the checks of `handler_order`, and report what they leave open. `execution_analysis` explains the terms."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from ..execution import Array
+from ..handlers.handler_order import Handlers, OrderCheck, Pairs, join_pairs
+from ..handlers.unordered_pairs import add_unordered_pairs, measure_send_gap
+from ..matching import message_pairs
+from ..matching.message_pairs import pair_messages
+from ..tables import OTHER, RECEIVE, shorten
+from .analysis import MAX_LISTED, Analysis, report_faults, report_pairs
+from .causal_chains import ViolatingPair, find_chain
+
+NONE_COMPARED = "each delivery failed or lacks the key"
+
+
+def check_handlers(analysis: Analysis, handlers: Handlers) -> None:
+    """Check the attempts that count, and make them the deliveries of the execution."""
+    chosen = handlers.choose(bool(handlers.rules.key), last=handlers.rules.attempt == "last")
+    compare_attempts(analysis, handlers, chosen)
+    keep_only(analysis, handlers, chosen)
+    record_early_copies(analysis)
+
+
+def check_likely_key(handlers: Handlers) -> OrderCheck:
+    """Return what --key would find with the field that looks like a key."""
+    chosen = handlers.choose(True, handlers.rules.attempt == "last")
+    check = handlers.check(chosen, True)
+    add_unordered_pairs(check, handlers, chosen)
+    return check
+
+
+def compare_attempts(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
+    """Fill in `analysis.check` for the `chosen` attempts, and report each pair that it leaves open."""
+    rules, per_key = handlers.rules, bool(handlers.rules.key)
+    check = analysis.check = handlers.check(chosen, per_key)
+    report_pairs(analysis, handlers, "never-handled", check.skipped, "{} is handled, but the earlier {} never is")
+    text = "{} is handled before {}, which may be the earlier one"
+    report_pairs(analysis, handlers, "concurrent", check.concurrent, text)
+    if handlers.execution.scope.is_whole and compares_nothing(check.not_compared, len(chosen)):
+        analysis.report_at(handlers.execution, int(chosen[0]), "none-compared", NONE_COMPARED)
+    if per_key:
+        add_unordered_pairs(check, handlers, chosen)
+        _report_reversed(analysis, handlers)
+        _report_other_keys(analysis, handlers)
+        _report_key_spellings(analysis, handlers, chosen)
+    else:
+        if not len(handlers.keys):  # if the log has keys, `key_check` tells whether the overlap matters
+            text = "the handler of {} ends before that of the earlier {}"
+            report_pairs(analysis, handlers, "overlap", check.races, text)
+        check.races = Pairs()
+    _report_undecided(analysis, handlers)
+    if rules.attempt == "successful":
+        _report_repeated_successes(analysis, handlers, chosen)
+    check.undecided = join_pairs(check.undecided, check.skipped, check.concurrent, check.reversed)
+
+
+def compares_nothing(not_compared: dict[str, int], attempts: int) -> bool:
+    """Return whether each of several attempts was left out, so that "no violation" would say nothing."""
+    return not_compared.get("failed", 0) + not_compared.get("keyless", 0) == attempts > 1
+
+
+def record_early_copies(analysis: Analysis) -> None:
+    """Fill in the copies that the early deliveries of `analysis.check` deliver."""
+    check = analysis.check
+    analysis.early, analysis.early_fifo = (find_copies(analysis, pairs) for pairs in (check.early, check.early_fifo))
+    analysis.overtook_undelivered = int((check.early.other < 0).sum())
+
+
+def _report_reversed(analysis: Analysis, handlers: Handlers) -> None:
+    """Report the pairs that only the times of their sends put in order, each at its later delivery."""
+    execution, pairs = handlers.execution, analysis.check.reversed
+    for event, other, late in zip(*(column[:MAX_LISTED].tolist() for column in pairs), strict=True):
+        early = int(execution.message[event])
+        first, second = (shorten(execution.message_name(m)) for m in (late, early))
+        one, another = (shorten(execution.process_name(int(handlers.sender[m]))) for m in (late, early))
+        text = (
+            f"key {shorten(handlers.keys[handlers.key[late]].as_py())}: {first} is handled after {second}, although "
+            f"{one} sent it {measure_send_gap(handlers, late, early):,.1f} s before {another} sent {second}"
+        )
+        analysis.report_at(execution, other, "reversed-by-time", text)
+    if len(pairs.event):
+        analysis.problem_counts["reversed-by-time"] = len(pairs.event)
+
+
+def _report_undecided(analysis: Analysis, handlers: Handlers) -> None:
+    """Report the pairs at different replicas that the times do not decide, by cause."""
+    pairs = analysis.check.undecided
+    is_untimed = np.isnan(handlers.start[pairs.event]) | np.isnan(handlers.start[pairs.other])
+    untimed, timed = pairs.select(is_untimed), pairs.select(~is_untimed)
+    report_pairs(analysis, handlers, "no-times", untimed, "{} and {} are handled by different replicas")
+    if np.isinf(handlers.skew):
+        text = f"{{}} and {{}} are handled by replicas whose clocks differ by {handlers.contradiction:.3g} s or more"
+        report_pairs(analysis, handlers, "clock-skew", timed, text)
+    else:
+        report_pairs(analysis, handlers, "within-skew", timed, "{} and {} are too close")
+
+
+def _report_repeated_successes(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
+    """Report what is in order by the first successful attempt of each message, but not by the last one.
+
+    That is harmless only if handling a message twice has no effect, which a log cannot show.
+    """
+    check, per_key = analysis.check, bool(handlers.rules.key)
+    last = handlers.choose_last_if_different(chosen, per_key)
+    if last is None:
+        return
+    by_last = handlers.check(last, per_key, "last attempts")
+    found = join_pairs(by_last.early, by_last.concurrent)
+    if per_key:
+        found = join_pairs(found, by_last.races, by_last.undecided)
+    known = np.concatenate([check.early.event, check.races.event, check.undecided.event])
+    found = found.select(~np.isin(found.event, known))
+    report_pairs(analysis, handlers, "delivered-twice", found, "{} is not in order with the last delivery of {}")
+    check.undecided = join_pairs(check.undecided, found)
+
+
+def keep_only(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
+    """Turn the attempts that are not `chosen` into local events, and pair the events again.
+
+    Then report the events that could not be paired (*faults*), except those that are merely repeated attempts.
+    """
+    execution, fault = handlers.execution, handlers.paired.fault.copy()
+    fault[handlers.attempts] = 0
+    dropped = handlers.attempts[~np.isin(handlers.attempts, chosen, kind="table")]
+    is_arrival = fault == message_pairs.RECEIVED_TWICE
+    if execution.scope.are_positive("dropped attempts", np.array([len(dropped)]), lambda _: [()], is_arrival.any())[0]:
+        fault[is_arrival] = 0
+    if len(dropped):
+        kind = execution.kind.copy()
+        # A receipt would become the delivery at a process where no attempt counts, so it goes too.
+        copy = execution.message.astype(np.int64) * len(execution.processes) + execution.process
+        kind[(kind == RECEIVE) & np.isin(copy, np.setdiff1d(copy[dropped], copy[chosen]))] = OTHER
+        kind[dropped] = OTHER
+        analysis.execution = replace(execution, kind=kind)
+        analysis.paired = pair_messages(analysis.execution)
+        which = "first successful" if handlers.rules.attempt == "successful" else handlers.rules.attempt
+        analysis.note_count(f"the {which} attempt of each message counts; other attempts", len(dropped))
+    report_faults(analysis, execution, handlers.paired._replace(fault=fault))
+
+
+def _report_other_keys(analysis: Analysis, handlers: Handlers) -> None:
+    """Report the messages with two keys. Each was compared under one of them only, which may be the wrong one."""
+    execution, events = handlers.execution, handlers.find_other_keys()
+    for event in events[:MAX_LISTED].tolist():
+        message = int(execution.message[event])
+        here, elsewhere = handlers.table["key"][event].as_py(), handlers.keys[handlers.key[message]].as_py()
+        name = shorten(execution.message_name(message))
+        text = f"{name} is delivered with the key {shorten(here)}, but also has the key {shorten(elsewhere)}"
+        analysis.report_at(execution, event, "two-keys", text)
+    if len(events):
+        analysis.problem_counts["two-keys"] = len(events)
+
+
+def _report_key_spellings(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
+    """Report what is in order only if keys that differ in case are different keys, which a log cannot show."""
+    merged = handlers.with_keys_in_lower_case()
+    if merged is None:
+        return
+    check = merged.check(chosen, True, "keys in lower case")
+    found = join_pairs(check.early, check.races)
+    found = found.select(handlers.key[handlers.execution.message[found.event]] != handlers.key[found.message])
+    report_pairs(analysis, handlers, "key-spellings", found, "{} and {} are not in order; their keys differ in case")
+
+
+def find_copies(analysis: Analysis, pairs: Pairs) -> Array:
+    """Return the copy that each event delivers. A process that delivers a message for two groups has only one."""
+    execution, paired = analysis.execution, analysis.paired
+    assert execution is not None and paired is not None
+    copies = paired.copy[pairs.event]
+    for i in np.flatnonzero(copies < 0):
+        event = pairs.event[i]
+        copies[i] = next(c for c in paired.copies(execution.message[event]) if paired.to[c] == execution.process[event])
+    return copies  # type: ignore[no-any-return]
+
+
+def link_handlers(analysis: Analysis, pairs: Pairs, index: int) -> ViolatingPair:
+    """Return one of `pairs` with a shortest causal chain between its sends."""
+    handlers, (event, other, late) = analysis.handlers, (int(column[index]) for column in pairs)
+    assert handlers is not None
+    first, last = (int(handlers.paired.send[m]) for m in (late, handlers.execution.message[event]))
+    chain = find_chain(handlers.execution, handlers.order, handlers.role, first, last) or ()
+    copy = int(find_copies(analysis, pairs.select(np.array([index])))[0])
+    return ViolatingPair(copy, late, chain, not chain, (event, other))
