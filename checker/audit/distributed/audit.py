@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 
 from ..execution_audit import AuditOptions, mark_incomplete
-from ..matching.clock_inference import LogProblem
+from ..matching.clock_checks import LogProblem
 from ..matching.span_readings import read_as_handlers, read_at_worst
 from ..order import execution_analysis as texts
 from ..order.analysis import Analysis

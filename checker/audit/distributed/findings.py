@@ -17,7 +17,7 @@ import pyarrow as pa
 from ..execution import Array, dictionary_encode
 from ..handlers.findings import MAX_GROUPS, MAX_KEYS, describe_groups
 from ..handlers.handler_order import Pairs, join_pairs
-from ..matching.clock_inference import LogProblem
+from ..matching.clock_checks import LogProblem
 from ..order.analysis import MAX_LISTED
 from ..order.evidence import CAUSES, find_cause_in
 from ..order.handler_analysis import check_likely_key, compare_attempts, record_early_copies

@@ -156,7 +156,7 @@ def _match(
 
 def read_numbers(table: pa.Table, name: str) -> Array:
     """Return a column of integers, with -1 in the rows of the directory."""
-    return np.array(pc.fill_null(table[name], -1))
+    return np.array(pc.fill_null(table[name], -1).to_numpy())
 
 
 def _ask_for_checks(handlers: Handlers, chosen: Array) -> None:

@@ -87,9 +87,9 @@ class _Prefixes:
         chain_number = np.cumsum(np.diff(self.chain, prepend=self.chain[0]) != 0)
         self.category = combine(chain_number, dictionary_encode(entries["category"])[1]).astype(np.int64)
         self.last = np.full(self.category.max() + 1, -1)  # [category]
-        self.ordinal, self.best = np.array(entries["count"], np.int64), np.zeros((len(VALUES), len(entries)), np.int64)
+        self.ordinal, self.best = entries["count"].to_numpy().copy(), np.zeros((len(VALUES), len(entries)), np.int64)
         values = np.stack([entries[name].to_numpy() for name in VALUES])
-        _scan(self.category, values, np.array(entries["preference"]), self.last, self.ordinal, self.best)
+        _scan(self.category, values, entries["preference"].to_numpy().copy(), self.last, self.ordinal, self.best)
 
 
 @kernel

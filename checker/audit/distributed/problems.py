@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ..execution import Execution
-from ..matching.clock_inference import LogProblem
+from ..matching.clock_checks import LogProblem
 from ..order.analysis import Analysis
 
 

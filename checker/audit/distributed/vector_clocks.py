@@ -169,7 +169,7 @@ def _run_clocks(senders: Array, slices: int, may_be_last: bool, partition: int, 
     """Run one round in a slice, one entry of the clocks at a time."""
     flow, messages = streams["flow"], streams["messages"]
     names, process = dictionary_encode(flow["process"])
-    index, is_send, number = (np.array(flow[name], np.int32) for name in ("index", "is_send", "number"))
+    index, is_send, number = (flow[name].to_numpy().astype(np.int32) for name in ("index", "is_send", "number"))
     ids, names = messages["message"].to_numpy(), names.to_numpy()
     is_checked = (messages["key_hash"].to_numpy() != NOT_CHECKED) & may_be_last
     wanted = streams.get("wanted", pa.table({"message": ids[:0], "slice": ids[:0]}))
@@ -180,7 +180,7 @@ def _run_clocks(senders: Array, slices: int, may_be_last: bool, partition: int, 
     has_cycle = False
     for entry, sender in enumerate([*find_indices(senders, names), None]):
         own = np.flatnonzero(process == sender) if sender is not None else index[:0]
-        value = np.array(flow["time"]) if sender is None else np.zeros(len(process), np.int32)
+        value = flow["time"].to_numpy().copy() if sender is None else np.zeros(len(process), np.int32)
         value[own] = number[own] * is_send[own]
         at_process, at_send = at_processes.load(entry), at_sends.load(entry)
         spread_maxima(process, index, is_send, value, at_process, at_send)
@@ -208,7 +208,7 @@ def _accumulate(partition: int, streams: Streams) -> Iterator[Block]:
     yield from pass_on(partition, streams, "carried")
     if final := streams.get("final"):
         final = final.sort_by([("id", "ascending"), ("slice", "ascending")])
-        clocks, latest = read_matrix(final["clock"]).copy(), np.array(final["latest"])
+        clocks, latest = read_matrix(final["clock"]).copy(), final["latest"].to_numpy().copy()
         is_same = np.diff(final["id"].to_numpy()) == 0
         for values in (clocks, latest):
             for part in np.split(values, np.flatnonzero(~is_same) + 1):

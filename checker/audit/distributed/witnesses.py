@@ -1,7 +1,7 @@
 """Find the messages that a partition needs from others, if the deliveries that must be in order fill more than one.
 
 That is so for a frequent key, and without --key. Those messages are divided by their homes, the slices of their sends.
-Each check compares a delivery with only one of all that come before it in some list: for example, of the messages that
+Each check compares a delivery with only one of all that come before it in some list: say, of the messages that
 q sent before the point that its vector clock names, with the one that is handled last. That message is a *witness*. With
 its witnesses added, a partition gives each of its own deliveries the finding of the whole log.
 
@@ -176,7 +176,7 @@ class Witnesses:
             known = ordinals.filter(pc.equal(ordinals["tag"], tag))
             row = find_indices(handlers.rank[sorted_events], known["rank"])
             lasts = np.flatnonzero(row >= 0)
-            # So many deliveries of other partitions lie up to each last witness. It stands for those since the one before.
+            # So many deliveries of other partitions lie up to each last witness. It stands for the new ones.
             foreign = known["ordinal"].to_numpy()[row[lasts]] - own[lasts]
             is_first = np.diff(category[lasts], prepend=-1) != 0
             weight[sorted_events[lasts]] += np.where(is_first, foreign, np.diff(foreign, prepend=0))

@@ -11,7 +11,7 @@ import pyarrow as pa
 from ..execution import Array, Execution
 from ..handlers.handler_order import Handlers, OrderCheck, Pairs
 from ..matching import message_pairs
-from ..matching.clock_inference import LogProblem
+from ..matching.clock_checks import LogProblem
 from ..matching.message_pairs import EventOrder, Pairing
 from ..tables import shorten
 from .causal_chains import ViolatingPair

@@ -143,6 +143,9 @@ def _select_excerpt(
     senders = {int(execution.process[paired.send[m]]) for m in scene.messages}
     receivers = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}
     receivers |= {scene.replica} - {-1}
+    for destinations in map(paired.destinations, scene.messages):  # a message may count only at another replica
+        if (senders | receivers).isdisjoint(destinations):
+            receivers.update(destinations[:1])
     involved = sorted(senders | receivers if len(senders | receivers) <= MAX_PROCESSES else senders)
     # The violation's own events. `alone` has them in order, without any context.
     own = [int(paired.send[m]) for m in scene.messages]

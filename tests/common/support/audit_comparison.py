@@ -16,6 +16,22 @@ def list_differences(first, second, path=""):
         yield f"{path}: {first!r:.200} != {second!r:.200}"
 
 
+def select_findings(document):
+    """Return what an audit in partitions has in common with one process: all but examples and the order of lists."""
+    found = {name: value for name, value in document.items() if name not in ("crown", "control_information")}
+    found |= {name: document[name] is not None for name in ("causal_pair", "fifo_pair")}
+    found["notes"] = sorted(note for note in document["notes"] if not note.startswith("control information"))
+    found["groups"] = sorted((group | {"example": None} for group in document["groups"]), key=str)
+    found["keys"] = document["keys"] and {kind: sorted(keys) for kind, keys in document["keys"].items()}
+    found["delays"] = {name: value and round(value, 5) for name, value in document["delays"].items()}
+    # Of more than 100, another 100 may be listed.
+    found["problems"] = sorted(
+        (p for p in document["problems"] if document["problem_counts"][p["code"]] <= 100), key=str
+    )
+    found["violations"] = sorted(document["violations"], key=str) if document["early_deliveries"] <= 100 else None
+    return found
+
+
 def assert_same(logs, spark, on_spark=None, **options):
     """Assert that both give the same JSON but for the engine, and return it. `on_spark` replaces the logs there."""
     local = precede.audit(logs, **options).as_json()
