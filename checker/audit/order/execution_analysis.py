@@ -240,7 +240,7 @@ def _report_equal_times(analysis: Analysis, execution: Execution, table: pa.Tabl
     tied = events[1:][(np.diff(execution.time[events]) == 0) & (np.diff(execution.process[events]) == 0)]
     if not len(tied):
         return
-    analysis.report_at(execution, int(tied[0]), "equal-times", EQUAL_TIME)
+    analysis.report_at(execution, int(tied.min()), "equal-times", EQUAL_TIME)
     analysis.problem_counts["equal-times"] = len(tied)
     if analysis.is_violated:
         other = Analysis(analysis.name, "incomplete")
