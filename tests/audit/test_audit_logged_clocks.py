@@ -19,6 +19,7 @@ from precede.checker.audit.on_spark.frames import Caches, create_frame
 from precede.checker.audit.readers import clock_columns
 from precede.checker.audit.readers.clock_columns import MALFORMED, MAP, parse_clocks
 from precede.checker.audit.readers.clock_parser import parse_clock
+from precede.checker.audit.readers.nested_clocks import spell_clocks
 from precede.checker.audit.readers.vocabulary import Vocabulary
 from precede.checker.audit.tables import DELIVER, EVENTS
 from tests.common.fixtures.clock_logs import SPELLINGS, generate_clock_log, simulate, tabulate
@@ -51,6 +52,16 @@ def test_a_column_is_parsed_like_each_of_its_clocks():
 def test_usual_clocks_are_not_parsed_one_by_one(monkeypatch):
     monkeypatch.setattr(clock_columns, "parse_clock", None)
     assert all(unpack_clocks(USUAL))
+
+
+def test_nested_columns_are_spelled_as_json():
+    maps, arrays = [{"a": 9}, {"a": 1, 'é"': -2}, None, {}, {'é"': 0}], [[9, 9], [1, 0], None, [2, 2**60]]
+    kinds = [(maps, None), (maps, pa.map_(pa.string(), pa.int32())), (arrays, None), (arrays, pa.list_(pa.int64(), 2))]
+    for clocks, kind in kinds:
+        expected = [None if clock is None else json.dumps(clock, ensure_ascii=False) for clock in clocks]
+        assert spell_clocks(pa.chunked_array([pa.array(clocks, kind)[1:]])).to_pylist() == expected[1:]
+    for other in ([[1, None]], [[1.5]], [{"a": "1"}], ["[1]"]):
+        assert spell_clocks(pa.chunked_array([other])).to_pylist() == other
 
 
 def test_problems_and_deliveries_are_those_of_the_oracle():

@@ -54,6 +54,7 @@ from .fields import (
     to_string,
 )
 from .message_fields import IDENTITY_MEANINGS
+from .nested_clocks import spell_clocks
 from .sequence_fields import has_record_mark, is_consumer_group, is_counter, is_log_position, is_offset
 from .times import SECONDS_PER_UNIT, parse_times, units_per_second
 from .vocabulary import MAX_WORD_LENGTH, Vocabulary, says_failure
@@ -194,7 +195,7 @@ def normalise_table(
         return EVENTS.empty_table()
     # Read the main fields, and take each event's kind from its verb (`word`).
     fields = _Columns(table, layout)
-    word, clock = fields.read("kind"), fields.read("clock")
+    word, clock = fields.read("kind"), fields.read("clock", lambda column: _to_trimmed_strings(spell_clocks(column)))
     message = _read_positions(fields) if layout.has_sequence else fields.read("message")
     kind, has_id, has_clock = _to_kinds(word, layout.words), _valid_mask(message), _valid_mask(clock)
     if layout.has_sequence:  # a record without a verb is one that the consumer took
