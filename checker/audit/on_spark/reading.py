@@ -37,6 +37,7 @@ from ..readers.encodings import Line, split_block
 from ..readers.records import build_events_table
 from ..readers.sources import Log, ReadOptions, no_logs_error, read_log, skip_if_unreadable
 from . import spark_readers, splits
+from .clock_splits import connect_clock_splits
 from .datasets import BLOCKS, SparkDataset, encode_blocks, to_frame
 from .frames import Caches, collect_rows, create_frame, is_empty, map_tables, run_tasks
 from .spark_readers import FILE, LINE
@@ -310,7 +311,7 @@ def _split_logs(context: Context, logs: Sequence[Log], parser: Parser) -> list[S
     counts = iter(_count_lines(context.spark, [split for group in texts for split in group]) if texts else ())
     for group in texts:
         group[:] = splits.number_lines(group, [next(counts) for _ in group])
-    return [split for group in groups for split in group]
+    return connect_clock_splits(context.spark, groups)
 
 
 def _count_lines(spark: SparkSession, parts: list[Split]) -> list[LineCount]:

@@ -60,14 +60,14 @@ def split_table(log: Log) -> list[Split]:
 
 def split_text(log: Log) -> list[Split]:
     """Return the splits of a log of lines. Raises OSError."""
-    if not (can_cut_at_lines(log) and encodings.is_splittable(log.path)):
+    if not encodings.is_splittable(log.path):
         return [take_whole(log, LINES)]
     extents = [range(start, end) for start, end in pairwise(_split_offsets(log.path))]
     return [Split(log, log.path.absolute(), LINES, extent, len(extent)) for extent in extents]
 
 
 def can_cut_at_lines(log: Log) -> bool:
-    """Return whether the lines of a text log can be parsed apart. An event with a vector clock may take two."""
+    """Return whether the lines of a text log can be parsed apart. Those with vector clocks need `clock_splits`."""
     return log.format != CLOCKS
 
 

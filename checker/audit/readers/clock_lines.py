@@ -18,6 +18,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from copy import deepcopy
 from itertools import islice
 from typing import NamedTuple
 
@@ -81,6 +82,16 @@ class ClockLine(NamedTuple):
         return self.host(position) in self.clock if isinstance(self.clock, dict) else bool(self.host(position))
 
 
+class Surroundings(NamedTuple):
+    """What the reader of a part of a log must know about the rest. `clock_parts` finds it."""
+
+    before: list[Line]  # the nearest lines
+    after: list[Line]
+    side: int  # the result of `choose_text_side`
+    hosts: set[str]  # those of the clocks that fit the layout well
+    runs: RunSplitter  # its state at the start of the part
+
+
 class ClockLayout(NamedTuple):
     """The layout of a log's events. `lines` is 2 if an event's text has its own line, otherwise 1.
 
@@ -91,6 +102,7 @@ class ClockLayout(NamedTuple):
     lines: int
     clock_type: type  # dict for {"a": 1}, or list for [1, 0]
     ambiguity: str | None = None
+    surroundings: Surroundings | None = None  # None if the log is read as a whole
 
 
 def parse_clock_line(line: str) -> ClockLine | None:
@@ -141,11 +153,23 @@ def infer_clock_layout(lines: Sequence[Line]) -> ClockLayout | None:
     return ClockLayout(position, 2 if 2 * len(bare) > len(fitting) else 1, clock_type, next(rivals, None))
 
 
-def _text_offset(lines: Sequence[Line], clocks: set[int]) -> int:
-    """Return 1 if event texts are below their clocks and -1 if above, by which side has text for more clocks."""
+def count_texts(lines: Sequence[Line], clocks: set[int], among: range) -> Counter[int]:
+    """Count those of the `clocks` with an index in `among` that have a text below them (1), and above them (-1)."""
     texts = {i for i, (_, line) in enumerate(lines) if not (RUN_HEADING.match(line) or line.strip().isdigit())}
     texts -= clocks
-    return max((1, -1), key=lambda side: sum(i + side in texts for i in clocks))
+    return Counter({side: sum(i + side in texts for i in clocks if i in among) for side in (1, -1)})
+
+
+def choose_text_side(layout: ClockLayout, counts: Counter[int]) -> int:
+    """Return the offset from the line of a clock to that of its text, given the result of `count_texts`."""
+    return max((1, -1), key=counts.__getitem__) if layout.lines == 2 else 0
+
+
+def find_texts(records: dict[int, Record], good: set[int], side: int) -> set[int]:
+    """Return the indices of the lines that are texts of events, given the results of `parse_clock_lines`."""
+    # The line beside a good clock is its text, even if that quotes a clock. Other clocks take what lines remain.
+    texts = {i + side for i in good} - good
+    return texts | ({i + side for i in records.keys() - texts} - records.keys())
 
 
 def _group_by_container(lines: Sequence[Line]) -> Sequence[Line]:
@@ -194,17 +218,20 @@ def read_entries(layout: ClockLayout, lines: Sequence[Line], words: Vocabulary, 
     `words` has the verbs for sends and receipts. `default` is the name of the log's run; a file with several runs gets
     "default: run 2" and so on.
     """
-    lines = _group_by_container(lines) if layout.lines == 2 else lines
-    records, good = _parse_clock_lines(layout, lines)
-    # With two lines per event, the text of the clock in line i is in line i + side.
-    side = _text_offset(lines, good) if layout.lines == 2 else 0
-    # The line beside a good clock is its text, even if that quotes a clock. Other clocks take what lines remain.
-    texts = {i + side for i in good} - good
-    texts |= {i + side for i in records.keys() - texts} - records.keys()
-    hosts = {records[i]["process"] for i in good}  # those of the clocks that fit the layout well
+    if around := layout.surroundings:
+        own = range(len(around.before), len(around.before) + len(lines))
+        lines = [*around.before, *lines, *around.after]
+        records, good = parse_clock_lines(layout, lines)
+        side, hosts, runs = around.side, around.hosts, deepcopy(around.runs)
+    else:
+        own, lines = range(len(lines)), _group_by_container(lines) if layout.lines == 2 else lines
+        records, good = parse_clock_lines(layout, lines)
+        side = choose_text_side(layout, count_texts(lines, good, own))
+        hosts, runs = {records[i]["process"] for i in good}, RunSplitter()
+    texts = find_texts(records, good, side)
     contents = [rest for _, rest in (split_container_prefix(line) for _, line in lines)]
-    runs = _RunSplitter()
-    for i, (number, line) in enumerate(lines):
+    for i in own:
+        number, line = lines[i]
         if heading := RUN_HEADING.match(contents[i]):
             runs.begin(heading[1].strip())
         elif i in records and i not in texts:
@@ -216,7 +243,7 @@ def read_entries(layout: ClockLayout, lines: Sequence[Line], words: Vocabulary, 
             yield number, _skip(line, hosts, words)
 
 
-def _parse_clock_lines(layout: ClockLayout, lines: Sequence[Line]) -> tuple[dict[int, Record], set[int]]:
+def parse_clock_lines(layout: ClockLayout, lines: Sequence[Line]) -> tuple[dict[int, Record], set[int]]:
     """Return the record of each line with a clock by its index, and the indices of those that fit the layout well."""
     records, good = {}, set()
     for i, (_, line) in enumerate(lines):
@@ -237,7 +264,7 @@ def _skip(line: str, hosts: set[str], words: Vocabulary) -> Skipped:
     return Skipped(f"no clock can be read in {shorten(line)}" if is_event else None)
 
 
-class _RunSplitter:
+class RunSplitter:
     """Separates the runs in one file, by their headings or by a host that restarts with its first clock."""
 
     def __init__(self) -> None:

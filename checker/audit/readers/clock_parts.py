@@ -1,0 +1,113 @@
+"""Prepare the parts of a text log with vector clocks, so that `clock_lines` can read each on its own.
+
+Three things depend on the whole log: whether texts are above or below their clocks, the hosts, and the run of each
+event. So each part is first summarised in an `Outline`, and the outlines together give each part its `Surroundings`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from copy import deepcopy
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow as pa
+
+from .clock_columns import parse_clocks
+from .clock_lines import (
+    RUN_HEADING,
+    ClockLayout,
+    RunSplitter,
+    Surroundings,
+    choose_text_side,
+    count_texts,
+    find_texts,
+    parse_clock_lines,
+)
+from .encodings import Line, split_container_prefix
+
+NEAREST_LINES = 2
+"""Whether a line is an event or a text depends on so many lines on each side."""
+MAX_MARKS = 20_000
+
+
+class Mark(NamedTuple):
+    """An event, or several consecutive ones of its host. Without a host, `text` is the heading of a run."""
+
+    host: str | None
+    text: str  # the last clock
+    total: int = 0  # the least sum of a clock
+    is_merged: bool = False
+
+
+class Outline(NamedTuple):
+    """A summary of a part, which JSON can express."""
+
+    before: list[Line]
+    after: list[Line]
+    hosts: list[str]
+    text_counts: list[tuple[int, int]]  # the items of `count_texts`
+    marks: list[tuple[int, list[Mark]]]  # for each side on which the texts may be
+
+
+def outline_part(layout: ClockLayout, before: list[Line], part: list[Line], after: list[Line]) -> Outline | None:
+    """Summarise a part. Return None if containers interleave the two lines of events, or beyond `MAX_MARKS`."""
+    lines, own = [*before, *part, *after], range(len(before), len(before) + len(part))
+    marks: dict[int, Mark] = {}
+    for i in own:
+        container, content = split_container_prefix(lines[i][1])
+        if container and layout.lines == 2:
+            return None
+        if heading := RUN_HEADING.match(content):
+            marks[i] = Mark(None, heading[1].strip())
+    records, good = parse_clock_lines(layout, lines)
+    entries = parse_clocks(pa.chunked_array([[record["clock"] for record in records.values()]], pa.string())).entries
+    sums = np.append(0, np.cumsum(entries.value))
+    for (i, record), total in zip(records.items(), (sums[entries.end] - sums[entries.start]).tolist(), strict=True):
+        marks.setdefault(i, Mark(record["process"], record["clock"], total))
+    by_side = {}
+    for side in (1, -1) if layout.lines == 2 else (0,):
+        texts = find_texts(records, good, side)
+        by_side[side] = _merge_marks(marks[i] for i in own if i in marks and (marks[i].host is None or i not in texts))
+        if len(by_side[side]) > MAX_MARKS:
+            return None
+    hosts = sorted({records[i]["process"] for i in good})
+    return Outline(before, after, hosts, list(count_texts(lines, good, own).items()), list(by_side.items()))
+
+
+def _merge_marks(marks: Iterable[Mark]) -> list[Mark]:
+    """Merge the events that are unlikely to be restarts: their host has had a smaller clock since the last heading."""
+    kept: list[Mark] = []
+    least: dict[str | None, int] = {}
+    latest: dict[str | None, int] = {}  # the index of each host's last mark
+    for mark in marks:
+        if mark.host is None:
+            least, latest = {}, {}
+        least[mark.host] = min(mark.total, least.get(mark.host, mark.total))
+        previous = kept[latest[mark.host]] if mark.host in latest else None
+        if previous and least[mark.host] < previous.total <= mark.total:
+            kept[latest[mark.host]] = Mark(mark.host, mark.text, previous.total, is_merged=True)
+        elif mark != previous:
+            latest[mark.host] = len(kept)
+            kept.append(mark)
+    return kept
+
+
+def find_surroundings(layout: ClockLayout, outlines: Sequence[Outline]) -> list[Surroundings] | None:
+    """Return the surroundings of each part of a log; None if a host may restart among merged events."""
+    side = choose_text_side(layout, sum((Counter(dict(one.text_counts)) for one in outlines), Counter[int]()))
+    hosts = {host for outline in outlines for host in outline.hosts}
+    found, runs = [], RunSplitter()
+    first_totals: dict[str, int] = {}
+    for outline in outlines:
+        found.append(Surroundings(outline.before, outline.after, side, hosts, deepcopy(runs)))
+        for host, text, total, is_merged in dict(outline.marks)[side]:
+            if host is None:
+                runs.begin(text)
+                first_totals.clear()
+            elif total <= first_totals.setdefault(host, total) and is_merged:
+                return None
+            else:
+                runs.run_name({"process": host, "clock": text})
+    return found
