@@ -136,7 +136,7 @@ def build_index(host: Array, own: Array, rank: Array, hosts: int) -> ClockIndex:
 def search_index(index: ClockIndex, host: Array, own: Array, rank: Array | None = None) -> Array:
     """Return the position of the first key that is not less than each of these. Without `rank`, any rank will do."""
     found = np.zeros(len(host), np.int64) if rank is None else np.array(rank, np.int64)
-    _search_all(index, np.require(host, np.int32, "CW"), np.require(own, np.int64, "CW"), found)
+    _search_all(index, np.require(host, np.int32, ["C", "W"]), np.require(own, np.int64, ["C", "W"]), found)
     return found
 
 
