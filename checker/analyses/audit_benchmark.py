@@ -148,13 +148,14 @@ def _query_spans(spark: SparkSession, log: Path) -> list[str]:
     from pyspark.sql import functions as F
 
     def look_up(attributes: str, name: str) -> Column:
-        return F.get(F.filter(attributes, lambda one: one["key"] == name), 0)["value"]["stringValue"]
+        index = F.array_position(f"{attributes}.key", name).cast("int") - 1  # unlike `filter`, Spark compiles this
+        return F.get(attributes, index)["value"]["stringValue"]
 
     exports = spark.read.schema(EXPORT_SCHEMA).json(log.as_uri()).select(F.inline("resourceSpans"))
     spans = exports.select(
         look_up("resource.attributes", "service.name").alias("process"),
         look_up("resource.attributes", "service.instance.id").alias("instance"),
-        F.flatten("scopeSpans.spans").alias("spans"),
+        F.explode("scopeSpans.spans").alias("spans"),
     ).select("process", "instance", F.inline("spans"))
     columns = {
         "time": F.col("startTimeUnixNano").cast("long"),
