@@ -48,7 +48,7 @@ PROBLEM_CODES = {
     "--field channel=NAME",
     "received-twice": "messages arrive again; only the first arrival was checked",
     "cycle": "deliveries come before their sends; put the lines of each process in their order",
-    "too-large": "too many processes, or messages in transit at once; audit a part of the log",
+    "too-large": "too many events, processes, or messages in transit at once; audit a part of the log",
     "bad-clock": "clocks could not be read; mend them, or give --parser",
     "no-own-component": "clocks have no entry for their own process; check the spelling of the host",
     "unknown-process": "clocks name processes that have no events; add their logs with --together NAME",

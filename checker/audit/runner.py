@@ -283,6 +283,8 @@ def _collect_reasons(document: dict[str, Any]) -> dict[str, str]:
     reasons = {p["code"]: f"{format_location(p)}: {PROBLEM_CODES[p['code']]}" for p in problems}
     if example := next((p for p in document["problems"] if p["code"] == "reversed-by-time"), None):
         reasons[example["code"]] = f"{format_location(example)}: {example['text']}; {PROBLEM_CODES[example['code']]}"
+    if "too-large" in reasons and not document["copies"]:  # its messages were not even counted
+        return reasons
     if document["copies"] == document["undelivered"]:
         hint = NO_DELIVERY_HINT if document["messages"] else NO_MESSAGE_HINT
         reasons["no-message"] = f"{shorten(document['execution'])}: {hint}"

@@ -10,12 +10,13 @@ import pandas as pd
 import pytest
 
 import precede
-from precede.checker.audit.on_spark import numbering
+from precede.checker.analyses.audit_workloads import write_clocks
+from precede.checker.audit.distributed import partitioning
 from precede.checker.cli import run
 from precede.checker.spark import connect
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures.random_logs import random_records, random_spans
-from tests.common.support.audit_comparison import assert_same
+from tests.common.support.audit_comparison import assert_same, assert_same_in_partitions
 from tests.common.support.spark_clusters import LOOPBACK, connect_server
 
 pytestmark = pytest.mark.external
@@ -46,10 +47,10 @@ def test_a_command_audits_spans_and_shows_no_parameters_of_the_url(url, tmp_path
     assert connect.MODE_VARIABLE not in os.environ.keys() - before.keys() and connect.find_running_session() is None
 
 
-def test_a_large_execution_is_audited_with_numbers_for_its_strings(session, tmp_path, monkeypatch):
-    monkeypatch.setattr(numbering, "MIN_EVENTS", 0)
-    (log := tmp_path / "spans.json").write_text("".join(random_spans(6)))
-    assert assert_same(log, session, key="messaging.kafka.message.key")["exit_code"] == 12
+def test_a_large_execution_is_audited_in_partitions(session, tmp_path, monkeypatch):
+    monkeypatch.setattr(partitioning, "PARTITION_EVENTS", 400)
+    planted = write_clocks(log := tmp_path / "log.ndjson", 250_000)
+    assert set(assert_same_in_partitions(log, session, key="key", field={"clock": "clock"})["keys"]["early"]) == planted
 
 
 def test_a_query_runs_on_the_server_of_the_variable(url, monkeypatch):

@@ -8,11 +8,12 @@ from threading import Thread
 import psutil
 import pytest
 
-import precede
 from precede.checker.analyses.audit_workloads import KEY_ATTRIBUTE, write_spans
+from precede.checker.audit.distributed import audit, partitioning
 from precede.checker.audit.on_spark import job, splits
 from precede.checker.spark.internals import count_executors
 from precede.checker.spark.session import spark_session
+from tests.common.support.audit_comparison import assert_same_in_partitions
 from tests.common.support.spark_clusters import cluster
 
 
@@ -29,9 +30,10 @@ def kill_a_worker(context, killed):
 
 @pytest.mark.external
 def test_a_killed_worker_changes_no_count(tmp_path, monkeypatch):
-    """The worker dies when it holds half of the parsed spans, and some shuffle files."""
+    """The worker dies once the messages are matched, when it holds half of several caches, and some shuffle files."""
     planted = write_spans(log := tmp_path / "spans.json", 2_000_000)
     monkeypatch.setattr(splits, "SPLIT_BYTES", 500_000)
+    monkeypatch.setattr(partitioning, "PARTITION_EVENTS", 700)
     monkeypatch.setitem(job.SPARK_SETTINGS, "spark.sql.shuffle.partitions", "2")
     settings = {
         "spark.ui.enabled": "false",
@@ -39,12 +41,11 @@ def test_a_killed_worker_changes_no_count(tmp_path, monkeypatch):
         "spark.sql.codegen.wholeStage": "false",
     }
     with cluster(tmp_path) as url, spark_session("tests", url, 2**29, settings) as spark:
-        context, killed, choose = spark.sparkContext, [], job.audit_executions
+        context, killed, gather = spark.sparkContext, [], audit.gather_slices
         while count_executors(context) < 2:
             time.sleep(0.2)
         killer = Thread(target=kill_a_worker, args=(context, killed), daemon=True)
-        monkeypatch.setattr(job, "audit_executions", lambda *given: killer.start() or choose(*given))
-        report = precede.audit(log, key=KEY_ATTRIBUTE, spark=spark).as_json()
+        monkeypatch.setattr(audit, "gather_slices", lambda *given: killer.start() or gather(*given))
+        document = assert_same_in_partitions(log, spark, key=KEY_ATTRIBUTE)
         assert killed and count_executors(context) == 1
-    assert report | {"engine": "one process"} == precede.audit(log, key=KEY_ATTRIBUTE).as_json()
-    assert set(report["executions"][0]["keys"]["early"]) == planted
+    assert set(document["keys"]["early"]) == planted

@@ -9,6 +9,7 @@ divided among tasks by `distributed.audit`. If that is impossible, one task gets
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
@@ -18,9 +19,13 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from ..distributed import partitioning
-from ..distributed.datasets import Block, Dataset, Streams, restore_columns
+from ..distributed.audit import audit_in_partitions
+from ..distributed.datasets import Block, CannotPartition, Dataset, Streams, restore_columns
 from ..execution import dictionary_encode
 from ..execution_audit import LONG_LOG_EVENTS, AuditOptions, audit
+from ..matching.clock_checks import LogProblem
+from ..order.analysis import Analysis
+from ..output.documents import DocumentBuilder
 from ..tables import EVENTS, PARTS
 from .statistics import ExecutionSize
 
@@ -48,7 +53,10 @@ def audit_executions(
     for batch, own in zip(batches, [events] if has_one_batch else _separate(events, batches), strict=True):
         size = sum(one.events for one in batch)
         progress(f"{finished:,} of {len(executions):,} executions, now {len(batch):,} with {size:,} events")
-        yield _audit_whole(own, batch, options)
+        if _is_large(batch[0]):
+            yield [_audit_large(own, batch[0], options, progress)]
+        else:
+            yield _audit_whole(own, batch, options)
         finished += len(batch)
 
 
@@ -99,6 +107,35 @@ def _separate(events: Dataset, batches: Sequence[Executions]) -> Iterator[Datase
     separated = events.map(separate).cache()
     for number in range(len(batches)):
         yield separated.select(f"batch {number}").map(lambda block: [block._replace(stream="rows")])
+
+
+def _audit_large(
+    events: Dataset, execution: ExecutionSize, options: AuditOptions, progress: Callable[[str], None]
+) -> Row:
+    """Audit one execution in partitions, or else in one task if it fits."""
+    try:
+        return audit_in_partitions(execution.name, events, execution.events, options, progress)
+    except CannotPartition as obstacle:
+        reason = str(obstacle)
+    if execution.events > MAX_UNDIVIDED_EVENTS:
+        return _report_too_large(execution, reason, options)
+    progress(f"one task audits all {execution.events:,} events, because {reason}")
+    [row] = _audit_whole(events, [execution], options)
+    document = json.loads(row["document"])
+    document["notes"].append(f"one task audited the whole execution, because {reason}")
+    return row | {"document": json.dumps(document)}
+
+
+def _report_too_large(execution: ExecutionSize, reason: str, options: AuditOptions) -> Row:
+    """Return the row of an execution that was not checked."""
+    size = f"one task can check at most {MAX_UNDIVIDED_EVENTS:,} events"
+    text = f"the execution cannot be divided among tasks, because {reason}; {size}"
+    analysis = Analysis(execution.name, "incomplete")
+    analysis.report([LogProblem(execution.file, execution.line, "too-large", text)])
+    document = DocumentBuilder(analysis, options.files).document(needs_costs=False)
+    document |= {"events": execution.events, "model": None}
+    found = {"execution": execution.name, "document": json.dumps(document), "problems": document["problems"]}
+    return found | {"violations": [], "diagrams": [], "traces": [], "shiviz": None}
 
 
 def _audit_whole(events: Dataset, executions: Executions, options: AuditOptions) -> list[Row]:

@@ -46,6 +46,8 @@ SPARK_SETTINGS = {
     "spark.sql.files.minPartitionNum": "1",
     "spark.sql.caseSensitive": "true",
     "spark.sql.optimizer.canChangeCachedPlanOutputPartitioning": "true",
+    # Java holds on to so many blocks while it writes or reads a cache. The default of 100 may fill its heap.
+    "spark.serializer.objectStreamReset": "4",
 }
 LOCAL_SETTINGS = {"spark.sql.shuffle.partitions": "16"}
 """Settings for a local master. A cluster keeps its own."""

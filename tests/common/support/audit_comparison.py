@@ -42,6 +42,15 @@ def assert_same(logs, spark, on_spark=None, **options):
     return local
 
 
+def assert_same_in_partitions(log, spark, **options):
+    """Assert that Spark divides the only execution, and finds what one process does. Return its document."""
+    [local] = precede.audit(log, **options).as_json()["executions"]
+    [divided] = precede.audit(log, spark=spark, **options).as_json()["executions"]
+    assert any("audited in partitions" in note for note in divided["notes"]), divided["notes"]
+    assert list(list_differences(select_findings(divided), select_findings(local))) == []
+    return divided
+
+
 def follow(monkeypatch, log, **options):
     """Follow a file that ends, and return the result."""
     lines = log.read_bytes().splitlines(keepends=True)
