@@ -36,6 +36,8 @@ from precede.checker.support.progress import STARTING, ProgressLine, format_prog
 if TYPE_CHECKING:
     from precede.checker.analyses.replica_assumptions import ReplicaAssumptions
 
+MAX_EXHAUSTED_KINDS = 16
+"""With more kinds of operations, all runs of even two operations take minutes."""
 SAMPLED_OPERATIONS = 30
 """The most operations of a random run, unless --sends gives a number."""
 
@@ -100,6 +102,15 @@ class ReplicaOptions:
                 bounds["sends"] = MAX_SENDS
             yield build_replica_problem(replicas, operations, self.properties, **bounds)
 
+    def narrow_for_exhaustion(self, problem: ReplicaProblem) -> ReplicaProblem:
+        """Return the problem for the exhaustive part of `--sends auto`: with the plain operations, if all are many."""
+        if self.operations or len(problem.bounds.operations) <= MAX_EXHAUSTED_KINDS:
+            return problem
+        plain = problem.interface.plain
+        if problem.local_effect and set(plain).isdisjoint(problem.interface.local_effects):
+            return problem
+        return replace(problem, bounds=replace(problem.bounds, operations=plain))
+
     def widen_for_sampling(self, problem: ReplicaProblem) -> ReplicaProblem:
         """Return the problem for a random search. What no option bounds, and the replica allows, may happen often."""
         given, interface = self._list_given_bounds(), problem.interface
@@ -136,7 +147,8 @@ def run_replica_check(options: ReplicaOptions, progress: ProgressLine | None = N
     sampling = SamplingOptions(options.seed, runs, progress.log if progress else SamplingOptions.log)
     with options.open_problem() as problem:
         if options.sends == "auto":
-            outcome = check_within_limits(problem, options.widen_for_sampling(problem), limits, sampling, show)
+            exhaustive, sampled = options.narrow_for_exhaustion(problem), options.widen_for_sampling(problem)
+            outcome = check_within_limits(exhaustive, sampled, limits, sampling, show)
         elif options.search == "random":
             outcome = check_random_runs(options.widen_for_sampling(problem), limits, sampling, show)
         else:

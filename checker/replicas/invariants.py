@@ -43,19 +43,30 @@ _MISSING = object()
 
 class ReplicaStep(NamedTuple):
     """A step as an invariant sees it. `kind` is "operation" (with `name` and `value`), "receive" (with `sender`) or
-    "reload"."""
+    "reload". `picks` has the index that each call of `pick` in an operation has selected."""
 
     replica: int
     kind: str
     name: str | None = None
     value: str | None = None
     sender: int | None = None
+    picks: tuple[int, ...] = ()
 
     @classmethod
     def from_history(cls, history: History) -> ReplicaStep:
         """Return the last step of a history."""
         event = json.loads(history.line)
-        return cls(history.me, event["type"], event.get("name"), event.get("value"), event.get("from"))
+        name, value, sender = map(event.get, ("name", "value", "from"))
+        return cls(history.me, event["type"], name, value, sender, history.reply.picks)
+
+
+def list_own_operations(history: History) -> list[ReplicaStep]:
+    """Return the operations that a replica has made, the oldest first."""
+    steps = []
+    while history.parent is not None:
+        steps.append(ReplicaStep.from_history(history))
+        history = history.parent
+    return [step for step in reversed(steps) if step.kind == "operation"]
 
 
 @dataclass(frozen=True)
@@ -100,7 +111,8 @@ class Invariant:
             step = ReplicaStep.from_history(history)
             return {"before": json.loads(before), "after": json.loads(after), "step": step}
 
-        step_key = "step" in self.roles and (history.me, history.line)  # other invariants share verdicts across steps
+        # Other invariants share verdicts across steps.
+        step_key = "step" in self.roles and (history.me, history.line, history.reply.picks)
         return self._evaluate((before, after, step_key), arguments)
 
     def holds_for(self, views: tuple[str, ...]) -> bool:

@@ -24,7 +24,7 @@ from precede.checker.programs.protocol import LOGGING_ADVICE, MAX_ITEMS, Malform
 from precede.checker.support.errors import SpecificationError
 
 RELOAD_LINE = b'{"type":"reload"}'
-REPLY_FIELDS = ("view", "update", "skip", "packets", "state", "error", "refused", "expected")
+REPLY_FIELDS = ("view", "update", "skip", "packets", "state", "error", "refused", "expected", "picks")
 INIT_FIELDS = (
     "operations", "more_operations", "groups", "snapshots", "batches", "differences", "reload", "sync", "channel",
     "sends", "jumps", "idempotent", "runs", "misspelt", "local_effects",
@@ -41,7 +41,7 @@ class Reply(NamedTuple):
 
     `skip` says that the operation was not possible. `error` describes an exception, or the end of the process.
     `refused` describes an exception that the replica has declared as a documented refusal. `expected` is the view
-    that an operation should have given, if that is another one.
+    that an operation should have given, if that is another one. `picks` are the indexes that it has picked.
     """
 
     line: bytes
@@ -53,6 +53,7 @@ class Reply(NamedTuple):
     error: str | None = None
     refused: str | None = None
     expected: str | None = None
+    picks: tuple[int, ...] = ()
 
 
 class Interface(NamedTuple):
@@ -128,6 +129,9 @@ def parse_reply(line: bytes) -> Reply:
         packets = fields.get("packets") or []
         if not isinstance(packets, list) or len(packets) > MAX_ITEMS or not all(map(_is_packet, packets)):
             raise TypeError(f'"packets" is a list of at most {MAX_ITEMS} of {{"to": a number, "body": any value}}')
+        picks = fields.get("picks") or []
+        if not isinstance(picks, list) or any(type(index) is not int for index in picks):
+            raise TypeError('"picks" is a list of whole numbers')
         view = sys.intern(_canonical(fields.get("view")))
         expected = _canonical(fields["expected"]) if "expected" in fields else view
         return Reply(
@@ -139,6 +143,7 @@ def parse_reply(line: bytes) -> Reply:
             None if fields.get("state") is None else _canonical(fields["state"]),
             refused=None if fields.get("refused") is None else excerpt(" ".join(str(fields["refused"]).split()), 200),
             expected=None if expected == view else expected,
+            picks=tuple(picks),
         )
     except TypeError as error:
         raise MalformedReply(f"answered {excerpt(line)}", str(error)) from None

@@ -12,12 +12,80 @@ function pickRange(string, pick) {
   return [letters.slice(0, first).join("").length, letters.slice(first, first + count).join("").length];
 }
 
+// Returns [start, length] of a part of a list that is not empty.
+function pickSlice(length, pick) {
+  const start = pick(length);
+  return [start, 1 + pick(length - start)];
+}
+
+// Returns a value that is no string. The numbers are at the limits of the usual encodings.
+function pickScalar(pick) {
+  return pick([0, null, false, true, -1, 0.1, 1.5, 64, -65, 2 ** 24 + 1, 2 ** 31, -(2 ** 31) - 1, 2 ** 32, 2 ** 52 + 1, -(2 ** 52)]);
+}
+
+// Returns many items, which a library may store in another way than a few.
+function pickMany(pick) {
+  return Array.from({ length: pick([20, 20, 20, 40, 70, 270]) }, (_, index) => index);
+}
+
+// Returns a part of a string that is not empty, with a mark for it. The value null removes the mark.
+function pickMark(string, value, pick) {
+  const [start, length] = pickRange(string, pick), name = pick(["bold", "link", "note"]);
+  return { start, length, name, value: value === null ? null : pick([true, value]) };
+}
+
+// Returns a Quill delta with up to four edits of a string.
+function pickDelta(string, value, pick) {
+  const rest = [...string], delta = [];
+  for (let left = 1 + pick(4, 1); left > 0; left--) {
+    const kind = rest.length ? pick(["retain", "insert", "retain", "delete"]) : "insert";
+    const size = kind === "insert" ? value + left : rest.splice(0, 1 + pick(rest.length)).join("").length;
+    const attributes = kind !== "delete" && pick([{ bold: true }, null, null, { bold: null }, { link: value + left }, { bold: true, link: null }]);
+    delta.push(attributes ? { [kind]: size, attributes } : { [kind]: size });
+  }
+  return delta;
+}
+
+// Calls edit(position, part) for each part of a delta.
+function walkDelta(delta, edit) {
+  let position = 0;
+  for (const part of delta) {
+    edit(position, part);
+    position += part.retain ?? part.insert?.length ?? 0;
+  }
+}
+
+// Applies a delta to an array: of items, or of the letters that `listLetters` gives.
+function patchArray(array, delta) {
+  walkDelta(delta, (at, part) => {
+    const { insert = [], retain = 0, attributes } = part;
+    array.splice(at, part.delete ?? 0, ...(typeof insert === "string" ? listLetters([part]) : insert));
+    if (attributes) for (const letter of array.slice(at, at + retain)) letter.attributes = { ...letter.attributes, ...attributes };
+  });
+  return array;
+}
+
+// Returns the delta of a text with one part for each UTF-16 code unit.
+function listLetters(delta) {
+  return delta.flatMap((part) => part.insert.split("").map((insert) => ({ ...part, insert })));
+}
+
+// Returns the fields of a view for the delta of a text.
+function showText(delta) {
+  return { text: delta.map((part) => part.insert).join(""), ...usedFields({ marks: listRuns(delta) }) };
+}
+
+// Returns the letters of the text in a view.
+function readLetters({ text, marks = [{ text }] }) {
+  return listLetters(marks.map((run) => ({ insert: run.text, attributes: run.marks && Object.fromEntries(run.marks.split(" ").map((mark) => mark.split(","))) })));
+}
+
 // Calls edit(position, number to delete, items to insert) up to four times, for a sequence of this length.
 function spliceSeveral(length, value, pick, edit) {
   for (let left = 1 + pick(4, 1); left > 0; left--) {
     const choice = pick(60), kind = choice % 4, position = (choice >> 2) % (length + 1); // one choice, since they are few
     const count = Math.min([0, 0, 1, 2][kind], length - position);
-    const items = count ? [] : [value, "-", "+"].slice(0, kind === 1 ? 3 : 1).map((item) => item + left);
+    const items = count ? [] : [value, "-", "\n"].slice(0, kind === 1 ? 3 : 1).map((item) => item + left);
     edit(position, count, items);
     length += items.length - count;
   }
@@ -43,21 +111,37 @@ function setSeveral(value, pick, set, remove) {
 // Returns the local effects of a wrapper's operations: the same edits on a plain object, string or array.
 function listPlainEdits(operations) {
   const onMap = (edit) => (view, value, pick) => { edit(view.map, value, pick); return view; };
-  // Each library has its own rules for marks, so those are taken as they have come.
-  const onText = (edit) => ({ text, marks, ...rest }, value, pick, after) => ({ ...rest, text: edit(text, value, pick), ...usedFields({ marks: after.marks }) });
+  const onText = (listDeltas) => ({ text, marks, ...rest }, value, pick, after) => {
+    const old = new Set(readLetters({ text, marks })), real = after.marks ? readLetters(after) : [];
+    const letters = listDeltas(text, value, pick).reduce(patchArray, [...old]);
+    // Each library has its own rules for the marks that a new letter inherits, so those are taken as they have come.
+    for (const [index, letter] of letters.entries()) if (!old.has(letter) && real[index]) letter.attributes = { ...real[index].attributes, ...letter.attributes };
+    return { ...rest, ...showText(letters) };
+  };
   const onList = (name, edit) => ({ [name]: list = [], ...rest }, value, pick) => { edit(list, value, pick); return { ...rest, ...usedFields({ [name]: list }) }; };
-  const splice = (text, start, count, value = "") => text.slice(0, start) + value + text.slice(start + count);
+  const splice = (retain, count, insert = "") => [{ retain }, { delete: count }, { insert }];
+  const format = ({ start, length, name, value }) => [{ retain: start }, { retain: length, attributes: { [name]: value } }];
   const edits = {
     set: onMap((map, value) => { map[value] = value; }),
     overwrite: onMap((map, value) => { map.x = value; }),
     remove: onMap((map, _, pick) => delete map[pick(Object.keys(map).sort().reverse())]),
     map_edits: onMap((map, value, pick) => setSeveral(value, pick, (key, item) => { map[key] = item; }, (key) => delete map[key])),
-    insert: onText((text, value, pick) => splice(text, pickPosition(text, pick), 0, value)),
-    append: onText((text, value) => text + value),
-    delete: onText((text, _, pick) => splice(text, ...pickRange(text, pick))),
-    text_edits: onText((text, value, pick) => spliceText(text, value, pick, () => {})),
-    mark: onText((text) => text),
-    unmark: onText((text) => text),
+    scalar: onMap((map, _, pick) => { map.x = pickScalar(pick); }),
+    clear: (view) => ({ ...view, map: {} }),
+    insert: onText((text, value, pick) => [splice(pickPosition(text, pick), 0, value)]),
+    append: onText((text, value) => [splice(text.length, 0, value)]),
+    delete: onText((text, _, pick) => [splice(...pickRange(text, pick))]),
+    replace: onText((text, value, pick) => [splice(...pickRange(text, pick), value)]),
+    embed: onText((text, _, pick) => [splice(pickPosition(text, pick), 0, "\ufffc")]),
+    text_edits: onText((text, value, pick) => {
+      const deltas = [];
+      spliceText(text, value, pick, (...edit) => deltas.push(splice(...edit)));
+      return deltas;
+    }),
+    rewrite: onText((text, value, pick) => [splice(0, text.length, spliceText(text, value, pick, () => {}))]),
+    mark: onText((text, value, pick) => [format(pickMark(text, value, pick))]),
+    unmark: onText((text, _, pick) => [format(pickMark(text, null, pick))]),
+    rich_edits: onText((text, value, pick) => [pickDelta(text, value, pick)]),
     movable_move: onList("movable", (list, _, pick) => {
       const from = pick(list.length), to = pick(list.length, list.length - 1);
       list.splice(to, 0, ...list.splice(from, 1));
@@ -66,6 +150,9 @@ function listPlainEdits(operations) {
   for (const name of ["list", "movable"]) {
     edits[`${name}_insert`] = onList(name, (list, value, pick) => list.splice(pick(list.length + 1), 0, value));
     edits[`${name}_delete`] = onList(name, (list, _, pick) => list.splice(pick(list.length), 1));
+    edits[`${name}_push`] = onList(name, (list, _, pick) => list.push(pickScalar(pick)));
+    edits[`${name}_fill`] = onList(name, (list, _, pick) => list.splice(pick(list.length + 1), 0, ...pickMany(pick)));
+    edits[`${name}_cut`] = onList(name, (list, _, pick) => list.splice(...pickSlice(list.length, pick)));
     edits[`${name}_set`] = onList(name, (list, value, pick) => list.splice(pick(list.length), 1, value));
     edits[`${name}_edits`] = onList(name, (list, value, pick) => spliceSeveral(list.length, value, pick, (at, count, items) => list.splice(at, count, ...items)));
   }
@@ -76,7 +163,7 @@ function listPlainEdits(operations) {
 function listRuns(delta) {
   const runs = [];
   for (const { insert, attributes } of delta) {
-    const marks = Object.entries(attributes ?? {}).filter(([, value]) => value != null).sort().join(" ");
+    const marks = attributes ? Object.entries(attributes).filter(([, value]) => value != null).sort().join(" ") : "";
     if (runs.at(-1)?.marks === marks) runs.at(-1).text += insert;
     else if (insert) runs.push({ text: insert, marks });
   }
@@ -88,9 +175,11 @@ function usedFields(fields) {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value?.length ?? value));
 }
 
-// Throws unless an old version of a document shows what the document showed at that time.
-function requireSame(then, now) {
+// Throws with this complaint unless each field of `actual` is that of `expected`.
+function requireSame(complaint, expected, actual) {
   const sorted = (_, value) => (value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value);
-  [then, now] = [then, now].map((view) => JSON.stringify(view, sorted));
-  if (then !== now) throw new Error(`an old version has changed: it showed ${then}, and now shows ${now}`);
+  for (const field of Object.keys({ ...expected, ...actual })) {
+    const [right, wrong] = [expected, actual].map((fields) => JSON.stringify({ [field]: fields[field] }, sorted));
+    if (right !== wrong) throw new Error(`${complaint}, in ${field}: ${wrong} instead of ${right}`);
+  }
 }

@@ -5,13 +5,14 @@ let L, Doc;
 class LoroReplica {
   static operations = ["set", "overwrite", "remove", "insert", "append", "delete", "snapshot", "batch"];
   static groups = [
-    ["set", "overwrite", "remove", "map_edits", "nest", "nested_put", "nested_nest", "nested_remove", "increment"],
-    ["insert", "append", "delete", "text_edits", "mark", "unmark"],
-    ["list_insert", "list_nest", "list_delete", "list_edits", "nested_put", "nested_nest", "nested_remove"],
-    ["movable_insert", "movable_nest", "movable_delete", "movable_set", "movable_move", "movable_edits", "nested_put", "nested_remove"],
+    ["set", "overwrite", "remove", "map_edits", "nest", "nested_put", "nested_nest", "nested_remove", "increment", "scalar", "clear"],
+    ["insert", "append", "delete", "text_edits", "replace", "rewrite", "cursor"],
+    ["insert", "append", "delete", "text_edits", "mark", "unmark", "rich_edits", "replace", "cursor"],
+    ["list_insert", "list_nest", "list_delete", "list_edits", "nested_put", "nested_nest", "nested_remove", "list_push", "list_cut", "list_fill"],
+    ["movable_insert", "movable_nest", "movable_delete", "movable_set", "movable_move", "movable_edits", "nested_put", "nested_remove", "movable_cut"],
     ["tree_create", "tree_move", "tree_edit", "tree_delete", "tree_fill"],
   ];
-  static moreOperations = [...this.groups.flat(), "undo", "redo", "difference", "fork", "revisit", "revert", "trim"];
+  static moreOperations = [...this.groups.flat(), "undo", "redo", "difference", "fork", "revisit", "revert", "trim", "rewind", "copy", "diff", "observe", "read"];
   static snapshots = ["snapshot"];
   static batches = ["batch"];
   static differences = ["difference"];
@@ -23,15 +24,15 @@ class LoroReplica {
   static async setup() {
     L = await library("loro-crdt");
     Doc = L.LoroDoc ?? L.Loro;
-    if (!L.LoroDoc) this.moreOperations = this.groups = this.differences = []; // they need version 1
+    if (!L.LoroMovableList) this.moreOperations = this.groups = this.differences = []; // they need version 0.15
   }
 
   constructor(me) {
     this.peer = String(me);
     this.edits = 0; // only for batch
     this.received = []; // only for reload, fork, trim
-    this.versions = []; // only for revert
-    this.seen = []; // only for revisit
+    this.log = []; // only for copy
+    this.versions = []; // only for revert, revisit, diff, trim
     this.open(new Doc());
   }
   open(doc) {
@@ -40,10 +41,12 @@ class LoroReplica {
     this.close(); // only for reload, fork, trim
     this.doc = doc;
     doc.setPeerId(doc.export ? this.peer : BigInt(this.peer));
-    doc.configTextStyle?.({ bold: { expand: "after" }, link: { expand: "none" } }); // only for mark, unmark
+    doc.configTextStyle?.({ bold: { expand: "after" }, link: { expand: "none" }, note: { expand: "both" } }); // only for mark, unmark, rich_edits
     [this.map, this.text, this.roots] = [doc.getMap("map"), doc.getText("text"), {}];
     // Replica 2 does without an undo manager.
-    this.history = doc.export && this.peer !== "2" ? new L.UndoManager(doc, {}) : undefined; // only for undo, redo
+    this.history = L.UndoManager && this.peer !== "2" ? new L.UndoManager(doc, {}) : undefined; // only for undo, redo, rewind
+    this.start = doc.frontiers().length ? null : { map: {}, text: "" }; // only for rewind
+    this.mirror = null; // only for observe
   }
   // These are opened only when an operation needs them. Once they are open, a snapshot is imported in another way.
   list() { return (this.roots.list ??= this.doc.getList("list")); }
@@ -65,12 +68,20 @@ class LoroReplica {
   }
   edit(change) {
     const before = this.doc.export ? null : this.doc.version(); // before 1.0, there are no ranges
-    this.versions.push(this.doc.frontiers()); // only for revert
+    this.remember(); // only for revert, revisit, diff, trim
     change();
     this.doc.commit();
     this.edits += 1; // only for batch
-    return before ? this.doc.exportFrom(before) : this.ownSince(this.counter ?? 0);
+    const update = before ? this.doc.exportFrom(before) : this.ownSince(this.counter ?? 0);
+    if (update) this.log.push(update); // only for copy
+    return update;
   }
+  remember() { // Keeps the version before a change, with its view.
+    this.versions.unshift({ version: this.doc.frontiers(), view: this.shown ?? this.showOwn() });
+    this.shown = null;
+  }
+  // A restored node of a tree gets a new id.
+  withoutIds(view) { return JSON.parse(JSON.stringify(view, (key, value) => (key === "id" ? undefined : value))); }
   descend(container) {
     const items = container.kind() === "Map" ? container.keys().sort().map((key) => container.get(key)) : container.toArray?.() ?? [];
     return items.filter((item) => item?.kind).flatMap((item) => [item, ...this.descend(item)]);
@@ -97,24 +108,26 @@ class LoroReplica {
     else if (container.kind() === "Text" && container.length) container.delete(...pickRange(container.toString(), pick));
     else if (container.length) container.delete(pick(container.length), 1);
   }
-  format(pick, change) {
-    if (!this.text.length) return false;
-    const [start, length] = pickRange(this.text.toString(), pick);
-    return this.edit(() => change({ start, end: start + length }, pick(["bold", "link"])));
+  format({ start, length, name, value }) {
+    if (value === null) this.text.unmark({ start, end: start + length }, name);
+    else this.text.mark({ start, end: start + length }, name, value);
   }
   nodes(level = this.tree().roots()) { return level.flatMap((node) => [node, ...this.nodes(node.children() ?? [])]); }
   editNode(pick, change) {
     const nodes = this.nodes();
     return nodes.length > 0 && this.edit(() => change(pick(nodes), nodes));
   }
-  pickChildIndex(parent, pick, except) { return pick((parent ? parent.children() ?? [] : this.tree().roots()).filter((node) => node.id !== except).length + 1); }
+  children(parent) { return parent ? parent.children() ?? [] : this.tree().roots(); }
+  pickChildIndex(parent, pick, except) { return pick(this.children(parent).filter((node) => node.id !== except).length + 1); }
 
   set(value) { return this.edit(() => this.map.set(value, value)); }
   overwrite(value) { return this.edit(() => this.map.set("x", value)); }
   remove(_, pick) {
-    const keys = Object.keys(this.view().map).sort().reverse();
+    const keys = Object.keys(this.showOwn().map).sort().reverse();
     return keys.length > 0 && this.edit(() => this.map.delete(pick(keys)));
   }
+  scalar(_, pick) { return this.edit(() => this.map.set("x", pickScalar(pick))); }
+  clear() { return "clear" in this.map && this.edit(() => this.map.clear()); }
   nest(_, pick) { return this.edit(() => this.putContainer(this.map, pick)); }
   nested_put(value, pick) { return this.editNested(pick, (container) => this.put(container, value, pick)); }
   nested_nest(_, pick) { return this.editNested(pick, (container) => this.putContainer(container, pick)); }
@@ -123,8 +136,29 @@ class LoroReplica {
   insert(value, pick) { return this.edit(() => this.text.insert(pickPosition(this.text.toString(), pick), value)); }
   append(value) { return this.edit(() => this.text.insert(this.text.length, value)); }
   delete(_, pick) { return this.text.length > 0 && this.edit(() => this.text.delete(...pickRange(this.text.toString(), pick))); }
-  mark(value, pick) { return this.format(pick, (range, name) => this.text.mark(range, name, pick([true, value]))); }
-  unmark(_, pick) { return this.format(pick, (range, name) => this.text.unmark(range, name)); }
+  replace(value, pick) {
+    if (!this.text.length || !("splice" in this.text)) return false;
+    const string = this.text.toString(), [start, length] = pickRange(string, pick), bytes = (from, to) => Buffer.byteLength(string.slice(from, to));
+    if (!pick(2)) return this.edit(() => this.text.splice(start, length, value));
+    return this.edit(() => {
+      this.text.deleteUtf8(bytes(0, start), bytes(start, start + length));
+      this.text.insertUtf8(bytes(0, start), value);
+    });
+  }
+  rewrite(value, pick) {
+    const string = spliceText(this.text.toString(), value, pick, () => {}), method = pick(["update", "updateByLine"]);
+    return method in this.text && this.edit(() => this.text[method](string));
+  }
+  mark(value, pick) { return this.text.length > 0 && this.edit(() => this.format(pickMark(this.text.toString(), value, pick))); }
+  unmark(_, pick) { return this.mark(null, pick); }
+  rich_edits(value, pick) { return this.edit(() => this.text.applyDelta(pickDelta(this.text.toString(), value, pick))); }
+  list_push(_, pick) { return this.edit(() => this.list().push(pickScalar(pick))); }
+  list_cut(_, pick) { return this.list().length > 0 && this.edit(() => this.list().delete(...pickSlice(this.list().length, pick))); }
+  list_fill(_, pick) {
+    const at = pick(this.list().length + 1);
+    return this.list().length < 20 && this.edit(() => pickMany(pick).forEach((item, i) => this.list().insert(at + i, item)));
+  }
+  movable_cut(_, pick) { return this.movable().length > 0 && this.edit(() => this.movable().delete(...pickSlice(this.movable().length, pick))); }
   list_insert(value, pick) { return this.edit(() => this.put(this.list(), value, pick)); }
   list_nest(_, pick) { return this.edit(() => this.putContainer(this.list(), pick)); }
   list_delete(_, pick) { return this.list().length > 0 && this.edit(() => this.drop(this.list(), pick)); }
@@ -153,8 +187,13 @@ class LoroReplica {
   tree_move(_, pick) {
     return this.editNode(pick, (node, nodes) => {
       const below = this.nodes([node]).map((one) => one.id);
-      const parent = pick([...nodes.filter((one) => !below.includes(one.id)), undefined]);
-      this.tree().move(node.id, parent?.id, this.pickChildIndex(parent, pick, node.id));
+      const parent = pick(2) ? node.parent() : pick([...nodes.filter((one) => !below.includes(one.id)), undefined]);
+      const index = this.pickChildIndex(parent, pick, node.id), siblings = this.children(parent).filter((one) => one.id !== node.id);
+      const way = "moveAfter" in node ? pick(["index", "before", "after"]) : "index";
+      if (way === "before" && siblings[index]) node.moveBefore(siblings[index]);
+      else if (way === "after" && index > 0) node.moveAfter(siblings[index - 1]);
+      else this.tree().move(node.id, parent?.id, index);
+      if (L.LoroDoc) requireSame("a moved node is elsewhere", { index }, { index: this.children(parent).findIndex((one) => one.id === node.id) });
     });
   }
   tree_edit(value, pick) { return this.editNode(pick, (node) => node.data.set("x", value)); }
@@ -166,47 +205,159 @@ class LoroReplica {
   snapshot() { return !this.isTrimmed && this.save(); }
   batch() { return !this.isTrimmed && this.edits > 1 && "export" in this.doc && this.ownSince(0); }
   difference() {
-    if (this.isTrimmed) return false;
+    if (this.isTrimmed || !("export" in this.doc)) return false;
     const from = this.reported;
     this.reported = this.doc.oplogVersion();
     return this.doc.export(from ? { mode: "update", from } : { mode: "update" });
   }
-  fork() { this.open(this.doc.fork()); }
-  revisit(_, pick) { // Looks at a version that an earlier call has kept.
-    if (this.seen.length) {
-      const { version, view } = pick(this.seen);
-      if (pick(2) && !this.isTrimmed) requireSame(view, this.show(this.doc.forkAt(version)));
-      else {
-        this.doc.checkout(version);
-        requireSame(view, this.view());
-        this.doc.checkoutToLatest();
-      }
+  fork() { return "fork" in this.doc && this.open(this.doc.fork()); }
+  revisit(_, pick) { // Looks at earlier versions.
+    if (!this.versions.length) return false;
+    const now = this.showOwn(), isFork = pick(2) && !this.isTrimmed && "forkAt" in this.doc;
+    for (let left = 1 + pick(3); left > 0; left--) {
+      const { version, view } = pick(this.versions);
+      if (isFork) this.compare("an old version has changed", view, this.doc.forkAt(version));
+      else this.checkout(version, view);
     }
-    this.seen.push({ version: this.doc.frontiers(), view: this.view() });
+    if (!isFork) this.doc.checkoutToLatest();
+    this.start = null; // only for rewind
+    requireSame("looking at an old version has changed the latest", now, this.showOwn());
   }
-  revert(_, pick) { return "revertTo" in this.doc && this.versions.length > 0 && this.edit(() => this.doc.revertTo(pick(this.versions.slice().reverse()))); }
-  trim() { // Drops the history: goes on from a shallow snapshot.
-    if (!this.doc.frontiers().length) return false;
-    this.open(this.load(this.doc.export({ mode: "shallow-snapshot", frontiers: this.doc.frontiers() })));
-    [this.isTrimmed, this.versions, this.seen] = [true, [], []];
+  checkout(version, view) {
+    this.doc.checkout(version);
+    requireSame("an old version has changed", view, this.showOwn());
+  }
+  compare(complaint, view, copy) {
+    requireSame(complaint, view, this.show(copy));
+    copy.free();
+  }
+  revert(_, pick) {
+    if (!("revertTo" in this.doc) || !this.versions.length) return false;
+    const { version, view } = pick(this.versions), update = this.edit(() => this.doc.revertTo(version));
+    if (pick(2)) requireSame("revertTo does not restore the document", this.withoutIds(view), this.withoutIds(this.showOwn()));
+    return update;
+  }
+  diff(_, pick) {
+    if (!("applyDiff" in this.doc) || !this.versions.length || this.isTrimmed) return false;
+    const { version } = pick(this.versions), copy = this.doc.forkAt(version), now = this.showOwn();
+    copy.configTextStyle({ bold: { expand: "after" }, link: { expand: "none" }, note: { expand: "both" } }); // only for mark, unmark, rich_edits
+    copy.applyDiff(this.doc.diff(version, this.doc.frontiers(), false));
+    requireSame("a diff gives another document", this.withoutIds(now), this.withoutIds(this.show(copy)));
+    this.start = null; // only for rewind
+    copy.free();
+  }
+  trim(_, pick) { // Drops the history before some version: goes on from a shallow snapshot.
+    const kept = pick(this.versions.length + 1), frontiers = kept ? this.versions[kept - 1].version : this.doc.frontiers();
+    if (!frontiers.length || !("export" in this.doc)) return false;
+    const copy = this.load(this.doc.export({ mode: "shallow-snapshot", frontiers }));
+    requireSame("a shallow snapshot differs", this.showOwn(), this.show(copy));
+    this.open(copy);
+    [this.isTrimmed, this.versions] = [true, this.versions.slice(0, kept)];
+  }
+  rewind() { // Undoes all edits since `start`, and redoes them. No update of another replica has come in between.
+    if (!this.history?.clear || this.history.canRedo()) return false;
+    const end = this.withoutIds(this.showOwn());
+    if (!this.start) this.history.clear();
+    this.start ??= end;
+    return this.edit(() => {
+      while (this.history.canUndo()) this.history.undo();
+      requireSame("undoing all edits does not restore the document", this.start, this.withoutIds(this.showOwn()));
+      while (this.history.canRedo()) this.history.redo();
+      requireSame("redoing all edits does not restore the document", end, this.withoutIds(this.showOwn()));
+    });
+  }
+  copy(_, pick) { // Builds the document again, in one of the other ways of importing.
+    if (this.isTrimmed || !this.log.length) return false;
+    const copy = new Doc(), way = pick(["batch", "json", "detached"]), early = pick(this.log.length);
+    if (way === "json" && !("exportJsonUpdates" in copy)) return false;
+    for (const update of this.log.slice(0, early)) copy.import(update);
+    if (way === "batch") copy["importBatch" in copy ? "importBatch" : "importUpdateBatch"](this.log.slice(early));
+    else if (way === "json") copy.importJsonUpdates(JSON.stringify(this.doc.exportJsonUpdates(copy.oplogVersion())));
+    else this.importDetached(copy, this.log.slice(early));
+    this.compare(`a copy by ${way} import differs`, this.showOwn(), copy);
+  }
+  importDetached(doc, updates) {
+    doc.detach();
+    for (const update of updates) doc.import(update);
+    doc.attach();
+  }
+  cursor(_, pick) {
+    const offset = pickPosition(this.text.toString(), pick), cursor = this.text.getCursor(offset, 0)?.encode();
+    const find = (encoded) => this.doc.getCursorPos(L.Cursor.decode(encoded))?.offset;
+    if (cursor) requireSame("a new cursor is elsewhere", { offset }, { offset: find(cursor) });
+    if (this.lastCursor && !this.isTrimmed && find(this.lastCursor) > this.text.length) throw new Error("a cursor is beyond the end");
+    this.lastCursor = cursor;
+  }
+  read(_, pick) {
+    const view = this.showOwn(), { map, text } = view, plain = (item) => (item?.kind?.() === "Text" ? item.toString() : item?.toJSON?.() ?? item);
+    const same = (name, expected, actual) => requireSame("two ways of reading disagree", { [name]: expected }, { [name]: actual });
+    same("length", text.length, this.text.length);
+    const [start, length] = text ? pickRange(text, pick) : [0, 0], end = start + length;
+    if (length && "slice" in this.text) same("slice", text.slice(start, end), this.text.slice(start, end));
+    if (length && "charAt" in this.text) same("charAt", [...text.slice(start)][0], this.text.charAt(start));
+    if (length && "sliceDelta" in this.text) same("sliceDelta", showText(readLetters(view).slice(start, end)), showText(this.text.sliceDelta(start, end)));
+    same("entries", map, Object.fromEntries(this.map.entries().map(([key, item]) => [key, plain(item)])));
+    same("keys", [Object.keys(map).sort(), Object.keys(map).length], [this.map.keys().sort(), this.map.size]);
+    for (const [items = [], list] of [[view.list, this.list()], [view.movable, this.movable()]]) same("get", items, Array.from({ length: list.length }, (_, i) => plain(list.get(i))));
+    if (L.LoroDoc) same("children", view.tree ?? [], this.readNodes(this.tree().roots()));
+    for (const { id } of "getPathToContainer" in this.doc ? [this.map, this.list(), this.movable()].flatMap((root) => this.descend(root)) : []) {
+      same("getByPath", id, this.doc.getByPath(this.doc.getPathToContainer(id).join("/"))?.id);
+    }
+  }
+  readNodes(nodes) { return nodes.map((node) => ({ id: node.id, ...node.data.toJSON(), ...usedFields({ children: this.readNodes(this.children(node)) }) })); }
+  observe() { // From now on, a mirror of the root containers follows the events, as an editor does.
+    if (this.mirror || !L.LoroDoc) return false;
+    const mirror = (this.mirror = this.readRoots());
+    this.doc.subscribe(({ events }) => events.filter(({ path }) => path.length === 1).forEach(({ path, diff }) => this.follow(mirror[path[0]], diff)));
+  }
+  readRoots() { // A nested container is given by its id, and the tree by the children of each node.
+    const name = (item) => item?.id ?? item, [list, movable] = [this.list(), this.movable()].map((root) => root.toArray().map(name));
+    const tree = Object.fromEntries([undefined, ...this.nodes()].map((node) => [node?.id ?? "roots", this.children(node).map(name)]));
+    return { map: Object.fromEntries(this.map.entries().map(([key, item]) => [key, name(item)])), text: listLetters(this.text.toDelta()), list, movable, tree };
+  }
+  follow(data, { type, diff, updated }) {
+    if (type === "map") for (const [key, item] of Object.entries(updated)) data[key] = item?.id ?? item;
+    if (type === "text") patchArray(data, diff);
+    if (type === "list") patchArray(data, diff.map((part) => ({ ...part, insert: part.insert?.map((item) => item?.id ?? item) })));
+    for (const { action, target, parent, index } of type === "tree" ? diff : []) {
+      for (const id in data) data[id] = data[id].filter((child) => child !== target);
+      if (action === "create") data[target] = [];
+      if (action !== "delete") data[parent ?? "roots"]?.splice(index, 0, target);
+    }
+  }
+  checkMirror(view) {
+    const expand = (tree, id) => [id, ...(tree[id] ?? []).map((child) => expand(tree, child))];
+    // Older releases report a deleted key as null, and send their events in a microtask.
+    const show = ({ map, text, tree, ...lists }) => ({ map: Object.entries(map).filter(([, item]) => item != null).sort(), ...showText(text), tree: expand(tree, "roots"), ...lists });
+    return new Promise(setImmediate).then(() => requireSame("the events give another document", show(this.readRoots()), show(this.mirror))).then(() => view);
   }
 
   receive(update) {
+    this.remember(); // only for revert, revisit, diff, trim
+    this.start = null; // only for rewind
     this.doc.import(update);
     this.received.push(update); // only for reload, fork, trim
+    this.log.push(update); // only for copy
   }
   reload() { this.open(this.load(this.save())); }
   show(doc, map = doc.getMap("map"), text = doc.getText("text")) {
     const view = { map: map.toJSON?.() ?? map.getDeepValue(), text: text.toString() };
-    const { list, movable, tree, count } = doc.export ? doc.toJSON() : {};
+    const { list, movable, tree, count } = L.LoroMovableList ? doc.toJSON() : {};
     if (list?.length) view.list = list;
     if (movable?.length) view.movable = movable;
-    if (tree?.length) view.tree = tree;
+    if (tree?.length) view.tree = L.LoroDoc ? this.showNodes(tree) : tree.sort((a, b) => (a.id < b.id ? -1 : 1));
     if (count) view.count = count;
-    if (doc.export && text.length) Object.assign(view, usedFields({ marks: listRuns(text.toDelta()) })); // only for mark, unmark
+    if (L.LoroMovableList && view.text) Object.assign(view, usedFields({ marks: listRuns(text.toDelta()) })); // only for mark, unmark, rich_edits
     return view;
   }
-  view() { return this.show(this.doc, this.map, this.text); }
+  showNodes(nodes) { return nodes.map(({ id, meta, children = [] }) => ({ id, ...meta, ...(children.length > 0 && { children: this.showNodes(children) }) })); }
+  showOwn() { return this.show(this.doc, this.map, this.text); }
+  view() {
+    const view = this.showOwn();
+    this.shown = view; // only for revert, revisit, diff, trim
+    if (this.mirror) return this.checkMirror(view); // only for observe
+    return view;
+  }
 }
 
 serve(LoroReplica);

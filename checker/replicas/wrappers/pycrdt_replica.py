@@ -15,6 +15,34 @@ except ImportError as error:
 
 
 NESTED = ("nested_put", "nested_nest", "nested_remove")
+# The numbers are at the limits of the usual encodings.
+SCALARS = (0, None, False, True, -1, 0.1, 1.5, 64, -65, 2**24 + 1, 2**31, -(2**31) - 1, 2**32, 2**53 - 1, [], {"k": 1})
+
+
+def pick_slice(length, pick):
+    """Return a part of a sequence that is not empty."""
+    start = pick(length)
+    return slice(start, start + 1 + pick(length - start))
+
+
+def require_same(complaint, expected, actual):
+    """Raise an error with this complaint unless two dicts are equal."""
+    for field in {**expected, **actual}:
+        if (right := [expected.get(field)]) != (wrong := [actual.get(field)]):
+            raise AssertionError(f"{complaint}, in {field}: {wrong} instead of {right}")
+
+
+def to_plain(item):
+    return item.to_py() if hasattr(item, "to_py") else item
+
+
+def patch(items, delta, convert):
+    """Apply the delta of an event to a list. `convert` gives the items for an insertion."""
+    position = 0
+    for part in delta:
+        new = convert(part["insert"]) if "insert" in part else []
+        items[position : position + part.get("delete", 0)] = new
+        position += part.get("retain", len(new))
 
 
 def list_splices(length, value, pick):
@@ -51,9 +79,15 @@ def list_plain_edits():
 
         return apply
 
-    def delete_range(letters, _, pick):
-        first = pick(len(letters))
-        del letters[first : first + 1 + pick(len(letters) - first)]
+    def delete_range(items, _, pick):
+        del items[pick_slice(len(items), pick)]
+
+    def mark(view, value, pick):
+        marks = view.pop("marks", None) or [[letter, {}] for letter in view["text"]]
+        part, name = pick_slice(len(marks), pick), pick(["bold", "link"])
+        for letter in marks[part]:
+            letter[1] = {key: item for key, item in {**letter[1], name: value}.items() if item is not None}
+        return view | {"marks": marks} if any(attributes for _, attributes in marks) else view
 
     def splice(items, value, pick):
         for start, end, letters in list_splices(len(items), value, pick):
@@ -71,6 +105,15 @@ def list_plain_edits():
         "list_insert": on("list", lambda items, value, pick: items.insert(pick(len(items) + 1), value)),
         "list_delete": on("list", lambda items, _, pick: items.pop(pick(len(items)))),
         "list_edits": on("list", splice),
+        "scalar": on("map", lambda keys, _, pick: keys.update(x=pick(SCALARS))),
+        "clear": on("map", lambda keys, *_: keys.clear()),
+        "replace": on("text", lambda text, value, pick: text.__setitem__(pick_slice(len(text), pick), value)),
+        "mark": lambda view, value, pick: mark(view, pick([True, value]), pick),
+        "unmark": lambda view, _, pick: mark(view, None, pick),
+        "list_set": on("list", lambda items, value, pick: items.__setitem__(pick(len(items)), value)),
+        "list_push": on("list", lambda items, _, pick: items.append(pick(SCALARS))),
+        "list_cut": on("list", delete_range),
+        "list_fill": on("list", lambda items, _, pick: items.extend(range(pick([3, 20, 70])))),
     }
 
 
@@ -82,12 +125,14 @@ class PycrdtReplica:
 
     operations = ("set", "overwrite", "remove", "insert", "append", "delete", "snapshot", "batch")
     groups = (
-        ("set", "overwrite", "remove", "map_edits", "nest", *NESTED),
-        ("insert", "append", "delete", "text_edits", "mark", "unmark"),
+        ("set", "overwrite", "remove", "map_edits", "nest", *NESTED, "scalar", "clear"),
+        ("insert", "append", "delete", "text_edits", "replace", "cursor"),
+        ("insert", "append", "delete", "text_edits", "mark", "unmark", "rich_edits"),
+        ("list_insert", "list_delete", "list_move", "list_edits", "list_set", "list_push", "list_cut", "list_fill"),
         ("list_insert", "list_nest", "list_delete", "list_move", "list_edits", *NESTED),
-        ("tree_create", "tree_edit", "tree_delete"),
+        ("tree_create", "tree_edit", "tree_delete", "tree_write"),
     )
-    more_operations = (*sum(groups, ()), "undo", "redo", "difference", "revisit")
+    more_operations = (*sum(groups, ()), "undo", "redo", "difference", "revisit", "rewind", "copy", "observe", "read")
     snapshots = ("snapshot",)
     batches = ("batch",)
     differences = ("difference",)
@@ -98,19 +143,23 @@ class PycrdtReplica:
     def __init__(self, me):
         self.me = me
         self.own = []  # only for batch
-        self.received, self.options = [], {}  # only for reload, revisit
+        self.received, self.options = [], {}  # only for reload, revisit, copy
         self.reported = None  # only for difference
         self.seen = []  # only for revisit
+        self.log = []  # only for copy
+        self.last_cursor = None  # only for cursor
         self.open()
 
     def open(self, *updates, **options):
         self.doc = pycrdt.Doc(client_id=self.me, **options)
         self.roots = self.attach(self.doc)
         self.map, self.text, self.list = self.roots[:3]
-        self.tree = self.roots[3] if len(self.roots) > 3 else None  # only for tree_create, tree_edit, tree_delete
+        self.tree = self.roots[3] if len(self.roots) > 3 else None
         for update in updates:
             self.doc.apply_update(update)
-        self.history = self.start_history()  # only for undo, redo
+        self.history = self.start_history()  # only for undo, redo, rewind
+        self.start = None if updates else {"map": {}, "text": ""}  # only for rewind
+        self.mirror = None  # only for observe
 
     def attach(self, doc):
         roots = {"map": pycrdt.Map(), "text": pycrdt.Text(), "list": pycrdt.Array()}
@@ -133,14 +182,14 @@ class PycrdtReplica:
 
     def edit(self, change, *arguments):
         updates = []
+        self.seen += [self.take_version()] if self.seen else []  # only for revisit
         subscription = self.doc.observe(lambda event: updates.append(event.update))
         change(*arguments)
         if hasattr(self.doc, "unobserve"):
             self.doc.unobserve(subscription)
-        if len(updates) > 1 and hasattr(pycrdt, "merge_updates"):
-            updates = [pycrdt.merge_updates(*updates)]
-        self.own += updates[:1]  # only for batch
-        return updates[0] if updates else None
+        self.own += updates  # only for batch
+        self.log += updates  # only for copy
+        return updates[0] if len(updates) == 1 else updates or None
 
     def transact(self, change, *arguments):
         with self.doc.transaction():
@@ -191,9 +240,8 @@ class PycrdtReplica:
             shared[position:position] = value
 
     def pick_range(self, text, pick):
-        first = pick(len(str(text)))
-        end = first + 1 + pick(len(str(text)) - first)
-        return self.find_offset(text, first), self.find_offset(text, end)
+        part = pick_slice(len(str(text)), pick)
+        return self.find_offset(text, part.start), self.find_offset(text, part.stop)
 
     def drop(self, shared, pick):
         if isinstance(shared, pycrdt.Text) and len(shared):
@@ -218,6 +266,12 @@ class PycrdtReplica:
 
     def remove(self, _, pick):
         return len(self.map) > 0 and self.edit(self.drop, self.map, pick)
+
+    def scalar(self, _, pick):
+        return self.edit(self.map.__setitem__, "x", pick(SCALARS))
+
+    def clear(self):
+        return hasattr(self.map, "clear") and self.edit(self.map.clear)
 
     def nest(self, value, pick):
         return self.edit(self.put, self.map, self.create(value, pick), pick)
@@ -245,6 +299,29 @@ class PycrdtReplica:
 
     def unmark(self, _, pick):
         return self.format(None, pick)
+
+    def replace(self, value, pick):
+        return len(self.text) > 0 and self.edit(self.text.__setitem__, slice(*self.pick_range(self.text, pick)), value)
+
+    def rich_edits(self, value, pick):
+        def change():
+            position = self.find_offset(self.text, pick(len(str(self.text)) + 1))
+            self.text.insert(position, value + "-", pick([{"bold": True}, {"link": value}, {}]))
+            self.text.format(*self.pick_range(self.text, pick), {"bold": pick([None, True])})
+
+        return hasattr(self.text, "format") and self.edit(self.transact, change)
+
+    def list_set(self, value, pick):
+        return len(self.list) > 0 and self.edit(self.list.__setitem__, pick(len(self.list)), value)
+
+    def list_push(self, _, pick):
+        return self.edit(self.list.append, pick(SCALARS))
+
+    def list_cut(self, _, pick):
+        return len(self.list) > 0 and self.edit(self.list.__delitem__, pick_slice(len(self.list), pick))
+
+    def list_fill(self, _, pick):
+        return len(self.list) < 20 and self.edit(self.list.extend, [*range(pick([3, 20, 70]))])
 
     def list_insert(self, value, pick):
         return self.edit(self.put, self.list, value, pick)
@@ -286,6 +363,11 @@ class PycrdtReplica:
             return self.edit(pick(elements).attributes.__delitem__, "x")
         return self.edit(pick(elements).attributes.__setitem__, "x", value)
 
+    def tree_write(self, value, pick):
+        nodes = [] if self.tree is None else self.list_elements(self.tree)
+        texts = [child for node in nodes for child in node.children if isinstance(child, pycrdt.XmlText)]
+        return bool(texts) and self.edit((text := pick(texts)).insert, pick([0, len(text)]), value)
+
     def tree_delete(self, _, pick):
         children = [] if self.tree is None else pick(self.list_elements(self.tree)).children
         return len(children) > 0 and self.edit(children.__delitem__, pick(len(children)))
@@ -307,27 +389,113 @@ class PycrdtReplica:
         return self.doc.get_update(since)
 
     def revisit(self, _, pick):
-        # Restores a version that an earlier call has kept. That needs the deleted content.
+        # Restores a version from after the first call. That needs the deleted content.
         if not hasattr(pycrdt, "Snapshot"):
             return False
         if self.seen:
             version, then = pick(self.seen)
             now = self.show(*self.attach(pycrdt.Doc.from_snapshot(version, self.doc)))
-            if now != then:
-                raise AssertionError(f"an old version has changed: it showed {then}, and now shows {now}")
+            require_same("an old version has changed", then, now)
         else:
             self.options = {"skip_gc": True}
             self.reload()
-        self.seen.append((pycrdt.Snapshot.from_doc(self.doc), self.view()))
+        self.seen.append(self.take_version())
         return None
 
-    def receive(self, update):
-        self.received.append(update)  # only for reload, revisit
-        if self.has_origins():
-            with self.doc.transaction(origin="remote"):  # so that it is not undone here
+    def take_version(self):
+        return pycrdt.Snapshot.from_doc(self.doc), self.view()
+
+    def rewind(self):
+        # Undoes all edits since `start`, and redoes them. No update of another replica has come in between.
+        def change():
+            while self.history.can_undo():
+                self.history.undo()
+            require_same("undoing all edits does not restore the document", self.start, self.show(*self.roots[:3]))
+            while self.history.can_redo():
+                self.history.redo()
+            require_same("redoing all edits does not restore the document", end, self.show(*self.roots[:3]))
+
+        if self.history is None or self.history.can_redo():
+            return False
+        end = self.show(*self.roots[:3])
+        if self.start is None:
+            self.history.clear()
+            self.start = end
+        return self.edit(change)
+
+    def copy(self, _, pick):
+        # Builds the document again from merged updates, as a server without a document does.
+        if not hasattr(pycrdt, "merge_updates") or not self.log:
+            return False
+        early, copy = self.log[pick_slice(len(self.log), pick)], pycrdt.Doc(client_id=99)
+        roots, stored = self.attach(copy), pycrdt.merge_updates(*early)
+        copy.apply_update(stored)
+        copy.apply_update(pycrdt.get_update(pycrdt.merge_updates(*self.log), pycrdt.get_state(stored)))
+        if not self.received:  # otherwise an update may wait for another
+            require_same("the merged updates give another document", self.view(), self.show(*roots))
+        return None
+
+    def cursor(self, _, pick):
+        if not hasattr(self.text, "sticky_index") or not len(self.text):
+            return False
+        index, _ = self.pick_range(self.text, pick)
+        stored = self.text.sticky_index(index, pick([pycrdt.Assoc.AFTER, pycrdt.Assoc.BEFORE])).encode()
+        found = pycrdt.StickyIndex.decode(stored, self.text).get_index()
+        require_same("a new cursor is elsewhere", {"index": index}, {"index": found})
+        if self.last_cursor and pycrdt.StickyIndex.decode(self.last_cursor, self.text).get_index() > len(self.text):
+            raise AssertionError("a cursor is beyond the end")
+        self.last_cursor = stored
+        return None
+
+    def read(self, _, pick):
+        def use(keys, items):
+            found = {"length": (len(keys), len(items)), "membership": "x" in keys, "get": to_plain(keys.get("x"))}
+            return found | ({"slice": [*map(to_plain, items[part])], "last": to_plain(items[-1])} if part else {})
+
+        view, part = self.view(), len(self.list) and pick_slice(len(self.list), pick)
+        require_same("two ways of reading disagree", use(view["map"], view.get("list", [])), use(self.map, self.list))
+
+    def observe(self):
+        # From now on, a mirror of the root types follows the events, as an editor does.
+        if self.mirror:
+            return False
+        mirror = self.mirror = self.read_roots()
+
+        def follow_keys(event):
+            for key, change in event.keys.items():
+                mirror["map"].pop(key, None)
+                mirror["map"].update({key: self.name([change["newValue"]])} if "newValue" in change else {})
+
+        self.subscriptions = [
+            self.map.observe(follow_keys),
+            self.text.observe(lambda event: patch(mirror["text"], event.delta, str)),
+            self.list.observe(lambda event: patch(mirror["list"], event.delta, self.name)),
+        ]
+        return None
+
+    def name(self, items):
+        return [type(item).__name__ if hasattr(item, "observe") else item for item in items]
+
+    def read_roots(self):
+        keys = {key: self.name([self.map[key]]) for key in self.map}
+        return {"map": keys, "text": [*str(self.text)], "list": self.name(self.list)}
+
+    def check_mirror(self):
+        if self.mirror and not str(self.text).isascii():  # releases differ in how an event counts other letters
+            self.mirror = None
+        if self.mirror:
+            require_same("the events give another document", self.read_roots(), self.mirror)
+
+    def receive(self, packet):
+        self.start = None  # only for rewind
+        for update in packet if isinstance(packet, list) else [packet]:
+            self.received.append(update)  # only for reload, revisit, copy
+            self.log.append(update)  # only for copy
+            if self.has_origins():
+                with self.doc.transaction(origin="remote"):  # so that it is not undone here
+                    self.doc.apply_update(update)
+            else:
                 self.doc.apply_update(update)
-        else:
-            self.doc.apply_update(update)
 
     def reload(self):
         # A snapshot omits the updates that wait for others, and pycrdt does not say which those are.
@@ -344,10 +512,11 @@ class PycrdtReplica:
             view["list"] = items.to_py()
         if str(tree):
             view["tree"] = str(tree)
-        view.update({"marks": marks} if (marks := self.list_marks(text)) else {})  # only for mark, unmark
+        view.update({"marks": marks} if (marks := self.list_marks(text)) else {})  # only for mark, unmark, rich_edits
         return view
 
     def view(self):
+        self.check_mirror()  # only for observe
         return self.show(*self.roots)
 
 

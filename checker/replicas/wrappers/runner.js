@@ -25,6 +25,7 @@ async function library(...names) {
 
 // Turn a value into JSON data, with bytes as {"$bytes": base64}. If `exact`, `unpack` restores its maps, sets and dates.
 function pack(value, exact = false) {
+  if (typeof value === "string") return value;
   const inner = (item) => pack(item, exact);
   if (value instanceof ArrayBuffer && !exact) value = new Uint8Array(value);
   if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString("base64") };
@@ -122,7 +123,8 @@ class Server {
     }
     const missing = [...reply.operations, ...(reply.more_operations ?? []), ...(reply.local_effects ?? []), "receive", "view"].find((name) => !this.has(name));
     if (missing) throw new TypeError(`${Replica.name} has no method ${missing}`);
-    reply.misspelt = findMisspelt(Replica, [...reply.operations, ...(reply.more_operations ?? [])]);
+    // Finding it takes as long as many steps, so that is done once.
+    reply.misspelt = (Server.spelling ??= { slip: findMisspelt(Replica, [...reply.operations, ...(reply.more_operations ?? [])]) }).slip;
     return reply;
   }
   async act(input) {
@@ -131,10 +133,14 @@ class Server {
     if (input.type === "receive") await replica.receive(unpack(input.body), input.from);
     else if (input.type === "reload") await replica.reload();
     else {
-      const pick = replica[input.name].length > 1 ? [picks(...(input.choices ?? []))] : [];
-      const update = await replica[input.name](input.value, ...pick);
+      const choose = picks(...(input.choices ?? [])), picked = [];
+      function pick(among, usual) {
+        picked.push(choose(among.length ?? among, usual) || 0);
+        return Array.isArray(among) ? among[picked.at(-1)] : picked.at(-1);
+      }
+      const update = await replica[input.name](input.value, ...(replica[input.name].length > 1 ? [pick] : []));
       if (update === false) return { skip: true };
-      if (!this.has("sync")) return { update: pack(update, true) };
+      return { update: this.has("sync") ? undefined : pack(update, true), picks: picked.length ? picked : undefined };
     }
     return {};
   }
@@ -157,7 +163,7 @@ class Server {
     reply.view = this.view = pack(await replica.view());
     if (effect) { // It gets the same choices as the operation. `pack` also copies.
       const expected = pack(await effect(before, input.value, picks(...(input.choices ?? [])), pack(reply.view)));
-      if (canonical(expected) !== canonical(reply.view)) reply.expected = expected;
+      if (JSON.stringify(expected) !== JSON.stringify(reply.view) && canonical(expected) !== canonical(reply.view)) reply.expected = expected;
     }
     return reply;
   }
@@ -175,8 +181,12 @@ async function playRun(Replica, { processes, steps }, outcomes) {
   const control = globalThis[Symbol.for("precede.control")]; // gives each replica its own clock and random numbers
   const servers = [], saved = [], updates = [], views = new Map();
   function note(me, { view, update, refused, expected }) {
-    const key = canonical(view);
-    if (!views.has(key)) views.set(key, views.size);
+    const key = JSON.stringify(view); // much faster than `canonical`, and most views recur
+    if (!views.has(key)) {
+      const sorted = canonical(view);
+      if (!views.has(sorted)) views.set(sorted, views.size);
+      views.set(key, views.get(sorted));
+    }
     outcomes.push([views.get(key), update != null, refused ?? null, expected !== undefined]);
     saved[me] = control?.save();
   }
@@ -202,6 +212,13 @@ async function playRun(Replica, { processes, steps }, outcomes) {
   }
 }
 
+// A search calls much code a few times each. With its defaults, V8 would spend nearly half of the time on optimizing it.
+async function delayOptimizer() {
+  const { setFlagsFromString } = await import("v8"), version = globalThis.Bun || globalThis.Deno ? 0 : parseInt(process.versions.node);
+  if (version >= 18) setFlagsFromString("--wasm-tiering-budget=100000000");
+  if (version >= 18 && version <= 20) setFlagsFromString("--interrupt-budget=1000000"); // later versions lack it
+}
+
 async function serve(Replica) {
   console.log = console.info = console.debug = console.error; // standard output belongs to the protocol
   let server, panic;
@@ -210,6 +227,7 @@ async function serve(Replica) {
     panic ??= /^panicked at[^]*?(?=\n\n|$)/.exec(typeof parts[0] === "string" ? parts[0] : "")?.[0];
     log(...parts);
   };
+  await delayOptimizer();
   await Replica.setup?.();
 
   async function answer(input) {

@@ -16,6 +16,7 @@
 
 import base64
 import dataclasses
+import functools
 import inspect
 import io
 import json
@@ -164,6 +165,7 @@ def count_arguments(function):
     return None if any(one.kind == one.VAR_POSITIONAL for one in parameters) else len(parameters)
 
 
+@functools.cache
 def list_unused(replica_class, operations):
     """Return the public members of a class that are no operations, and that none of its methods mentions, by name."""
     members = {name: value for base in reversed(replica_class.__mro__) for name, value in vars(base).items()}
@@ -177,12 +179,13 @@ def list_unused(replica_class, operations):
     return {name: value for name, value in members.items() if name not in used and not name.startswith("_")}
 
 
-def find_misspelt(replica_class, unused):
-    """Return [name, intended name] if a name in `unused` looks like a misspelt part of the interface; else None."""
+@functools.cache
+def find_misspelt(replica_class, operations):
+    """Return [name, intended name] if an unused member looks like a misspelt part of the interface; else None."""
     attributes = (
         "more_operations local_effects groups snapshots batches differences refusals idempotent channel sends jumps"
     )
-    for name, value in unused.items():
+    for name, value in list_unused(replica_class, operations).items():
         is_method = hasattr(value, "__get__")
         for meant in ("reload", "sync") if is_method else attributes.split():
             written, right = name.lower().replace("_", ""), meant.replace("_", "")
@@ -234,7 +237,8 @@ class Server:
         for name in (*reply["operations"], *reply["more_operations"], *self.effects, "receive", "view"):
             if not callable(getattr(replica, name, None)):
                 raise TypeError(f"{replica_class.__name__} has no method {name}")
-        unused = list_unused(replica_class, (*reply["operations"], *reply["more_operations"]))
+        operations = (*reply["operations"], *reply["more_operations"])
+        unused = list_unused(replica_class, operations)
         # Defaults for the options of the search. An unused member with such a name is probably meant as one.
         for name, kind in (("channel", str), ("sends", int), ("jumps", int), ("idempotent", bool)):
             value = getattr(replica_class, name, None)
@@ -242,7 +246,7 @@ class Server:
                 reply[name] = value
             elif name in unused and value is not None and not callable(value):
                 reply[name] = value if isinstance(value, int) else repr(value)  # precede says what is wrong with it
-        if misspelt := find_misspelt(replica_class, unused):
+        if misspelt := find_misspelt(replica_class, operations):
             reply["misspelt"] = misspelt
         if isinstance(getattr(replica_class, "groups", None), (list, tuple)):
             reply["groups"] = [list_names(group) for group in replica_class.groups]
@@ -257,13 +261,22 @@ class Server:
         elif event["type"] == "reload":
             self.call("reload", self.replica.reload)
         else:
-            name, pick = event["name"], picks(*event.get("choices", ()))
-            update = self.call(name, getattr(self.replica, name), event["value"], pick=pick)
-            if update is False:
-                return {"skip": True}
-            if not self.offers["sync"]:
-                return {"update": pack(update, True)}
+            return self.operate(event["name"], event["value"], picks(*event.get("choices", ())))
         return {}
+
+    def operate(self, name, value, choose):
+        """Call an operation, and return the beginning of the reply, with the indexes that it has picked."""
+        reply = {}
+
+        def pick(among, usual=0):
+            items = range(among) if isinstance(among, int) else among
+            reply.setdefault("picks", []).append(index := choose(len(items), usual))
+            return items[index]
+
+        update = self.call(name, getattr(self.replica, name), value, pick=pick)
+        if update is False:
+            return {"skip": True}
+        return reply if self.offers["sync"] else {"update": pack(update, True), **reply}
 
     def answer(self, event):
         """Return the reply to one input."""

@@ -1,16 +1,18 @@
 // A replica of Yjs. After `npm install yjs`: precede check --program "node FILE"
 
-let Y, canFormat;
+let Y;
 
 class YjsReplica {
   static operations = ["set", "overwrite", "remove", "insert", "append", "delete", "snapshot", "batch"];
   static groups = [
-    ["set", "overwrite", "remove", "map_edits", "nest", "nested_put", "nested_nest", "nested_remove"],
-    ["insert", "append", "delete", "text_edits", "mark", "unmark"],
-    ["list_insert", "list_nest", "list_delete", "list_edits", "nested_put", "nested_nest", "nested_remove"],
-    ["tree_create", "tree_edit", "tree_delete"],
+    ["set", "overwrite", "remove", "map_edits", "nest", "nested_put", "nested_nest", "nested_remove", "nested_edits", "scalar", "clear"],
+    ["insert", "append", "delete", "text_edits", "cursor"],
+    ["insert", "append", "delete", "text_edits", "mark", "unmark", "rich_edits", "embed"],
+    ["list_insert", "list_delete", "list_edits", "list_push", "list_cut", "list_fill"],
+    ["list_insert", "list_nest", "list_delete", "list_edits", "nested_put", "nested_nest", "nested_remove", "nested_edits"],
+    ["tree_create", "tree_edit", "tree_delete", "tree_write"],
   ];
-  static moreOperations = [...this.groups.flat(), "undo", "redo", "difference", "revisit"];
+  static moreOperations = [...this.groups.flat(), "undo", "redo", "difference", "revisit", "rewind", "copy", "compact", "observe", "read"];
   static snapshots = ["snapshot"];
   static batches = ["batch"];
   static differences = ["difference"];
@@ -19,32 +21,55 @@ class YjsReplica {
   static jumps = 0; // only the undo manager reads the clock
   static async setup() {
     Y = await library("yjs");
-    new Y.Doc().transact((transaction) => { canFormat = "_needFormattingCleanup" in transaction; }); // only for mark, unmark
   }
 
   constructor(me) {
     this.me = me; // only for reload
     this.own = []; // only for batch
+    this.log = []; // only for compact
     this.open(me);
   }
   open(me, saved) {
-    const doc = (this.doc = new Y.Doc());
+    const doc = (this.doc = new Y.Doc({ guid: "doc" })); // drawing a guid is slow
     [this.map, this.text, this.list, this.tree] = [doc.getMap("map"), doc.getText("text"), doc.getArray("list"), doc.getXmlFragment("tree")];
-    // After a receipt, Yjs deletes redundant marks in an update of its own, which nobody could send here. Turn that off.
-    doc.on("afterTransaction", (transaction) => { transaction._needFormattingCleanup = false; }); // only for mark, unmark
+    this.keepMarks(doc); // only for mark, unmark, rich_edits
     if (saved) this.receive(saved);
     doc.clientID = me;
     // An undo manager keeps deleted content from the garbage collector, so replica 2 has none.
-    this.history = me !== 2 && new Y.UndoManager([this.map, this.text, this.list, this.tree]); // only for undo, redo
+    this.history = me !== 2 && new Y.UndoManager([this.map, this.text, this.list, this.tree]); // only for undo, redo, rewind
+    this.start = saved ? null : { map: {}, text: "" }; // only for rewind
     this.seen = []; // only for revisit
+    this.mirror = null; // only for observe
+  }
+  // After a receipt, Yjs deletes redundant marks in an update of its own, which nobody could send here. This turns that
+  // off; the operation `copy` checks it. Older releases skip it only in a transaction that they take for a local one.
+  keepMarks(doc) {
+    doc.on("beforeObserverCalls", (transaction) => {
+      if (transaction.local || "_needFormattingCleanup" in transaction) return;
+      for (const type of transaction.changed.keys()) Y.AbstractType.prototype._callObserver.call(type, transaction); // drops cached positions
+      transaction.local = true;
+    });
+    doc.on("afterTransaction", (transaction) => Object.assign(transaction, { local: transaction.origin !== "remote", _needFormattingCleanup: false }));
+  }
+  isWaiting() {
+    const { pendingStructs, pendingDs, pendingStack, pendingDeleteReaders, pendingClientsStructRefs } = this.doc.store;
+    return Boolean(pendingStructs || pendingDs || pendingStack?.length || pendingDeleteReaders?.length || pendingClientsStructRefs?.size);
+  }
+  // An embedded object counts as one letter.
+  flatten(delta) { return delta.map((part) => (typeof part.insert === "object" ? { ...part, insert: "\ufffc" } : part)); }
+  string(text) {
+    const string = text.toString();
+    return string.length === text.length ? string : showText(this.flatten(text.toDelta())).text;
   }
   capture(action) {
     const updates = [], keep = (update) => updates.push(update);
+    if (this.seen.length) this.remember(); // only for revisit
     this.doc.on("update", keep);
     action();
     this.doc.off("update", keep);
     this.own.push(...updates); // only for batch
-    return updates.length > 1 ? Y.mergeUpdates(updates) : updates[0];
+    this.log.push(...updates); // only for compact
+    return updates.length > 1 ? updates : updates[0];
   }
   edit(change) { return this.capture(() => this.doc.transact(change)); }
   create(value, pick) {
@@ -66,14 +91,14 @@ class YjsReplica {
   put(type, value, pick) {
     if (type instanceof Y.Map) type.set(pick(["x", "y"]), value);
     else if (type instanceof Y.Array) type.insert(pick(type.length + 1), [value]);
-    else if (typeof value === "string") type.insert(pickPosition(type.toString(), pick), value);
+    else if (typeof value === "string") type.insert(pickPosition(this.string(type), pick), value);
   }
   drop(type, pick) {
     if (type instanceof Y.Map) type.delete(pick(["x", "y"]));
     else if (type instanceof Y.Array && type.length) type.delete(pick(type.length), 1);
-    else if (type.length) type.delete(...pickRange(type.toString(), pick));
+    else if (type.length) type.delete(...pickRange(this.string(type), pick));
   }
-  format(value, pick) { return canFormat && this.text.length > 0 && this.edit(() => this.text.format(...pickRange(this.text.toString(), pick), { [pick(["bold", "link"])]: value })); }
+  format(text, { start, length, name, value }) { text.format(start, length, { [name]: value }); }
   elements(node = this.tree) { return node instanceof Y.XmlFragment ? [node, ...node.toArray().flatMap((child) => this.elements(child))] : []; }
 
   set(value) { return this.edit(() => this.map.set(value, value)); }
@@ -82,21 +107,44 @@ class YjsReplica {
     const keys = [...this.map.keys()].sort().reverse();
     return keys.length > 0 && this.edit(() => this.map.delete(pick(keys)));
   }
+  scalar(_, pick) { return this.edit(() => this.map.set("x", pickScalar(pick))); }
+  clear() { return "clear" in this.map && this.edit(() => this.map.clear()); }
   nest(value, pick) { return this.edit(() => this.map.set(pick(["x", "y"]), this.create(value, pick))); }
   nested_put(value, pick) { return this.editNested(pick, (type) => this.put(type, value, pick)); }
   nested_nest(value, pick) { return this.editNested(pick, (type) => this.put(type, this.create(value, pick), pick)); }
   nested_remove(_, pick) { return this.editNested(pick, (type) => this.drop(type, pick)); }
+  nested_edits(value, pick) {
+    return this.editNested(pick, (type) => {
+      this.put(type, value, pick);
+      const other = pick([type.parent ?? type, ...this.descend(this.map), ...this.descend(this.list)]);
+      if (pick(2)) this.put(other, this.create(value, pick), pick);
+      else this.drop(other, pick);
+    });
+  }
   insert(value, pick) { return this.edit(() => this.put(this.text, value, pick)); }
   append(value) { return this.edit(() => this.text.insert(this.text.length, value)); }
   delete(_, pick) { return this.text.length > 0 && this.edit(() => this.drop(this.text, pick)); }
-  mark(value, pick) { return this.format(pick([true, value]), pick); }
-  unmark(_, pick) { return this.format(null, pick); }
+  mark(value, pick) { return this.text.length > 0 && this.edit(() => this.format(this.text, pickMark(this.string(this.text), value, pick))); }
+  unmark(_, pick) { return this.mark(null, pick); }
+  embed(value, pick) { return this.edit(() => this.text.insertEmbed(pickPosition(this.string(this.text), pick), { image: value }, pick([{}, { bold: true }]))); }
+  rich_edits(value, pick) {
+    const delta = pickDelta(this.string(this.text), value, pick);
+    if (!pick(2)) return this.edit(() => this.text.applyDelta(delta));
+    return this.edit(() => walkDelta(delta, (at, part) => {
+      if (part.insert) this.text.insert(at, part.insert, part.attributes);
+      else if (part.delete) this.text.delete(at, part.delete);
+      else if (part.attributes) this.text.format(at, part.retain, part.attributes);
+    }));
+  }
+  list_push(_, pick) { return this.edit(() => this.list.push([pickScalar(pick)])); }
+  list_cut(_, pick) { return this.list.length > 0 && this.edit(() => this.list.delete(...pickSlice(this.list.length, pick))); }
+  list_fill(_, pick) { return this.list.length < 20 && this.edit(() => this.list.insert(pick(this.list.length + 1), pickMany(pick))); }
   list_insert(value, pick) { return this.edit(() => this.put(this.list, value, pick)); }
   list_nest(value, pick) { return this.edit(() => this.put(this.list, this.create(value, pick), pick)); }
   list_delete(_, pick) { return this.list.length > 0 && this.edit(() => this.drop(this.list, pick)); }
   map_edits(value, pick) { return this.edit(() => setSeveral(value, pick, (key, item) => this.map.set(key, item), (key) => this.map.delete(key))); }
   text_edits(value, pick) {
-    return this.edit(() => spliceText(this.text.toString(), value, pick, (at, count, string) => (count ? this.text.delete(at, count) : this.text.insert(at, string))));
+    return this.edit(() => spliceText(this.string(this.text), value, pick, (at, count, string) => (count ? this.text.delete(at, count) : this.text.insert(at, string))));
   }
   list_edits(value, pick) {
     return this.edit(() => spliceSeveral(this.list.length, value, pick, (at, count, items) => (count ? this.list.delete(at, count) : this.list.insert(at, items))));
@@ -108,6 +156,14 @@ class YjsReplica {
   tree_edit(value, pick) {
     const nodes = this.elements().slice(1);
     return nodes.length > 0 && this.edit(() => (pick(3) < 2 ? pick(nodes).setAttribute("x", value) : pick(nodes).removeAttribute("x")));
+  }
+  tree_write(value, pick) {
+    const texts = this.elements().flatMap((node) => node.toArray()).filter((node) => node instanceof Y.XmlText);
+    return texts.length > 0 && this.edit(() => {
+      const text = pick(texts);
+      if (pick(2) && text.length) this.drop(text, pick);
+      else this.put(text, value, pick);
+    });
   }
   tree_delete(_, pick) {
     const parent = pick(this.elements());
@@ -130,30 +186,113 @@ class YjsReplica {
     this.reported = Y.encodeStateVector(this.doc);
     return since && pick(2) && "diffUpdate" in Y ? Y.diffUpdate(Y.encodeStateAsUpdate(this.doc), since) : Y.encodeStateAsUpdate(this.doc, since);
   }
-  revisit(_, pick) { // Restores a version that an earlier call has kept. That needs the deleted content.
+  revisit(_, pick) { // Restores a version from after the first call. That needs the deleted content.
     if (!Y.createDocFromSnapshot) return false;
     this.doc.gc = false;
     if (this.seen.length) {
       const { version, view } = pick(this.seen);
-      requireSame(view, this.show(Y.createDocFromSnapshot(this.doc, version)));
+      requireSame("an old version has changed", view, this.show(Y.createDocFromSnapshot(this.doc, pick(2) ? Y.decodeSnapshot(Y.encodeSnapshot(version)) : version)));
+      if (pick(2)) requireSame("toDelta of an old version is wrong", showText(readLetters(view)), showText(this.flatten(this.text.toDelta(version))));
     }
-    this.seen.push({ version: Y.snapshot(this.doc), view: this.view() });
+    this.remember();
   }
+  remember() { this.seen.push({ version: Y.snapshot(this.doc), view: this.view() }); }
+  rewind() { // Undoes all edits since `start`, and redoes them. No update of another replica has come in between.
+    if (!this.history) return false;
+    const end = this.view();
+    if (!this.start) this.history.clear();
+    this.start ??= end;
+    return this.capture(() => {
+      const depth = this.history.redoStack.length;
+      while (this.history.undoStack.length) this.history.undo();
+      requireSame("undoing all edits does not restore the document", this.start, this.view());
+      while (this.history.redoStack.length > depth) this.history.redo();
+      if (!depth) requireSame("redoing all edits does not restore the document", end, this.view());
+    });
+  }
+  copy(_, pick) { // Brings the state of the last call up to date, in either encoding.
+    if (this.isWaiting()) return false;
+    const copy = new Y.Doc(), format = pick(2) && "applyUpdateV2" in Y ? "V2" : "";
+    if (this.copied) Y.applyUpdate(copy, this.copied);
+    copy.getText("text"); // from now on, it deletes redundant marks
+    const encode = Y[`encodeStateAsUpdate${format}`], diff = Y[`diffUpdate${format}`], known = Y.encodeStateVector(copy);
+    Y[`applyUpdate${format}`](copy, pick(2) && diff ? diff(encode(this.doc), known) : encode(this.doc, known));
+    requireSame("a copy differs", this.view(), this.show(copy));
+    this.copied = Y.encodeStateAsUpdate(this.doc);
+  }
+  compact(_, pick) { // Merges stored updates, as a server without a document does.
+    if (!("mergeUpdates" in Y) || this.log.length < 2) return false;
+    const updates = this.log.splice(pick(this.log.length - 1)), isVersion2 = pick(2) && "convertUpdateFormatV2ToV1" in Y;
+    this.log.push(isVersion2 ? Y.convertUpdateFormatV2ToV1(Y.mergeUpdatesV2(updates.map((one) => Y.convertUpdateFormatV1ToV2(one)))) : Y.mergeUpdates(updates));
+    if (this.isWaiting()) return;
+    const copy = new Y.Doc(), merged = Y.mergeUpdates(this.log);
+    const stored = pick([merged, ...updates]); // a server that has only this asks for the rest
+    for (const update of [stored, Y.diffUpdate(merged, Y.encodeStateVectorFromUpdate(stored))]) Y.applyUpdate(copy, update);
+    requireSame("the merged updates give another document", this.view(), this.show(copy));
+    const clocks = (vector) => ({ clocks: Object.fromEntries(Y.decodeStateVector(vector)) });
+    if (pick(2)) requireSame("the merged updates give another state vector", clocks(Y.encodeStateVector(copy)), clocks(Y.encodeStateVectorFromUpdate(merged)));
+  }
+  cursor(_, pick) {
+    const index = pickPosition(this.string(this.text), pick), cursor = Y.createRelativePositionFromTypeIndex(this.text, index, pick([0, -1]));
+    const stored = pick(2) && "encodeRelativePosition" in Y ? Y.decodeRelativePosition(Y.encodeRelativePosition(cursor)) : Y.createRelativePositionFromJSON(JSON.parse(JSON.stringify(cursor)));
+    requireSame("a new cursor is elsewhere", { index }, { index: Y.createAbsolutePositionFromRelativePosition(stored, this.doc)?.index });
+    if (this.lastCursor && Y.createAbsolutePositionFromRelativePosition(this.lastCursor, this.doc)?.index > this.text.length) throw new Error("a cursor is beyond the end");
+    this.lastCursor = stored;
+  }
+  read(_, pick) {
+    const { map, text, list = [] } = this.view(), plain = (item) => item?.toJSON?.() ?? item;
+    const same = (name, expected, actual) => requireSame("two ways of reading disagree", { [name]: expected }, { [name]: actual });
+    same("length", [text.length, list.length], [this.text.length, this.list.length]);
+    same("entries", map, Object.fromEntries([...this.map.entries()].map(([key, item]) => [key, plain(item)])));
+    if ("size" in this.map) same("size", Object.keys(map).length, this.map.size);
+    const [start, length] = list.length ? pickSlice(list.length, pick) : [0, 0];
+    if (length) same("get", list[start], plain(this.list.get(start)));
+    if ("slice" in this.list) same("slice", list.slice(start, start + length), this.list.slice(start, start + length).map(plain));
+    if ("clone" in this.map) {
+      const roots = [this.map, this.text, this.list, this.tree], clones = new Y.Doc().getArray("clones");
+      clones.push(roots.map((root) => root.clone()));
+      same("clone", roots.map(plain), clones.toJSON());
+    }
+  }
+  observe() { // From now on, a mirror follows the events, as an editor does.
+    if (this.mirror) return false;
+    const mirror = (this.mirror = { map: this.map.toJSON(), list: this.list.toJSON(), letters: listLetters(this.flatten(this.text.toDelta())) });
+    this.text.observe((event) => patchArray(mirror.letters, this.flatten(event.delta)));
+    for (const name of ["map", "list"]) {
+      this[name].observeDeep((events) => [...events].sort((a, b) => a.path.length - b.path.length).forEach((event) => this.follow([name, ...event.path], event)));
+    }
+  }
+  follow(path, event) {
+    const last = path.pop(), parent = path.reduce((data, key) => data?.[key], this.mirror), data = parent?.[last], plain = (item) => item?.toJSON?.() ?? item;
+    if (data?.constructor !== event.target.toJSON().constructor) throw new Error(`the path of an event does not lead to its target: ${JSON.stringify(event.path)}`);
+    if (event.target instanceof Y.Text) parent[last] = showText(patchArray(readLetters({ text: data }), event.delta)).text;
+    else if (event.target instanceof Y.Array) patchArray(data, event.changes.delta.map((part) => ({ ...part, insert: part.insert?.map(plain) })));
+    else for (const [key, { action }] of event.changes.keys) data[key] = action === "delete" ? undefined : plain(event.target.get(key));
+  }
+  checkMirror({ tree, ...view }, { map, list, letters }) { requireSame("the events give another document", view, { map, ...usedFields({ list }), ...showText(letters) }); }
 
-  receive(update) { Y.applyUpdate(this.doc, update, "remote"); }
+  receive(update) {
+    for (const one of [update].flat()) Y.applyUpdate(this.doc, one, "remote");
+    this.log.push(...[update].flat()); // only for compact
+    this.start = null; // only for rewind
+  }
   reload() {
     // Before 13.5, a saved state omits the updates that wait for others, and nothing promises otherwise.
-    if (["pendingStack", "pendingDeleteReaders"].some((name) => this.doc.store[name]?.length) || this.doc.store.pendingClientsStructRefs?.size) return;
+    if (!("mergeUpdates" in Y) && this.isWaiting()) return;
     this.open(this.me, Y.encodeStateAsUpdate(this.doc));
   }
   show(doc) {
     const view = { map: doc.getMap("map").toJSON(), text: doc.getText("text").toString() };
     if (doc.getArray("list").length) view.list = doc.getArray("list").toJSON();
     if (doc.getXmlFragment("tree").toString()) view.tree = doc.getXmlFragment("tree").toString();
-    Object.assign(view, usedFields({ marks: listRuns(doc.getText("text").toDelta()) })); // only for mark, unmark
+    Object.assign(view, showText(this.flatten(doc.getText("text").toDelta()))); // only for mark, unmark, rich_edits, embed
     return view;
   }
-  view() { return this.show(this.doc); }
+  view() {
+    const view = this.show(this.doc);
+    if (this.mirror) this.checkMirror(view, this.mirror); // only for observe
+    return view;
+  }
 }
 
 serve(YjsReplica);

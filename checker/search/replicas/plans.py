@@ -31,7 +31,12 @@ SUFFIXES = ("x", "xyz", "é", "\N{GRINNING FACE}", "x" * 300)
 """What makes a value unusual, the simplest first. Values stay distinct, since each begins with its own name."""
 UNRESTRICTED_EVERY = 8
 """One in so many plans avoids nothing, since a bug of another kind may need all the features of a known one."""
-CHOICES_PER_OPERATION = 5
+WARM_UP_RUNS = 128
+"""Over so many plans, their length grows to the full bound. An easy bug then shows in a run that is quick to shrink."""
+SOLO_SHARE = 0.25
+"""The share of the plans without receipts, if operations have stated effects. Receipts take most of the time, and a
+wrong effect seldom needs one."""
+CHOICES_PER_OPERATION = 12
 """A *choice* is a random number by which an operation picks, say, a position in a list."""
 MAX_CHOICE = 60
 """A choice is taken modulo the number of alternatives. Most small numbers divide this one."""
@@ -143,6 +148,24 @@ def list_features(plan: Plan, is_sync: bool) -> frozenset[str]:
     return frozenset([*(step.name for step in operations), *(feature for feature in used if used[feature])])
 
 
+def remove_feature(plan: Plan, feature: str) -> Plan:
+    """Return a plan without one of its features. Receipts of updates that are no longer sent stay in it."""
+    if feature == REORDERING:
+        return restrict_to_channel(plan, "causal")
+    steps: Iterable[Step]
+    if feature == JUMP:
+        steps = (step._replace(jump=0) for step in plan.steps)
+    elif feature == VALUES:
+        steps = (step._replace(value=step.name and plain_value(step.label)) for step in plan.steps)
+    elif feature == DUPLICATE and all(step.kind != "duplicate" for step in plan.steps):
+        keys = [(step.kind, step.replica, step.label) for step in plan.steps]
+        steps = (step for i, step in enumerate(plan.steps) if step.kind != "receive" or keys[i] not in keys[:i])
+    else:
+        kind = {RELOAD: "reload", LOSS: "lose", DUPLICATE: "duplicate"}.get(feature)
+        steps = (step for step in plan.steps if step.name != feature and step.kind != kind)
+    return Plan(plan.processes, tuple(steps))
+
+
 class Swarm:
     """Draws plans within the bounds of a problem. `avoid` steers them away from violations that are known."""
 
@@ -177,10 +200,6 @@ class Swarm:
             if general := features - self.grouped:
                 self._causes[general] += 1
 
-    def covers(self, features: frozenset[str]) -> bool:
-        """Return whether these features include all those of a known violation."""
-        return any(avoided <= features for avoided in self._avoided)
-
     def draw(self, number: int) -> Plan:
         """Return the plan with this number."""
         random = Random(f"{self._seed} {number}")
@@ -194,15 +213,18 @@ class Swarm:
         for avoided in (*self._avoided, *frequent) if number % UNRESTRICTED_EVERY else ():
             if avoided and avoided.issubset(features):
                 features.remove(random.choice(sorted(avoided)))
-        return _PlanWriter(self._problem, random, features).write()
+        if random.random() < 0.5:  # general operations need data, so the others come twice as often
+            features += [name for name in features if name in self.grouped]
+        sends = self._problem.bounds.sends
+        return _PlanWriter(self._problem, random, features).write(min(sends, 10 + sends * number // WARM_UP_RUNS))
 
     def _draw_operations(self, random: Random) -> list[str]:
         """Draw most operations of one or two groups, and a few general ones."""
         if not self._groups:
             return _draw_subset(random, self._general, random.choice((0.3, 0.5, 0.8, 1)))
         groups = random.sample(self._groups, min(len(self._groups), random.choice((1, 1, 1, 2))))
-        names = [name for group in groups for name in _draw_subset(random, group, random.choice((0.5, 0.7, 0.9)))]
-        share = random.choice((0.15, 0.35, 0.6))
+        names = [name for group in groups for name in _draw_subset(random, group, random.choice((0.4, 0.6, 0.9)))]
+        share = min(random.choice((1, 2, 4)) / (len(self._general) or 1), 0.6)
         return [*dict.fromkeys(names), *(name for name in self._general if random.random() < share)]
 
 
@@ -217,7 +239,8 @@ class _PlanWriter:
         bounds = self._bounds = problem.bounds
         self._random, self._is_sync, features = random, problem.interface.sync, list(features)
         self._names = [name for name in features if name in bounds.operations]
-        self._processes = random.randint(2, bounds.processes)
+        self._is_solo = problem.local_effect and not self._is_sync and random.random() < SOLO_SHARE
+        self._processes = 2 if self._is_solo else random.randint(2, bounds.processes)
         channel = random.choice((bounds.channel, bounds.channel, "fifo")) if REORDERING in features else "causal"
         self._network = Network(self._processes, channel)
         limits = {RELOAD: bounds.reloads, JUMP: bounds.jumps, DUPLICATE: bounds.duplicates, LOSS: bounds.losses}
@@ -233,17 +256,17 @@ class _PlanWriter:
         self._may_be_empty = VALUES in features and random.random() < 0.3
         # Most bugs need several operations on one item. Therefore a share of the choices is 0, the usual one, and in
         # some plans an operation tends to repeat the choices that it made first (`_habits`, by its name).
-        self._usual_share = random.choice((0, 0.5, 0.8, 0.95))
-        self._habits: dict[str, tuple[int, ...]] | None = {} if random.random() < 0.3 else None
+        self._usual_share = random.choice((0, 0, 0.2, 0.5, 0.8, 0.95))
+        self._habits: dict[str, tuple[int, ...]] | None = {} if random.random() < 0.2 else None
         self._steps: list[Step] = []
         self._received: list[Step] = []  # the receipts so far, one of which a duplicate repeats
 
-    def write(self) -> Plan:
-        """Return the plan: operations with random receipts between them, and at the end the delivery of all
-        the rest."""
+    def write(self, sends: int) -> Plan:
+        """Return the plan: up to `sends` operations with random receipts between them, and then all other receipts."""
         random, bounds = self._random, self._bounds
         writers = list(range(1, random.choice((1, 2, 2, self._processes, self._processes)) + 1))[: bounds.writers]
-        length = random.randint(min(4, bounds.sends), bounds.sends) if self._names else 0
+        writers = writers[:1] if self._is_solo else writers
+        length = random.randint(min(4, sends), sends) if self._names else 0
         receipt_rate, catch_up_rate = random.choice((0, 0.3, 0.6)), random.choice((0.05, 0.2, 0.4))
         made, me = Counter[int](), random.choice(writers)
         stay_rate = random.choice((0.2, 0.5, 0.8))  # the probability that the same replica makes the next operation
@@ -271,7 +294,7 @@ class _PlanWriter:
             yield from random.sample(self._names, len(self._names) if is_in_rounds else 1)
 
     def _draw_replica(self) -> int:
-        return self._random.randint(1, self._processes)
+        return 1 if self._is_solo else self._random.randint(1, self._processes)
 
     def _spend(self, feature: str) -> bool:
         """Decide whether a fault happens now."""
@@ -293,7 +316,8 @@ class _PlanWriter:
         if self._habits is not None and random.random() < 0.8:
             choices = self._habits.setdefault(name, choices)
         self._steps.append(Step("operation", me, label, name, value, choices, self._draw_jump()))
-        self._network.send(me, label)
+        if not self._is_solo:
+            self._network.send(me, label)
 
     def _draw_choices(self) -> Iterator[int]:
         random = self._random.random

@@ -38,7 +38,7 @@ from .sync import MAX_RECEIPTS_PER_CHANNEL
 
 MAX_STEPS_PER_START = 100_000
 """After this many steps a process is replaced, since libraries in WebAssembly leak memory."""
-MAX_FAILURES_PER_START = 20
+MAX_FAILURES_PER_START = 200
 """After this many failures a process is replaced, since each panic may leave damage."""
 
 
@@ -99,6 +99,8 @@ class StepPlayer:
         self._replicas: dict[int, LiveReplicas] = {}
         """By the number of replicas."""
         self._steps = 0
+        self.work = 0
+        """The inputs so far: a measure of time that is the same in each repetition of a search."""
 
     def close(self) -> None:
         """Terminate the processes; the next plan starts new ones."""
@@ -126,6 +128,7 @@ class StepPlayer:
             if played.error is not None:
                 break
         self._steps += len(run.steps)
+        self.work += n + len(run.steps)
         return run
 
     def _play_updates(self, execution: Execution, plan: Plan) -> Iterator[Played]:
@@ -199,6 +202,7 @@ class BatchPlayer:
         self._problem, self._fallback = problem, StepPlayer(problem)
         self._children: list[ChildProcess] = []
         self._steps = self._failures = 0  # since the processes were started
+        self.work = 0  # as in `StepPlayer`
 
     def close(self) -> None:
         """Terminate the processes; the next plan starts new ones."""
@@ -232,6 +236,7 @@ class BatchPlayer:
                 rest = plans[number + 1 :]
                 return [*runs, self._fallback.play(plan), *(self.play_all(rest) if rest else ())]
             self._steps += len(run.steps)
+            self.work += plan.processes + len(run.steps)
             if run.steps and run.steps[-1].error is not None:
                 self._failures += 1
             runs.append(run)

@@ -98,7 +98,8 @@ class _Monitor:
         if step.kind == "operation":
             self._counts.operations.add(step.name)
             self._counts.has_changed_view |= changes_view
-            self._operations[step.label] = ReplicaStep(me, step.kind, step.name, step.value)
+            picks = played.history.reply.picks if played.history else ()
+            self._operations[step.label] = ReplicaStep(me, step.kind, step.name, step.value, picks=picks)
         if self._is_sync:
             return
         if step.kind == "receive":

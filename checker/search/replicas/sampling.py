@@ -4,6 +4,9 @@ A *replica* is an instance of a replication (CRDT) library, run as an external p
 stages: a `Swarm` draws *plans* (the steps of a run), a player executes them, `find_failure` checks the properties, and
 a failing run is shrunk and then repeated in a new process.
 
+Shrinking to the end takes far longer than finding a failure. So `triage` first sorts out the failures that are known,
+the others are shrunk roughly, and the rest of the shrinking waits until the search is nearly over.
+
 A library often has several bugs, and the easiest would hide the others. So the search goes on after a violation, until
 nothing new has come for a while. It then prefers runs that lack one of the violation's *features*: the operations and
 the kinds of fault that its run uses. A *group* is a set of operations on one kind of data, such as text; features that
@@ -23,27 +26,41 @@ from precede.checker.core.trace import Trace
 from precede.checker.replicas.invariants import NO_FAILURE
 from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.support.progress import counted, join_with_and
-from precede.checker.support.stop_reason import Stopped
+from precede.checker.support.stop_reason import Stopped, StopReason, reason_of
 from .confirmation import confirm_finding
 from .findings import Finding, Findings
 from .plans import JUMP, VALUES, Swarm, list_features
 from .players import BatchPlayer, choose_player
 from .run_monitor import Failure, find_failure
 from .shrinking import Shrinker, classify
+from .triage import find_earlier_damage, isolate_features
 
 BATCH_RUNS = 32
 """How many plans a `BatchPlayer` gets at once. It does not depend on the number of workers, so neither do the runs."""
 PATIENCE = 100
 """After a violation, the search ends when this many runs for each pair of operations have shown nothing new."""
-MAX_COUNTEREXAMPLES = 12
+MAX_COUNTEREXAMPLES = 24
+SEARCH_SHARE = 0.75
+"""After this share of the time limit, the violations so far are shrunk to the end."""
+ROUGH_WORK = 600
+"""The inputs that the first shrinking of a failure may take. They usually remove most of the needless operations."""
+CONFIRMATION_WORK = 1500
+"""Starting a new process takes about as long as this many inputs."""
+TRIAGE_SHARE = 0.3
+"""Failures of a kind that is known wait while the work on failures exceeds this share of all work."""
+MAX_WAITING = 50
 
 
 class Counterexample(NamedTuple):
-    """A confirmed violation of the property `name`, with the `features` that its run uses."""
+    """A confirmed violation of the property `name`, with the `features` that its run uses.
+
+    `rough` is that run, as long as its shrinking has not ended.
+    """
 
     name: str
     trace: Trace
     features: frozenset[str]
+    rough: Failure | None = None
 
     @property
     def kind(self) -> str:
@@ -87,8 +104,11 @@ class Sampler:
         """The number of violations that a new process did not repeat."""
         self._found: dict[object, Counterexample] = {}
         """The shortest counterexample of each kind (`_identify`)."""
-        self._kinds: set[str] = set()
-        """The properties and the classes of errors among them."""
+        self._needs: dict[str, set[frozenset[str]]] = {}
+        """For each property or class of errors: the sets of features with which it has failed."""
+        self._waiting: list[tuple[Failure, frozenset[str]]] = []
+        """The failures that have not been looked at, with their features."""
+        self._triage_work = 0
         self._last_news = 0
         """The number of runs at the last new kind of violation."""
 
@@ -117,80 +137,175 @@ class Sampler:
         cause = self._find_cause(simple)
         if simple.name != other.name or not cause or not self._swarm.grouped:
             return False
-        if simple.name == NO_FAILURE:  # the errors differ, so it takes more: the same general operations
-            return cause == self._find_cause(other) and cause.issubset(self.problem.bounds.operations)
-        return cause <= self._find_cause(other)
+        if simple.name != NO_FAILURE or simple.kind == other.kind:
+            return cause <= self._find_cause(other)
+        # The errors differ, so it takes more: the same general operations, related data if that is only one operation,
+        # and not two panics.
+        return (
+            cause == self._find_cause(other)
+            and cause.issubset(self.problem.bounds.operations)
+            and (len(cause) > 1 or not self._list_related(simple).isdisjoint(self._list_related(other)))
+            and not (_is_panic(simple.kind) and _is_panic(other.kind))
+        )
 
-    def add_known(self, counterexample: Counterexample) -> None:
-        """Take over a violation, and look for others."""
-        self._swarm.avoid(counterexample.features)
-        self._kinds.add(counterexample.kind)
-        key = self._identify(counterexample)
-        known = self._found.get(key)
-        if known is None:
-            self._last_news = self.runs
-            if not any(self._explains(one, counterexample) for one in self._found.values()):
-                self._options.log(f"found a violation of {counterexample.describe()}")
-        if known is None or len(counterexample.trace.steps) < len(known.trace.steps):
-            self._found[key] = counterexample
+    def _list_related(self, counterexample: Counterexample) -> set[str]:
+        """Return the operations of all groups that a violation touches."""
+        groups = self.problem.interface.groups
+        return {name for group in groups if counterexample.features.intersection(group) for name in group}
 
-    def _identify(self, counterexample: Counterexample) -> object:
+    def _identify(self, name: str, kind: str, features: frozenset[str]) -> object:
         """Return the kind of a violation: its error, or its general features with the group of its data."""
-        if counterexample.name == NO_FAILURE:
-            return counterexample.kind
-        data = counterexample.features & self._swarm.grouped
-        general = counterexample.features - data
+        if name == NO_FAILURE:
+            return kind
+        data = features & self._swarm.grouped
         group = next((group for group in self.problem.interface.groups if data.issubset(group)), None)
-        return counterexample.name, general, group
+        return name, features - data, group
 
     def run(self, monitor: LimitMonitor) -> None:
         """Play runs until the `monitor` or the options stop the search. Raises ProgramError or PropertyError."""
-        limit = self._options.runs
-        patience = PATIENCE * len(self.problem.bounds.operations) ** 2
+        limit, seconds = self._options.runs or inf, monitor.limits.seconds or inf
         batch = BATCH_RUNS if isinstance(self._player, BatchPlayer) else 1
         try:
-            while not monitor.must_stop(self.counts.steps, self.counts.steps, 0, 0):
-                if limit is not None and self.runs >= limit:
-                    monitor.reason = Stopped(f"only {counted(limit, 'random run')} were tried (--walks)")
-                elif self._found and self.runs - self._last_news >= patience:
-                    monitor.reason = Stopped(f"{counted(patience, 'further run')} showed no other violation")
-                elif not self._found and monitor.seconds >= self._options.seconds:
-                    monitor.reason = Stopped("the time for random runs ran out")
-                elif len(self.clusters) >= MAX_COUNTEREXAMPLES:
-                    monitor.reason = Stopped(f"{MAX_COUNTEREXAMPLES} different violations were found")
-                else:
-                    self._play_batch(batch if limit is None else min(batch, limit - self.runs), monitor)
+            ending = None
+            while not (monitor.must_stop(self.counts.steps, self.counts.steps, 0, 0) or (ending := self._end(monitor))):
+                self._play_batch(int(min(batch, limit - self.runs)))
+                self._triage(monitor)
+                if monitor.seconds > SEARCH_SHARE * seconds:
+                    self._finish_shrinking(monitor)
+            if reason_of(monitor.reason) is StopReason.STATE_LIMIT:  # that limit does not count the shrinking
+                ending, monitor.reason = monitor.reason, None
+            self._finish_shrinking(monitor)
+            monitor.reason = monitor.reason or ending
         finally:
             self._player.close()
 
-    def _play_batch(self, size: int, monitor: LimitMonitor) -> None:
+    def _end(self, monitor: LimitMonitor) -> Stopped | None:
+        """Return why the search is over, apart from the limits of the monitor; None if it goes on."""
+        limit, patience = self._options.runs, PATIENCE * len(self.problem.bounds.operations) ** 2
+        if limit is not None and self.runs >= limit:
+            return Stopped(f"only {counted(limit, 'random run')} were tried (--walks)")
+        if self._found and self.runs - self._last_news >= patience and not self._has_news():
+            return Stopped(f"{counted(patience, 'further run')} showed no other violation")
+        if not self._found and monitor.seconds >= self._options.seconds:
+            return Stopped("the time for random runs ran out")
+        if len(self.clusters) >= MAX_COUNTEREXAMPLES:
+            return Stopped(f"{MAX_COUNTEREXAMPLES} different violations were found")
+        return None
+
+    def _has_news(self) -> bool:
+        """Return whether a failure waits that no known violation explains."""
+        return any(not self._is_known(*waiting) for waiting in self._waiting)
+
+    def _play_batch(self, size: int) -> None:
         runs = self._player.play_all([self._swarm.draw(self.runs + number) for number in range(size)])
         self.runs += size
         self.counts.steps += sum(len(run.steps) for run in runs)
-        failures = [failure for run in runs if (failure := find_failure(self.problem, run, self.counts))]
-        failures = [failure for failure in failures if not self._is_expected(failure)]
-        # The others may well be the same bug. If not, they will come again.
-        if failures:
-            self._investigate(min(failures, key=lambda failure: len(failure.plan.steps)), monitor)
+        for run in runs:
+            if failure := find_failure(self.problem, run, self.counts):
+                self._waiting.append((failure, self._list_features(failure)))
 
-    def _is_expected(self, failure: Failure) -> bool:
-        """Return whether a known violation explains a failure, so that it is not worth shrinking."""
-        features = list_features(failure.plan, self.problem.interface.sync)
-        return classify(failure.name, failure.error) in self._kinds and self._swarm.covers(features)
+    def _list_features(self, failure: Failure) -> frozenset[str]:
+        return list_features(failure.plan, self.problem.interface.sync)
+
+    def _triage(self, monitor: LimitMonitor) -> None:
+        """Look at each failure of a new kind, and at as many others as their share of the work allows."""
+        while self._waiting and not monitor.is_interrupted():
+            self._waiting = sorted(self._waiting, key=lambda waiting: self._rank(*waiting))[:MAX_WAITING]
+            failure, features = self._waiting[0]
+            # A run with all the features of a known violation seldom shows another one.
+            share = TRIAGE_SHARE / 3 if self._is_known(failure, features) else TRIAGE_SHARE
+            is_over_share = self._triage_work > share * (self._triage_work + self.counts.steps)
+            if classify(failure.name, failure.error) in self._needs and is_over_share:
+                return
+            del self._waiting[0]
+            before = self._player.work
+            self._investigate(failure, monitor)
+            self._triage_work += self._player.work - before
+
+    def _rank(self, failure: Failure, features: frozenset[str]) -> tuple[int, ...]:
+        """Return a key that sorts first the failures which most likely show a new bug, and of those the shortest."""
+        needs = self._needs.get(classify(failure.name, failure.error), ())
+        causes = (need - self._swarm.grouped - {JUMP, VALUES} for need in needs)
+        is_similar = failure.name == NO_FAILURE or any(cause and cause <= features for cause in causes)
+        return bool(needs), self._is_known(failure, features), is_similar, len(failure.plan.steps)
+
+    def _is_known(self, failure: Failure, features: frozenset[str]) -> bool:
+        """Return whether a run with some of these features has failed in the same way."""
+        return any(need <= features for need in self._needs.get(classify(failure.name, failure.error), ()))
+
+    def _avoid(self, failure: Failure) -> None:
+        features = self._list_features(failure)
+        self._needs.setdefault(classify(failure.name, failure.error), set()).add(features)
+        self._swarm.avoid(features)
+
+    def _is_repetition(self, failure: Failure) -> bool:
+        """Return whether a failure is like one that was reported. If so, later runs avoid it."""
+        features = self._list_features(failure)
+        if self._is_known(failure, features):
+            return True
+        if self._identify(failure.name, classify(failure.name, failure.error), features) not in self._found:
+            return False
+        self._avoid(failure)
+        return True
 
     def _investigate(self, failure: Failure, monitor: LimitMonitor) -> None:
-        """Shrink a failure, and keep it if a new process repeats it."""
-        shrunk = Shrinker(self.problem, self._player, failure, monitor.is_interrupted).shrink()
-        features = list_features(shrunk.plan, self.problem.interface.sync)
-        problem = replace(self.problem, bounds=self._fit_bounds(shrunk.plan.processes, shrunk.finding))
+        """Shrink a failure roughly, and keep it if it is new and a new process repeats it."""
+        suspects = set[str]().union(*self._needs.get(classify(failure.name, failure.error), ()))
+        failure = isolate_features(self.problem, self._player, failure, suspects)
+        if self._is_repetition(failure):
+            return
+        end = self._player.work + ROUGH_WORK
+        failure = self._shrink(failure, lambda: self._player.work > end or monitor.is_interrupted())
+        is_rough = self._player.work > end
+        failure = isolate_features(self.problem, self._player, failure, suspects)
+        if self._is_repetition(failure):
+            return
+        # As in `_explains`, only a class with groups has enough operations to show one bug in many ways.
+        may_be_symptom = self._swarm.grouped and not _is_panic(failure.error or "")
+        if may_be_symptom and (damage := find_earlier_damage(self.problem, self._player, failure)):
+            self._avoid(failure)
+            self._investigate(damage, monitor)
+        elif found := self._confirm(failure, monitor):
+            self._last_news = self.runs
+            if not any(self._explains(one, found) for one in self._found.values()):
+                self._options.log(f"found a violation of {found.describe()}")
+            self._keep(found._replace(rough=failure if is_rough else None))
+
+    def _finish_shrinking(self, monitor: LimitMonitor) -> None:
+        """Shrink the violations that will be reported. Each gets an equal part of the time that is left."""
+        while (rough := [one for one in self.counterexamples if one.rough]) and not monitor.is_interrupted():
+            end = monitor.seconds + ((monitor.limits.seconds or inf) - monitor.seconds) / len(rough)
+            self._replace_rough(rough[0], end, monitor)
+
+    def _replace_rough(self, old: Counterexample, end: float, monitor: LimitMonitor) -> None:
+        assert old.rough is not None
+        failure = self._shrink(old.rough, lambda: monitor.seconds > end or monitor.is_interrupted())
+        new = self._confirm(failure, monitor) if failure is not old.rough else None
+        del self._found[self._identify(old.name, old.kind, old.features)]
+        self._keep(new or old._replace(rough=None))
+
+    def _shrink(self, failure: Failure, is_over: Callable[[], bool]) -> Failure:
+        return Shrinker(self.problem, self._player, failure, is_over).shrink()
+
+    def _confirm(self, failure: Failure, monitor: LimitMonitor) -> Counterexample | None:
+        """Repeat a failure in a new process; return None if it does not recur."""
+        problem = replace(self.problem, bounds=self._fit_bounds(failure.plan.processes, failure.finding))
         monitor.finished = True  # so that the time limit does not break off the confirmation
-        trace = confirm_finding(problem, shrunk.name, shrunk.finding)
+        trace = confirm_finding(problem, failure.name, failure.finding)
         monitor.finished = False
-        if trace is None:
+        self._triage_work += CONFIRMATION_WORK
+        if trace is None:  # the process is damaged, so its other failures mean nothing either
             self.unconfirmed += 1
             self._player.close()
-        elif not (self._found and monitor.is_interrupted()):  # half shrunk, it may look like another bug
-            self.add_known(Counterexample(shrunk.name, trace, features))
+            self._waiting.clear()
+            return None
+        self._avoid(failure)
+        return Counterexample(failure.name, trace, self._list_features(failure))
+
+    def _keep(self, found: Counterexample) -> None:
+        key = self._identify(found.name, found.kind, found.features)
+        if key not in self._found or len(found.trace.steps) <= len(self._found[key].trace.steps):
+            self._found[key] = found
 
     def _fit_bounds(self, processes: int, finding: Finding) -> ReplicaBounds:
         """Return the smallest bounds that contain a run."""
@@ -204,3 +319,8 @@ class Sampler:
             reloads=kinds.count("reload"), duplicates=kinds.count("duplicate"), losses=kinds.count("lose"),
             jumps=len([move for move in finding.moves if move.jump]),
         )  # fmt: skip
+
+
+def _is_panic(error: str) -> bool:
+    """Return whether an error is a panic of Rust that names its place, by which fuzzers tell crashes apart."""
+    return "panicked at" in error

@@ -86,6 +86,8 @@ def check_within_limits(
         return _with_result(_report_growth(exhaustive, growth), auto_stopped=second.reason, seconds=seconds)
     outcome = build_outcome(_select_stage(growth))
     runs = f"{counted(sampler.runs, 'random run')} of up to {sampled.bounds.sends} operations"
+    if sampled.bounds.operations != exhaustive.bounds.operations:
+        runs += f" of {len(sampler.counts.operations)} kinds"
     finding = "were tried" if sampler.unconfirmed else "showed no violation"
     note = f"{runs} {finding}, which proves nothing about other runs"
     notes = (*outcome.result.notes, note, *note_refusals(sampled.replicas), *_note_unconfirmed(sampler))

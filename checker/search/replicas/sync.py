@@ -28,9 +28,9 @@ from precede.checker.core.limits import LimitMonitor
 from precede.checker.programs.protocol import receive_line
 from precede.checker.replicas.execution import Move, require_valid_packets
 from precede.checker.replicas.histories import UNANSWERED, History
-from precede.checker.replicas.invariants import CONVERGENCE, NO_FAILURE, STABLE_RELOAD, ReplicaStep
+from precede.checker.replicas.invariants import CONVERGENCE, NO_FAILURE, STABLE_RELOAD, list_own_operations
 from precede.checker.replicas.problem import ReplicaProblem
-from precede.checker.replicas.protocol import RELOAD_LINE, choose_value, operation_line
+from precede.checker.replicas.protocol import RELOAD_LINE, operation_line
 from precede.checker.support.stop_reason import Stopped
 from .findings import FAULT_OF_MOVE, ONE_JUMP, Faults, Findings, list_jumps, replace_item
 
@@ -256,13 +256,8 @@ class SyncSearch:
 
     def _check_operations(self, state: State, depth: int) -> None:
         """Evaluate the invariants over operations. Nothing is in transit, so each replica should have them all."""
-        moves, numbers = self._trace(state), Counter[int]()
-        steps = []
-        for move in moves:
-            if move.kind == "operation":
-                value = choose_value(move.replica, numbers[move.replica], self._n)
-                steps.append(ReplicaStep(move.replica, move.kind, str(move.what), value))
-                numbers[move.replica] += 1
+        moves, own = self._trace(state), [iter(list_own_operations(history)) for history in state.histories]
+        steps = [next(own[move.replica - 1]) for move in moves if move.kind == "operation"]
         for invariant, history in product(self._problem.invariants, state.histories):
             if invariant.sees_operations and not invariant.holds_with(history.reply.view, tuple(steps)):
                 self._findings.add(invariant.name, depth, (history.me,), moves.copy, tuple(steps))

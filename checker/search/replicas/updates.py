@@ -30,10 +30,17 @@ from precede.checker.core.limits import LimitMonitor
 from precede.checker.programs.protocol import receive_line
 from precede.checker.replicas.execution import Move, insert_duplicates, require_valid_packets
 from precede.checker.replicas.histories import History
-from precede.checker.replicas.invariants import CONVERGENCE, NO_FAILURE, STABLE_RELOAD, Invariant, ReplicaStep
+from precede.checker.replicas.invariants import (
+    CONVERGENCE,
+    NO_FAILURE,
+    STABLE_RELOAD,
+    Invariant,
+    ReplicaStep,
+    list_own_operations,
+)
 from precede.checker.replicas.knowledge import Knowledge
 from precede.checker.replicas.problem import ReplicaProblem
-from precede.checker.replicas.protocol import RELOAD_LINE, choose_value, operation_line
+from precede.checker.replicas.protocol import RELOAD_LINE, operation_line
 from .findings import FAULT_OF_MOVE, NO_FAULT, ONE_JUMP, UNBOUNDED, Faults, Findings, list_jumps, replace_item
 
 BATCH_HISTORIES = 12_000
@@ -274,16 +281,12 @@ class UpdateSearch:
 
     def _list_operations(self, cut: Cut) -> dict[int, ReplicaStep]:
         """Return the operations of a cut by their bits, in the order of the run."""
-        bounds, numbers = self._bounds, [0] * self._bounds.processes
+        own = [enumerate(list_own_operations(history)) for history in cut.histories]
         steps: dict[int, ReplicaStep] = {}
         for move in cut.moves:
             if move.kind == "operation":
-                number = numbers[move.replica - 1]
-                value = choose_value(move.replica, number, bounds.processes)
-                steps[self._find_bit(move.replica, number)] = ReplicaStep(
-                    move.replica, move.kind, str(move.what), value
-                )
-                numbers[move.replica - 1] += 1
+                number, step = next(own[move.replica - 1])
+                steps[self._find_bit(move.replica, number)] = step
         return steps
 
     def _check_operations(self, invariant: Invariant, cut: Cut, branches: list[_Branch]) -> None:
