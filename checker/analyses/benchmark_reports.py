@@ -1,4 +1,4 @@
-"""The four benchmarks of `precede bench`, each as an object that measures, and is then the result of the job.
+"""The benchmarks of `precede bench`, each as an object that measures, and is then the result of the job.
 
 `api/benchmarks.py` chooses one from the options and calls its `measure`. Rows are added one by one, so after Ctrl-C or
 a failure the object still has what was measured until then, and the command prints that.

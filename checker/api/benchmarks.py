@@ -1,6 +1,6 @@
 """Timing precede itself: the options of `precede bench`, and the function `precede.bench`.
 
-The options select one of five modes. `plan_benchmark` checks that the mode can run on this machine, and returns an
+The options select one of six modes. `plan_benchmark` checks that the mode can run on this machine, and returns an
 object from `analyses/benchmark_reports.py`, which then measures and is the result.
 """
 
@@ -62,10 +62,11 @@ RANGE_OPTIONS = ("channel", "readings", "engines")
 class BenchOptions:
     """The options of `precede bench`. Raises UsageError for one that is out of range, or that the mode would ignore.
 
-    The first of these that applies is the mode: `audit_case` times audits; `runtime` times the library that
-    runs a model over TCP; a range of `sends` times the search engines as the bound grows; a model or a bound compares
-    precede with TLC and SPIN on that problem; and with none of these, a suite of typical jobs runs. Since the mode
-    depends on which options are given, None stands for most defaults.
+    The first of these that applies is the mode: `audit_case` times audits; `libraries` times the search for known bugs
+    of replication libraries; `runtime` times the library that runs a model over TCP; a range of `sends` times the
+    search engines as the bound grows; a model or a bound compares precede with TLC and SPIN on that problem; and with
+    none of these, a suite of typical jobs runs. Since the mode depends on which options are given, None stands for most
+    defaults.
     """
 
     models: tuple[str, ...] = ()
@@ -93,7 +94,7 @@ class BenchOptions:
         (), "Compare only with this tool.  [default: TLC, and SPIN where it is installed]"
     )
     cases: tuple[str, ...] = option(
-        (), "Run only this case of the suite; may be repeated.", metavar="NAME", keyword="case"
+        (), "Run only this case of the suite, or bug of --libraries; may be repeated.", metavar="NAME", keyword="case"
     )
     baseline: str | Path | None = option(
         None, "Pair the suite's cases with another installation, such as old/.venv/bin/precede.", metavar="COMMAND"
@@ -105,6 +106,9 @@ class BenchOptions:
         None, f"The time limit for one run of precede or TLC.  [default: {DEFAULT_SECONDS:g}]", Duration(), "SECONDS"
     )
     runtime: bool = option(False, "Measure precede.runtime instead: deliveries per CPU second, and bytes.")
+    libraries: bool = option(
+        False, "Measure the time to known bugs of Yjs, Loro and Automerge, beside a naive fuzzer. Needs npm."
+    )
     audit_case: AuditCase | None = option(
         None,
         "Measure an audit on Spark against a window query: of spans, of events with vector clocks, or with --sequence. "
@@ -140,7 +144,12 @@ class BenchOptions:
                 refuse_options(self, ["master"], f"cannot be used with --audit {self.audit_case}")
             return
         refuse_options(self, ("sizes", "master", "gzip"), "needs --audit")
-        if self.runtime:
+        if self.libraries:
+            if self.models:
+                raise UsageError("a MODEL cannot be used with --libraries")
+            used = ("libraries", "cases", "rounds", "time_limit")
+            refuse_other_options(self, used, "cannot be used with --libraries")
+        elif self.runtime:
             reason = "needs the checker's benchmarks, without --runtime"
             refuse_other_options(self, ("runtime", "models", "rounds"), reason)
         elif isinstance(sends := self.parse_sends(), range):
@@ -179,6 +188,8 @@ def plan_benchmark(options: BenchOptions) -> BenchReport:
     if options.audit_case:
         sizes = [_parse_size(str(size)) for size in options.sizes or DEFAULT_SIZES[options.audit_case]]
         return AuditBenchmark(options.audit_case, sizes, options.master, is_compressed=options.gzip)
+    if options.libraries:
+        return _plan_libraries(options)
     if options.runtime:
         return _plan_runtime(options)
     sends, processes = options.parse_sends(), DEFAULT_PROCESSES if options.processes is None else options.processes
@@ -191,6 +202,16 @@ def _parse_size(text: str) -> int:
     if found := re.fullmatch(r"([1-9][0-9]{0,11})([KMG]?)B?", text.upper()):
         return int(found[1]) * FACTORS[found[2]]
     raise UsageError(f"--size {text}: write a number such as 500K, 50M or 5G")
+
+
+def _plan_libraries(options: BenchOptions) -> BenchReport:
+    from precede.checker.analyses.library_benchmark import BUGS, LibraryBenchmark
+    from .replica_check import open_sampled_problem
+
+    for name in set(options.cases) - BUGS.keys():
+        raise UsageError(f"--case {name}: the bugs are {', '.join(BUGS)}")
+    bugs, seconds = list(dict.fromkeys(options.cases or BUGS)), options.time_limit or DEFAULT_SECONDS
+    return LibraryBenchmark(bugs, options.rounds or 1, seconds, open_sampled_problem)
 
 
 def _plan_runtime(options: BenchOptions) -> BenchReport:
@@ -299,12 +320,13 @@ def bench(
     rounds: int | None = None,
     time_limit: float | None = None,
     runtime: bool = False,
+    libraries: bool = False,
     audit: AuditCase | None = None,
     size: Iterable[int | str] | int | str = (),
     master: str | None = None,
     gzip: bool = False,
 ) -> BenchReport:
-    """Time precede: on the benchmark suite, against TLC and SPIN, on growing bounds, as a runtime, or on audits.
+    """Time precede: on the suite, against TLC and SPIN, on growing bounds, as a runtime, on libraries or on audits.
 
     The options are those of `precede bench`, with `time_limit` in seconds; `sends` may be a range, as in `range(1, 6)`
     or "1..5". `models` are names, because whole commands are timed. A mistake raises a `PrecedeError`.

@@ -158,6 +158,14 @@ def run_replica_check(options: ReplicaOptions, progress: ProgressLine | None = N
     return replace(outcome, verbose=options.verbose)
 
 
+@contextmanager
+def open_sampled_problem(subject: Program | ReplicaClass) -> Iterator[ReplicaProblem]:
+    """Start the replicas, and yield the problem of a random search without options. Raises a PrecedeError."""
+    options = ReplicaOptions(subject=subject, search="random")
+    with options.open_problem() as problem:
+        yield options.widen_for_sampling(problem)
+
+
 def run_replica_assumptions(options: ReplicaOptions, progress: ProgressLine | None = None) -> ReplicaAssumptions:
     """Find out which channels and faults a replica tolerates. Raises a PrecedeError for a mistake."""
     from precede.checker.analyses.replica_assumptions import find_replica_assumptions

@@ -40,6 +40,9 @@ def bench(json_target: str | None, **values: Any) -> int:
     With a range of sends, each engine explores one model at each bound, until it exceeds the time limit. The options
     --channel, --reading and --engine need a range; --rounds and --time-limit need a range or the suite.
 
+    With --libraries, it installs old releases from npm into the temporary folder. Each of the --rounds has another
+    seed, and --time-limit counts processor seconds.
+
     With --audit, it writes a log with planted violations into the temporary folder, and audits it on Spark.
     """
     return measure_and_report(BenchOptions(**values), json_target)

@@ -239,7 +239,7 @@ class AutomergeReplica {
     const stop = new Error("stop"), before = this.view();
     try {
       A.change(this.doc, { time: 0 }, (doc) => {
-        this.editAny(doc, value || "-", pick);
+        this.pickChange(value || "-", pick)(doc);
         throw stop;
       });
     } catch (error) {
@@ -266,18 +266,21 @@ class AutomergeReplica {
     const use = pick([(items) => [...items], (items) => items.slice(index), (items) => items.indexOf(item), (items) => items.includes(item), (items) => [...items.entries()]]);
     this.doc = A.change(this.doc, (doc) => same("the list inside a change", JSON.parse(JSON.stringify(use(list))), JSON.parse(JSON.stringify(use(doc.list)))));
   }
-  editAny(doc, value, pick) {
-    const object = pick([doc, doc.list, null]), isRemoval = pick(2);
-    if (object && isRemoval) this.drop(object, pick);
-    else if (object) this.put(object, value, pick);
-    else if (isRemoval && !A.Text && doc.text) A.splice(doc, ["text"], ...pickRange(doc.text, pick), "");
-    else this.write(doc, value, pick);
+  pickChange(value, pick) {
+    return pick([
+      (doc) => this.put(doc, value, pick),
+      (doc) => this.put(doc.list, value, pick),
+      (doc) => this.write(doc, value, pick),
+      (doc) => this.drop(doc, pick),
+      (doc) => this.drop(doc.list, pick),
+      (doc) => !A.Text && doc.text && A.splice(doc, ["text"], ...pickRange(doc.text, pick), ""),
+    ]);
   }
   edit_old(value, pick) { // Makes a change that is concurrent to the replica's later ones.
     if (!A.changeAt || !this.versions.length || value === "") return false;
-    const before = this.doc, { version } = pick(this.versions);
-    this.remember();
-    this.doc = A.changeAt(before, version, { time: 0 }, (doc) => this.editAny(doc, value, pick)).newDoc;
+    const before = this.doc, change = this.pickChange(value, pick), { version } = pick(this.versions);
+    this.shown = null;
+    this.doc = A.changeAt(before, version, { time: 0 }, (doc) => { change(doc); }).newDoc;
     return this.send(A.getChanges(before, this.doc));
   }
 

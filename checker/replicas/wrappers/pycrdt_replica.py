@@ -33,6 +33,7 @@ def require_same(complaint, expected, actual):
 
 
 def to_plain(item):
+    """Return the contents of a shared type, and any other value as it is."""
     return item.to_py() if hasattr(item, "to_py") else item
 
 

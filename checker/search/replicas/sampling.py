@@ -54,13 +54,14 @@ MAX_WAITING = 50
 class Counterexample(NamedTuple):
     """A confirmed violation of the property `name`, with the `features` that its run uses.
 
-    `rough` is that run, as long as its shrinking has not ended.
+    `failure` is that run, which `is_rough` as long as its shrinking has not ended.
     """
 
     name: str
     trace: Trace
     features: frozenset[str]
-    rough: Failure | None = None
+    failure: Failure
+    is_rough: bool = False
 
     @property
     def kind(self) -> str:
@@ -169,11 +170,12 @@ class Sampler:
             ending = None
             while not (monitor.must_stop(self.counts.steps, self.counts.steps, 0, 0) or (ending := self._end(monitor))):
                 self._play_batch(int(min(batch, limit - self.runs)))
-                self._triage(monitor)
+                self._triage(monitor, TRIAGE_SHARE)
                 if monitor.seconds > SEARCH_SHARE * seconds:
                     self._finish_shrinking(monitor)
             if reason_of(monitor.reason) is StopReason.STATE_LIMIT:  # that limit does not count the shrinking
                 ending, monitor.reason = monitor.reason, None
+            self._triage(monitor, share=1)
             self._finish_shrinking(monitor)
             monitor.reason = monitor.reason or ending
         finally:
@@ -184,17 +186,13 @@ class Sampler:
         limit, patience = self._options.runs, PATIENCE * len(self.problem.bounds.operations) ** 2
         if limit is not None and self.runs >= limit:
             return Stopped(f"only {counted(limit, 'random run')} were tried (--walks)")
-        if self._found and self.runs - self._last_news >= patience and not self._has_news():
+        if self._found and self.runs - self._last_news >= patience:
             return Stopped(f"{counted(patience, 'further run')} showed no other violation")
         if not self._found and monitor.seconds >= self._options.seconds:
             return Stopped("the time for random runs ran out")
         if len(self.clusters) >= MAX_COUNTEREXAMPLES:
             return Stopped(f"{MAX_COUNTEREXAMPLES} different violations were found")
         return None
-
-    def _has_news(self) -> bool:
-        """Return whether a failure waits that no known violation explains."""
-        return any(not self._is_known(*waiting) for waiting in self._waiting)
 
     def _play_batch(self, size: int) -> None:
         runs = self._player.play_all([self._swarm.draw(self.runs + number) for number in range(size)])
@@ -207,14 +205,14 @@ class Sampler:
     def _list_features(self, failure: Failure) -> frozenset[str]:
         return list_features(failure.plan, self.problem.interface.sync)
 
-    def _triage(self, monitor: LimitMonitor) -> None:
-        """Look at each failure of a new kind, and at as many others as their share of the work allows."""
+    def _triage(self, monitor: LimitMonitor, share: float) -> None:
+        """Look at each failure of a new kind, and at as many others as this share of the work allows."""
         while self._waiting and not monitor.is_interrupted():
             self._waiting = sorted(self._waiting, key=lambda waiting: self._rank(*waiting))[:MAX_WAITING]
             failure, features = self._waiting[0]
             # A run with all the features of a known violation seldom shows another one.
-            share = TRIAGE_SHARE / 3 if self._is_known(failure, features) else TRIAGE_SHARE
-            is_over_share = self._triage_work > share * (self._triage_work + self.counts.steps)
+            allowed = TRIAGE_SHARE / 3 if self._is_known(failure, features) else share
+            is_over_share = self._triage_work > allowed * (self._triage_work + self.counts.steps)
             if classify(failure.name, failure.error) in self._needs and is_over_share:
                 return
             del self._waiting[0]
@@ -269,20 +267,19 @@ class Sampler:
             self._last_news = self.runs
             if not any(self._explains(one, found) for one in self._found.values()):
                 self._options.log(f"found a violation of {found.describe()}")
-            self._keep(found._replace(rough=failure if is_rough else None))
+            self._keep(found._replace(is_rough=is_rough))
 
     def _finish_shrinking(self, monitor: LimitMonitor) -> None:
         """Shrink the violations that will be reported. Each gets an equal part of the time that is left."""
-        while (rough := [one for one in self.counterexamples if one.rough]) and not monitor.is_interrupted():
+        while (rough := [one for one in self.counterexamples if one.is_rough]) and not monitor.is_interrupted():
             end = monitor.seconds + ((monitor.limits.seconds or inf) - monitor.seconds) / len(rough)
             self._replace_rough(rough[0], end, monitor)
 
     def _replace_rough(self, old: Counterexample, end: float, monitor: LimitMonitor) -> None:
-        assert old.rough is not None
-        failure = self._shrink(old.rough, lambda: monitor.seconds > end or monitor.is_interrupted())
-        new = self._confirm(failure, monitor) if failure is not old.rough else None
+        failure = self._shrink(old.failure, lambda: monitor.seconds > end or monitor.is_interrupted())
+        new = self._confirm(failure, monitor) if failure is not old.failure else None
         del self._found[self._identify(old.name, old.kind, old.features)]
-        self._keep(new or old._replace(rough=None))
+        self._keep(new or old._replace(is_rough=False))
 
     def _shrink(self, failure: Failure, is_over: Callable[[], bool]) -> Failure:
         return Shrinker(self.problem, self._player, failure, is_over).shrink()
@@ -300,7 +297,7 @@ class Sampler:
             self._waiting.clear()
             return None
         self._avoid(failure)
-        return Counterexample(failure.name, trace, self._list_features(failure))
+        return Counterexample(failure.name, trace, self._list_features(failure), failure)
 
     def _keep(self, found: Counterexample) -> None:
         key = self._identify(found.name, found.kind, found.features)

@@ -10,7 +10,7 @@ the version. Traces of older versions can still be read.
 
 from __future__ import annotations
 
-from .analyses import ABLATION, ASSUMPTIONS, AUDIT_BENCH, BENCH, COMPARE, GROWTH, SIZES
+from .analyses import ABLATION, ASSUMPTIONS, AUDIT_BENCH, BENCH, COMPARE, GROWTH, LIBRARY_BENCH, SIZES
 from .audit import AUDIT, FOLLOWED_AUDIT, SEQUENCE_AUDIT
 from .common import BOUNDS_FIELDS as BOUNDS_FIELDS  # earlier releases offered these groups of fields here
 from .common import REPLICA_BOUNDS_FIELDS as REPLICA_BOUNDS_FIELDS
@@ -45,6 +45,7 @@ __all__ = [
     "FOLLOWED_AUDIT",
     "GROWTH",
     "LEVEL",
+    "LIBRARY_BENCH",
     "LIST",
     "LIVE_RUN",
     "MINIMAL",

@@ -100,6 +100,19 @@ AUDIT_BENCH = Format(
     },
 )
 
+LIBRARY_BENCH = Format(
+    "precede-library-bench",
+    1,
+    {
+        "machine": (dict[str, str | int | None], "a description of the machine"),
+        "limit": (float, "the processor seconds after which a search gave up"),
+        "timings": (list, "one for each bug and tool"),
+        "timings[].bug": (str, "the library, and the number of its issue or pull request"),
+        "timings[].tool": (str, '"precede" or "naive fuzzer"'),
+        "timings[].cpu_seconds": (list[float | None], "for each seed: the time to the bug; null if it was not found"),
+    },
+)
+
 GROWTH = Format(
     "precede-growth",
     1,
