@@ -2,7 +2,8 @@
 
 Both use the same wrapper of the library, and so have the same operations and checks. The fuzzer draws each step
 uniformly. It is charged only for the process of the library, as if drawing and checking runs cost nothing, and it does
-not shrink what it finds. precede is charged for all its processes, until it reports a confirmed counterexample.
+not shrink what it finds. precede is charged for all its processes, and has two times: that of its first failing run,
+and that of its report, after shrinking and confirming.
 
 An old release has several bugs. A failure counts only if it has the bug's symptom, and its run passes with the release
 that fixed the bug. Neither tool is charged for that test.
@@ -47,6 +48,7 @@ from .benchmark import describe_machine
 from .benchmark_reports import BenchReport
 
 FUZZER_BATCH = 8
+STAGES = FUZZED, SAMPLED, REPORTED = "naive fuzzer", "precede: failing run", "precede: report"
 
 
 class Bug(NamedTuple):
@@ -65,7 +67,9 @@ BUGS = {
     "yjs-308": Bug("yjs", "yjs@13.5.9", "yjs@13.5.10", "Convergence|merged updates", ("batch", "compact")),
     "yjs-642": Bug("yjs", "yjs@13.6.15", "yjs@13.6.33", "Convergence|StableReload|copy|merged", ("undo", "rewind")),
     "loro-635": Bug("loro", "loro-crdt@1.3.2", "loro-crdt@1.3.3", "not in the tree", ("tree_move",)),
-    "loro-1046": Bug("loro", "loro-crdt@1.13.7", "loro-crdt@1.20.0", "panicked", ("movable_move",)),
+    "loro-1046": Bug(
+        "loro", "loro-crdt@1.13.7", "loro-crdt@1.20.0", "movable_list_state", ("movable_move", "movable_set")
+    ),
     "automerge-707": Bug(
         "automerge", "@automerge/automerge@2.0.2", "@automerge/automerge@2.1.4", "StableReload", ("insert", "append")
     ),
@@ -78,37 +82,40 @@ class Trial:
     def __init__(self, bug: Bug, fixed: ReplicaProblem, limit: float, clock: Callable[[], float]) -> None:
         self._bug, self._fixed, self._limit, self._clock = bug, fixed, limit, clock
         self._player = BatchPlayer(fixed)
-        self._tested: set[plans.Plan] = set()
+        self._verdicts: dict[plans.Plan, bool] = {}
         self._start = clock()
-        self.seconds: float | None = None
-        """When the bug was found."""
+        self.seconds: dict[str, float] = {}
+        """When the bug first showed in each of the `STAGES`."""
 
     def close(self) -> None:
         """Terminate the process of the fixed release."""
         self._player.close()
 
-    def is_over(self, failures: Sequence[Failure]) -> bool:
-        """Take the failures that a tool has reported; return whether the bug is among them, or the time is up."""
+    def note(self, stage: str, failures: Sequence[Failure]) -> bool:
+        """Take the failures of a stage; return whether that has shown the bug by now, or the time is up."""
         spent = self._clock() - self._start
-        if spent <= self._limit and any(map(self._shows_bug, failures)):
-            self.seconds = spent
+        for failure in failures:
+            if spent <= self._limit and stage not in self.seconds:
+                if failure.plan not in self._verdicts:
+                    self._verdicts[failure.plan] = self._shows_bug(failure)
+                if self._verdicts[failure.plan]:
+                    self.seconds[stage] = spent
         self._start = self._clock() - spent
-        return self.seconds is not None or spent > self._limit
+        return stage in self.seconds or spent > self._limit
 
     def _shows_bug(self, failure: Failure) -> bool:
-        if failure.plan in self._tested or not re.search(self._bug.symptom, f"{failure.name} {failure.error}"):
+        if not re.search(self._bug.symptom, f"{failure.name} {failure.error}"):
             return False
-        self._tested.add(failure.plan)
         is_possible = any(step.name in self._bug.needs for step in failure.plan.steps)
         return is_possible and not find_failure(self._fixed, self._player.play(failure.plan), Findings(()))
 
 
 def run_sampler(problem: ReplicaProblem, seed: int, trial: Trial) -> None:
     """Run the random search of `--sends auto` until the trial is over."""
-    sampler = Sampler(problem, SamplingOptions(seed))
+    sampler = Sampler(problem, SamplingOptions(seed, on_failure=lambda failure: trial.note(SAMPLED, [failure])))
 
     def on_progress(_: object) -> None:
-        if monitor.reason is None and trial.is_over([one.failure for one in sampler.counterexamples]):
+        if monitor.reason is None and trial.note(REPORTED, [one.failure for one in sampler.counterexamples]):
             monitor.reason = Stopped("the trial is over")
 
     with LimitMonitor(Limits(), on_progress) as monitor:
@@ -121,7 +128,7 @@ def run_fuzzer(problem: ReplicaProblem, seed: int, trial: Trial) -> None:
     """Play uniformly random runs until the trial is over."""
     random, failures = Random(seed), list[Failure]()
     with closing(BatchPlayer(problem)) as player:
-        while not trial.is_over(failures):
+        while not trial.note(FUZZED, failures):
             runs = player.play_all([draw_uniform_plan(problem, random) for _ in range(FUZZER_BATCH)])
             failures = [failure for run in runs if (failure := find_failure(problem, run, Findings(())))]
 
@@ -159,9 +166,6 @@ def read_total_time() -> float:
     return time.process_time() + read_children_time()
 
 
-TOOLS = {"precede": (run_sampler, read_total_time), "naive fuzzer": (run_fuzzer, read_children_time)}
-
-
 @dataclass(repr=False)
 class LibraryBenchmark(BenchReport):
     """Searches for each of the `bugs` with each tool and `rounds` seeds, for up to `limit` processor seconds each.
@@ -174,7 +178,7 @@ class LibraryBenchmark(BenchReport):
     limit: float
     open_problem: Callable[[Program], AbstractContextManager[ReplicaProblem]]
     seconds: dict[tuple[str, str], list[float | None]] = field(default_factory=dict)
-    """By bug and tool: the time for each seed, or None if the bug was not found."""
+    """By bug and stage: the time for each seed, or None if the bug was not found."""
 
     def measure(self, progress: ProgressLine | None = None) -> None:
         """Install the releases in a temporary folder, and search. Raises EnvironmentProblem if npm fails."""
@@ -191,11 +195,14 @@ class LibraryBenchmark(BenchReport):
         self, name: str, faulty: ReplicaProblem, fixed: ReplicaProblem, show: Callable[[str], None]
     ) -> None:
         for seed in range(self.rounds):
-            for tool, (search, clock) in TOOLS.items():
-                show(f"{name}: {tool} with seed {seed}")
+            show(f"{name} with seed {seed}")
+            found: dict[str, float] = {}
+            for search, clock in ((run_sampler, read_total_time), (run_fuzzer, read_children_time)):
                 with closing(Trial(BUGS[name], fixed, self.limit, clock)) as trial:
                     search(faulty, seed, trial)
-                self.seconds.setdefault((name, tool), []).append(trial.seconds)
+                found |= trial.seconds
+            for stage in STAGES:
+                self.seconds.setdefault((name, stage), []).append(found.get(stage))
 
     @property
     def has_rows(self) -> bool:
@@ -211,7 +218,7 @@ class LibraryBenchmark(BenchReport):
             table.append([name, tool, found, "-" if middle == inf else f"{middle:.1f}"])
         yield from format_table(table, right=range(2, 4))
         yield f"  the median of {counted(self.rounds, 'seed')}; -: half of them or more took over {self.limit:g} s"
-        yield "  precede's time includes shrinking and confirming; the fuzzer's is only that of the library's process"
+        yield "  a report is shrunk and confirmed; the fuzzer's time is only that of the library's process"
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede bench --libraries`."""

@@ -82,12 +82,13 @@ function readLetters({ text, marks = [{ text }] }) {
 
 // Calls edit(position, number to delete, items to insert) up to four times, for a sequence of this length.
 function spliceSeveral(length, value, pick, edit) {
-  for (let left = 1 + pick(4, 1); left > 0; left--) {
-    const choice = pick(60), kind = choice % 4, position = (choice >> 2) % (length + 1); // one choice, since they are few
+  for (let left = 1 + pick(4, 1), end; left > 0; left--) {
+    // Half of the edits go on where the last one ended, as in typing. Libraries merge those.
+    const choice = pick(8), kind = choice % 4, position = choice >= 4 && end !== undefined ? end : pick(length + 1);
     const count = Math.min([0, 0, 1, 2][kind], length - position);
     const items = count ? [] : [value, "-", "\n"].slice(0, kind === 1 ? 3 : 1).map((item) => item + left);
     edit(position, count, items);
-    length += items.length - count;
+    [length, end] = [length + items.length - count, position + items.length];
   }
 }
 
@@ -180,6 +181,9 @@ function requireSame(complaint, expected, actual) {
   const sorted = (_, value) => (value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value);
   for (const field of Object.keys({ ...expected, ...actual })) {
     const [right, wrong] = [expected, actual].map((fields) => JSON.stringify({ [field]: fields[field] }, sorted));
-    if (right !== wrong) throw new Error(`${complaint}, in ${field}: ${wrong} instead of ${right}`);
+    if (right === wrong) continue;
+    const start = Math.max(1, right.split("").findIndex((letter, index) => letter !== wrong[index]) - 40);
+    const shorten = (json) => (json.length <= 90 ? json : `{...${json.slice(start, start + 80).replace(/\p{Surrogate}/gu, "")}...}`);
+    throw new Error(`${complaint}, in ${field}: ${shorten(wrong)} instead of ${shorten(right)}`);
   }
 }

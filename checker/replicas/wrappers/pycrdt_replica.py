@@ -28,8 +28,8 @@ def pick_slice(length, pick):
 def require_same(complaint, expected, actual):
     """Raise an error with this complaint unless two dicts are equal."""
     for field in {**expected, **actual}:
-        if (right := [expected.get(field)]) != (wrong := [actual.get(field)]):
-            raise AssertionError(f"{complaint}, in {field}: {wrong} instead of {right}")
+        if (right := expected.get(field)) != (wrong := actual.get(field)):
+            raise AssertionError(f"{complaint}, in {field}: [{wrong!r:.80}] instead of [{right!r:.80}]")
 
 
 def to_plain(item):
@@ -433,7 +433,7 @@ class PycrdtReplica:
         copy.apply_update(stored)
         copy.apply_update(pycrdt.get_update(pycrdt.merge_updates(*self.log), pycrdt.get_state(stored)))
         if not self.received:  # otherwise an update may wait for another
-            require_same("the merged updates give another document", self.view(), self.show(*roots))
+            require_same("the merged updates give another document", {"view": self.view()}, {"view": self.show(*roots)})
         return None
 
     def cursor(self, _, pick):

@@ -228,7 +228,7 @@ class YjsReplica {
     const copy = new Y.Doc(), merged = Y.mergeUpdates(this.log);
     const stored = pick([merged, ...updates]); // a server that has only this asks for the rest
     for (const update of [stored, Y.diffUpdate(merged, Y.encodeStateVectorFromUpdate(stored))]) Y.applyUpdate(copy, update);
-    requireSame("the merged updates give another document", this.view(), this.show(copy));
+    requireSame("the merged updates give another document", { view: this.view() }, { view: this.show(copy) });
     const clocks = (vector) => ({ clocks: Object.fromEntries(Y.decodeStateVector(vector)) });
     if (pick(2)) requireSame("the merged updates give another state vector", clocks(Y.encodeStateVector(copy)), clocks(Y.encodeStateVectorFromUpdate(merged)));
   }

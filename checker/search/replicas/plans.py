@@ -31,8 +31,8 @@ SUFFIXES = ("x", "xyz", "é", "\N{GRINNING FACE}", "x" * 300)
 """What makes a value unusual, the simplest first. Values stay distinct, since each begins with its own name."""
 UNRESTRICTED_EVERY = 8
 """One in so many plans avoids nothing, since a bug of another kind may need all the features of a known one."""
-WARM_UP_RUNS = 128
-"""Over so many plans, their length grows to the full bound. An easy bug then shows in a run that is quick to shrink."""
+BROAD_RUNS = 64
+"""Of the first so many plans, half use all operations, which shows the easy bugs soonest. Later only a few do."""
 SOLO_SHARE = 0.25
 """The share of the plans without receipts, if operations have stated effects. Receipts take most of the time, and a
 wrong effect seldom needs one."""
@@ -203,7 +203,8 @@ class Swarm:
     def draw(self, number: int) -> Plan:
         """Return the plan with this number."""
         random = Random(f"{self._seed} {number}")
-        features = self._draw_operations(random)
+        is_broad = self._groups and random.random() < (0.5 if number < BROAD_RUNS else 0.05)
+        features = list(self._problem.bounds.operations) if is_broad else self._draw_operations(random)
         features += [feature for feature, share in self._shares.items() if random.random() < share]
         # If the same general features have failed with several kinds of data, they will fail with the others too.
         frequent = [
@@ -215,8 +216,7 @@ class Swarm:
                 features.remove(random.choice(sorted(avoided)))
         if random.random() < 0.5:  # general operations need data, so the others come twice as often
             features += [name for name in features if name in self.grouped]
-        sends = self._problem.bounds.sends
-        return _PlanWriter(self._problem, random, features).write(min(sends, 10 + sends * number // WARM_UP_RUNS))
+        return _PlanWriter(self._problem, random, features).write()
 
     def _draw_operations(self, random: Random) -> list[str]:
         """Draw most operations of one or two groups, and a few general ones."""
@@ -224,6 +224,7 @@ class Swarm:
             return _draw_subset(random, self._general, random.choice((0.3, 0.5, 0.8, 1)))
         groups = random.sample(self._groups, min(len(self._groups), random.choice((1, 1, 1, 2))))
         names = [name for group in groups for name in _draw_subset(random, group, random.choice((0.4, 0.6, 0.9)))]
+        names += [group[0] for group in groups if random.random() < 0.6]  # the first usually makes the data
         share = min(random.choice((1, 2, 4)) / (len(self._general) or 1), 0.6)
         return [*dict.fromkeys(names), *(name for name in self._general if random.random() < share)]
 
@@ -239,8 +240,9 @@ class _PlanWriter:
         bounds = self._bounds = problem.bounds
         self._random, self._is_sync, features = random, problem.interface.sync, list(features)
         self._names = [name for name in features if name in bounds.operations]
-        self._is_solo = problem.local_effect and not self._is_sync and random.random() < SOLO_SHARE
-        self._processes = 2 if self._is_solo else random.randint(2, bounds.processes)
+        is_solo = problem.local_effect and not self._is_sync and random.random() < SOLO_SHARE
+        self._soloist = random.randint(1, min(2, bounds.writers)) if is_solo else None  # the only replica with steps
+        self._processes = 2 if is_solo else random.randint(2, bounds.processes)
         channel = random.choice((bounds.channel, bounds.channel, "fifo")) if REORDERING in features else "causal"
         self._network = Network(self._processes, channel)
         limits = {RELOAD: bounds.reloads, JUMP: bounds.jumps, DUPLICATE: bounds.duplicates, LOSS: bounds.losses}
@@ -261,12 +263,12 @@ class _PlanWriter:
         self._steps: list[Step] = []
         self._received: list[Step] = []  # the receipts so far, one of which a duplicate repeats
 
-    def write(self, sends: int) -> Plan:
-        """Return the plan: up to `sends` operations with random receipts between them, and then all other receipts."""
+    def write(self) -> Plan:
+        """Return the plan: operations with random receipts between them, and then all other receipts."""
         random, bounds = self._random, self._bounds
-        writers = list(range(1, random.choice((1, 2, 2, self._processes, self._processes)) + 1))[: bounds.writers]
-        writers = writers[:1] if self._is_solo else writers
-        length = random.randint(min(4, sends), sends) if self._names else 0
+        writers = list(range(1, random.choice((1, *(2, self._processes) * 3)) + 1))[: bounds.writers]
+        writers = [self._soloist] if self._soloist else writers
+        length = random.randint(min(4, bounds.sends), bounds.sends) if self._names else 0
         receipt_rate, catch_up_rate = random.choice((0, 0.3, 0.6)), random.choice((0.05, 0.2, 0.4))
         made, me = Counter[int](), random.choice(writers)
         stay_rate = random.choice((0.2, 0.5, 0.8))  # the probability that the same replica makes the next operation
@@ -294,7 +296,7 @@ class _PlanWriter:
             yield from random.sample(self._names, len(self._names) if is_in_rounds else 1)
 
     def _draw_replica(self) -> int:
-        return 1 if self._is_solo else self._random.randint(1, self._processes)
+        return self._soloist or self._random.randint(1, self._processes)
 
     def _spend(self, feature: str) -> bool:
         """Decide whether a fault happens now."""
@@ -316,7 +318,7 @@ class _PlanWriter:
         if self._habits is not None and random.random() < 0.8:
             choices = self._habits.setdefault(name, choices)
         self._steps.append(Step("operation", me, label, name, value, choices, self._draw_jump()))
-        if not self._is_solo:
+        if not self._soloist:
             self._network.send(me, label)
 
     def _draw_choices(self) -> Iterator[int]:

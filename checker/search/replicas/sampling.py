@@ -84,13 +84,15 @@ class Counterexample(NamedTuple):
 class SamplingOptions:
     """`runs` limits the number of runs; None leaves that to the other limits. `log` gets a line for each violation.
 
-    The search gives up after `seconds` if it has found nothing by then.
+    The search gives up after `seconds` if it has found nothing by then. `on_failure` gets each failing run as it was
+    drawn.
     """
 
     seed: int = 0
     runs: int | None = None
     log: Callable[[str], None] = lambda text: None
     seconds: float = inf
+    on_failure: Callable[[Failure], object] = lambda failure: None
 
 
 class Sampler:
@@ -200,6 +202,7 @@ class Sampler:
         self.counts.steps += sum(len(run.steps) for run in runs)
         for run in runs:
             if failure := find_failure(self.problem, run, self.counts):
+                self._options.on_failure(failure)
                 self._waiting.append((failure, self._list_features(failure)))
 
     def _list_features(self, failure: Failure) -> frozenset[str]:
@@ -282,7 +285,13 @@ class Sampler:
         self._keep(new or old._replace(is_rough=False))
 
     def _shrink(self, failure: Failure, is_over: Callable[[], bool]) -> Failure:
-        return Shrinker(self.problem, self._player, failure, is_over).shrink()
+        """Shrink a failure. It gets no further general operation, with which it might turn into another bug."""
+        problem = self.problem
+        if self._swarm.grouped:
+            allowed = self._swarm.grouped | self._list_features(failure)
+            operations = tuple(name for name in problem.bounds.operations if name in allowed)
+            problem = replace(problem, bounds=replace(problem.bounds, operations=operations))
+        return Shrinker(problem, self._player, failure, is_over).shrink()
 
     def _confirm(self, failure: Failure, monitor: LimitMonitor) -> Counterexample | None:
         """Repeat a failure in a new process; return None if it does not recur."""

@@ -108,7 +108,7 @@ LIBRARY_BENCH = Format(
         "limit": (float, "the processor seconds after which a search gave up"),
         "timings": (list, "one for each bug and tool"),
         "timings[].bug": (str, "the library, and the number of its issue or pull request"),
-        "timings[].tool": (str, '"precede" or "naive fuzzer"'),
+        "timings[].tool": (str, '"naive fuzzer", "precede: failing run" or "precede: report"'),
         "timings[].cpu_seconds": (list[float | None], "for each seed: the time to the bug; null if it was not found"),
     },
 )
