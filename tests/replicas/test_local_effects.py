@@ -68,6 +68,18 @@ def test_a_mistake_that_all_replicas_share_is_a_violation(name, options):
     assert fixed.trace is None and fixed.properties["LocalEffect"].evaluated and "only agreement" not in fixed
 
 
+def test_an_invariant_knows_what_an_operation_has_picked():
+    def is_at_its_end(before, step, after):
+        return step.kind != "operation" or after[(-1, 0)[step.picks[0]]] == step.value
+
+    def took_the_usual(view, operations):
+        return all(step.picks == (0,) for step in operations)
+
+    options = {"search": "random", "walks": 16, "sends": 4, "writers": 1, "property": is_at_its_end}
+    assert [check(replica=f"{file}.py:Picks", **options).exit_code for file in ("broken", "fixed")] == [12, 3]
+    assert check(replica="fixed.py:Picks", sends=2, property=took_the_usual).holds
+
+
 def test_a_wrong_effect_is_explained_replayed_and_exported():
     result = check(replica="broken.py:Stated", sends=2, writers=1, trace="bug.json")
     assert result.trace.violation.explanation == (

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from precede import check
+from precede import bench, check
 from precede.checker.output.interchange import export
 from precede.checker.output.interchange.bug_report.verification import export_verified_test
 from precede.checker.replicas.scripts import build_wrapper
@@ -342,3 +342,19 @@ def test_the_edits_of_a_wrapper_have_their_stated_effects(install, wrapper):
     options = {"search": "random", "walks": 32, "channel": "causal", "answer_limit": 60}
     result = check(program=install(NEWEST[wrapper], wrapper), operations=operations, **options)
     assert result.trace is None and result.properties["LocalEffect"].evaluated > 100, result
+
+
+@pytest.mark.parametrize("wrapper", ["yjs", "loro"])
+def test_no_operation_of_a_wrapper_raises_an_alarm_on_the_newest_release(install, wrapper):
+    result = check(program=install(NEWEST[wrapper], wrapper), search="random", walks=256, answer_limit=60)
+    assert result.exit_code == 3 and "did not recur" not in result, result
+
+
+@pytest.mark.skipif(not shutil.which("npm"), reason="npm is not installed")
+@pytest.mark.parametrize("bug", SEVERAL_EDITS)
+def test_the_search_reports_a_bug_behind_others_without_being_told_its_operations(bug, monkeypatch):
+    if bug == "yjs-297":  # the fuzzer would use up its time
+        monkeypatch.setattr("precede.checker.analyses.library_benchmark.run_fuzzer", lambda *_: None)
+    timings = bench(libraries=True, case=bug, time_limit=300).as_json()["timings"]
+    fuzzed, sampled, reported = (row["cpu_seconds"][0] for row in timings)
+    assert sampled <= reported and (fuzzed is None) == (bug == "yjs-297")

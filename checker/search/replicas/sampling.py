@@ -48,7 +48,14 @@ CONFIRMATION_WORK = 1500
 """Starting a new process takes about as long as this many inputs."""
 TRIAGE_SHARE = 0.3
 """Failures of a kind that is known wait while the work on failures exceeds this share of all work."""
-MAX_WAITING = 50
+MAX_WAITING = 100
+
+
+class _Signature(NamedTuple):
+    """The `kind` of a failure, as in `Counterexample`, and the `features` of its run."""
+
+    kind: str
+    features: frozenset[str]
 
 
 class Counterexample(NamedTuple):
@@ -109,8 +116,8 @@ class Sampler:
         """The shortest counterexample of each kind (`_identify`)."""
         self._needs: dict[str, set[frozenset[str]]] = {}
         """For each property or class of errors: the sets of features with which it has failed."""
-        self._waiting: list[tuple[Failure, frozenset[str]]] = []
-        """The failures that have not been looked at, with their features."""
+        self._waiting: dict[_Signature, Failure] = {}
+        """The failures that have not been looked at."""
         self._triage_work = 0
         self._last_news = 0
         """The number of runs at the last new kind of violation."""
@@ -203,7 +210,10 @@ class Sampler:
         for run in runs:
             if failure := find_failure(self.problem, run, self.counts):
                 self._options.on_failure(failure)
-                self._waiting.append((failure, self._list_features(failure)))
+                self._waiting.setdefault(self._sign(failure), failure)
+
+    def _sign(self, failure: Failure) -> _Signature:
+        return _Signature(classify(failure.name, failure.error), self._list_features(failure))
 
     def _list_features(self, failure: Failure) -> frozenset[str]:
         return list_features(failure.plan, self.problem.interface.sync)
@@ -211,40 +221,38 @@ class Sampler:
     def _triage(self, monitor: LimitMonitor, share: float) -> None:
         """Look at each failure of a new kind, and at as many others as this share of the work allows."""
         while self._waiting and not monitor.is_interrupted():
-            self._waiting = sorted(self._waiting, key=lambda waiting: self._rank(*waiting))[:MAX_WAITING]
-            failure, features = self._waiting[0]
+            first, *others = sorted(self._waiting, key=self._rank)
+            for signature in others[MAX_WAITING:]:
+                del self._waiting[signature]
             # A run with all the features of a known violation seldom shows another one.
-            allowed = TRIAGE_SHARE / 3 if self._is_known(failure, features) else share
-            is_over_share = self._triage_work > allowed * (self._triage_work + self.counts.steps)
-            if classify(failure.name, failure.error) in self._needs and is_over_share:
+            allowed = TRIAGE_SHARE / 3 if self._is_known(first) else share
+            if first.kind in self._needs and self._triage_work > allowed * (self._triage_work + self.counts.steps):
                 return
-            del self._waiting[0]
             before = self._player.work
-            self._investigate(failure, monitor)
+            self._investigate(self._waiting.pop(first), monitor)
             self._triage_work += self._player.work - before
 
-    def _rank(self, failure: Failure, features: frozenset[str]) -> tuple[int, ...]:
+    def _rank(self, signature: _Signature) -> tuple[int, ...]:
         """Return a key that sorts first the failures which most likely show a new bug, and of those the shortest."""
-        needs = self._needs.get(classify(failure.name, failure.error), ())
+        failure, needs = self._waiting[signature], self._needs.get(signature.kind, ())
         causes = (need - self._swarm.grouped - {JUMP, VALUES} for need in needs)
-        is_similar = failure.name == NO_FAILURE or any(cause and cause <= features for cause in causes)
-        return bool(needs), self._is_known(failure, features), is_similar, len(failure.plan.steps)
+        is_similar = failure.name == NO_FAILURE or any(cause and cause <= signature.features for cause in causes)
+        return bool(needs), self._is_known(signature), is_similar, len(failure.plan.steps)
 
-    def _is_known(self, failure: Failure, features: frozenset[str]) -> bool:
+    def _is_known(self, signature: _Signature) -> bool:
         """Return whether a run with some of these features has failed in the same way."""
-        return any(need <= features for need in self._needs.get(classify(failure.name, failure.error), ()))
+        return any(need <= signature.features for need in self._needs.get(signature.kind, ()))
 
     def _avoid(self, failure: Failure) -> None:
-        features = self._list_features(failure)
-        self._needs.setdefault(classify(failure.name, failure.error), set()).add(features)
+        kind, features = self._sign(failure)
+        self._needs.setdefault(kind, set()).add(features)
         self._swarm.avoid(features)
 
     def _is_repetition(self, failure: Failure) -> bool:
         """Return whether a failure is like one that was reported. If so, later runs avoid it."""
-        features = self._list_features(failure)
-        if self._is_known(failure, features):
+        if self._is_known(signature := self._sign(failure)):
             return True
-        if self._identify(failure.name, classify(failure.name, failure.error), features) not in self._found:
+        if self._identify(failure.name, *signature) not in self._found:
             return False
         self._avoid(failure)
         return True
@@ -267,6 +275,8 @@ class Sampler:
             self._avoid(failure)
             self._investigate(damage, monitor)
         elif found := self._confirm(failure, monitor):
+            if suspects and monitor.is_interrupted():
+                return  # half shrunk, it may look like another bug
             self._last_news = self.runs
             if not any(self._explains(one, found) for one in self._found.values()):
                 self._options.log(f"found a violation of {found.describe()}")

@@ -7,7 +7,7 @@ import pytest
 
 from precede import check, read_trace
 from precede.checker.api.replica_check import ReplicaOptions
-from precede.checker.search.replicas.plans import Swarm, restrict_to_channel
+from precede.checker.search.replicas.plans import Swarm, list_features, remove_feature, restrict_to_channel
 from precede.checker.search.replicas.players import BatchPlayer, StepPlayer
 from tests.common.fixtures import toy_replicas as toys
 from tests.common.oracles import naive_replicas
@@ -130,6 +130,23 @@ def test_both_players_see_the_same_runs(replica):
             runs.append([summarise(run) for run in player.play_all(plans)])
             player.close()
     assert runs[0] == runs[1]
+
+
+@slow
+def test_each_feature_can_be_removed_from_a_plan():
+    options = ReplicaOptions(subject=toys.Log, search="random", channel="fifo", duplicates=3, losses=2)
+    with options.open_problem() as problem:
+        plans = list(map(Swarm(options.widen_for_sampling(problem), seed=0).draw, range(40)))
+    pairs = [(plan, feature) for plan in plans for feature in list_features(plan, False)]
+    assert len({feature for _, feature in pairs if " " in feature}) == 6  # all that are no operations
+    assert not any(feature in list_features(remove_feature(plan, feature), False) for plan, feature in pairs)
+
+
+@slow
+def test_sends_auto_completes_a_bound_with_the_plain_operations_if_all_are_many(monkeypatch):
+    monkeypatch.setattr("precede.checker.api.replica_check.MAX_EXHAUSTED_KINDS", 1)
+    result = check(replica=toys.BreaksInTheMiddle, sends="auto", sends_per_process=1, writers=2, walks=8)
+    assert result.holds and result.bounds["operations"] == ["add"]
 
 
 @slow
