@@ -78,7 +78,7 @@ def list_workloads() -> Iterator[Callable[[], None]]:
     yield exercise_reduction
     yield exercise_symmetry_sampling
     yield exercise_spark_tasks
-    yield exercise_ordered_runs
+    yield exercise_partitions
     yield exercise_digest_hash
     yield exercise_page_touching
     yield exercise_logged_clocks
@@ -142,16 +142,21 @@ def exercise_reduction() -> None:
     list_exits(numbers, numbers, numbers, np.zeros(0, np.uint8), numbers, numbers)  # used only with --program
 
 
-def exercise_ordered_runs() -> None:
-    """Call the kernel by which an audit on Spark skips deliveries that timestamps have shown to be in order."""
+def exercise_partitions() -> None:
+    """Call the kernels of an audit in partitions, which otherwise only Spark's workers call."""
+    import numpy as np
     import pyarrow as pa
 
-    from precede.checker.audit.handlers.ordered_runs import ORDERED_RUN
-    from precede.checker.audit.order.execution_analysis import analyse_execution
-    from precede.checker.audit.tables import EVENTS, SEND
+    from precede.checker.audit.distributed.partitioning import hash_strings
+    from precede.checker.audit.distributed.prefix_search import VALUES, Prefixes
+    from precede.checker.audit.handlers.ordered_pairs import spread_maxima
 
-    events = pa.Table.from_pylist([{"process": "a", "kind": SEND, "message": "m1", "file": 0, "line": 1}], EVENTS)
-    analyse_execution("sample", events.append_column(ORDERED_RUN, pa.nulls(1, pa.int64())))
+    hash_strings(pa.array(["m1"]))
+    entry = dict.fromkeys(("chain", "category", "count", "preference"), 1) | dict.fromkeys(VALUES, 0.0)
+    Prefixes(pa.Table.from_pylist([entry]))
+    events = np.zeros(0, np.int32)
+    for values in (events, np.zeros(0)):
+        spread_maxima(events, events, events, values, values, values)
 
 
 def exercise_symmetry_sampling() -> None:

@@ -1,1 +1,13 @@
-"""Audit one long execution in partitions of bounded size, with the findings of one process."""
+"""Audit one long execution in partitions of bounded size, with the findings of one process.
+
+`audit` runs these steps, which docs/internals/distributed-audit.md explains:
+
+- `ranges` sorts the events, `directory` lists their processes, and `positions` numbers the events of each;
+- `logged_clocks` checks the vector clocks of a log that has some;
+- `messages` matches deliveries with sends, and `consensus` makes all partitions read the log alike;
+- `slices` and `vector_clocks` follow causality, for concurrent requests with `threads`, and for crowns `synchrony`;
+- `checks` compares the deliveries of each key through `partition_handlers`, and of frequent keys with `witnesses`;
+- `findings` and `problems` merge the results, and `examples` fetches what the report shows.
+
+`spans` turns OpenTelemetry's spans into events first. All steps use only `datasets` and `partitioning`, not Spark.
+"""

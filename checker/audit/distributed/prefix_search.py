@@ -79,7 +79,7 @@ def _sort_range(number: int, streams: Streams) -> Iterator[Block]:
             yield Block("summary", number, _summarise(ordered))
 
 
-class _Prefixes:
+class Prefixes:
     """The answers for sorted entries. `category` numbers the categories of all chains, in the order of the chains."""
 
     def __init__(self, entries: pa.Table) -> None:
@@ -110,7 +110,7 @@ def _summarise(entries: pa.Table) -> pa.Table:
     """Return the few of some sorted entries that give any later query the same answer as all of them."""
     chain = entries["chain"].to_numpy()
     entries = entries[int(np.searchsorted(chain, chain[-1])) :]
-    prefixes, count = _Prefixes(entries), np.zeros(len(entries), np.int64)
+    prefixes, count = Prefixes(entries), np.zeros(len(entries), np.int64)
     count[prefixes.last] = prefixes.ordinal[prefixes.last]
     return set_columns(entries, count=count).take(np.union1d(prefixes.last, prefixes.best[:, prefixes.last]))
 
@@ -120,7 +120,7 @@ def _answer(number: int, streams: Streams) -> Iterator[Block]:
     if not (parts and "queries" in streams):
         return
     entries = concatenate(parts).combine_chunks()
-    prefixes, size, home = _Prefixes(entries), len(entries), entries["home"].to_numpy()
+    prefixes, size, home = Prefixes(entries), len(entries), entries["home"].to_numpy()
     chain, asker, end = _locate_queries(entries, streams["queries"])
     places = np.sort(prefixes.category * size + np.arange(size))
     chain_of = prefixes.chain[prefixes.last]

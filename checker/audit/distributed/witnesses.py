@@ -2,7 +2,7 @@
 
 That is so for a frequent key, and without --key. Those messages are divided by their homes, the slices of their sends.
 Each check compares a delivery with only one of all that come before it in some list: say, of the messages that
-q sent before the point that its vector clock names, with the one that is handled last. That message is a *witness*. With
+q sent before the point that its vector clock names, with the one that is handled last. That one is a *witness*. With
 its witnesses added, a partition gives each of its own deliveries the finding of the whole log.
 
 The lists are the chains of `prefix_search`. A category holds deliveries that every check treats alike, so an ordering

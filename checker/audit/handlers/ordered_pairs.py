@@ -22,6 +22,8 @@ from precede.checker.support.native.kernels import kernel
 from ..execution import Array
 from ..tables import DELIVER, SEND
 
+Numbers = Int32s | Floats
+
 
 class CausalOrder(Protocol):
     """The causal order of the sends of some messages m: a `CausalFlow`, or on Spark their vector clocks."""
@@ -256,7 +258,7 @@ def find_latest_times(flow: CausalFlow, time: Array) -> Array:
 
 @kernel
 def spread_maxima(
-    process: Int32s, message: Int32s, is_send: Int32s, value: Array, at_process: Array, at_send: Array
+    process: Int32s, message: Int32s, is_send: Int32s, value: Numbers, at_process: Numbers, at_send: Numbers
 ) -> None:
     """Carry the greatest `value` of any event along a flow, from what `at_process` and `at_send` start with."""
     for e in range(len(process)):

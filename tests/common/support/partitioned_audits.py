@@ -23,10 +23,12 @@ class Partitioned(NamedTuple):
     refusals: list  # why executions were audited whole
 
 
-def assert_same_in_partitions(log, size, has_row_order=True, **options):
+def assert_same_in_partitions(log, partition_size, has_row_order=True, **options):
+    """Without a `partition_size`, each execution gets three partitions."""
     largest, refusals = Counter(), []
 
     def audit(name, table, options):
+        patches.setattr(partitioning, "PARTITION_EVENTS", size := partition_size or len(table) // 3 + 1)
         options = options._replace(rules=options.rules._replace(has_row_order=has_row_order), needs_costs=False)
         whole, rows = execution_audit.audit(name, table, options), set_columns(table, serial=np.arange(len(table)))
         blocks = [Block("rows", 0, drop_empty_columns(rows[at : at + size])) for at in range(0, len(rows), size)]
@@ -46,6 +48,5 @@ def assert_same_in_partitions(log, size, has_row_order=True, **options):
         return row
 
     with pytest.MonkeyPatch.context() as patches:
-        patches.setattr(partitioning, "PARTITION_EVENTS", size)
         patches.setattr(runner, "audit", audit)
         return Partitioned(precede.audit(log, **options), largest, refusals)
