@@ -13,7 +13,8 @@ from pyarrow import parquet
 
 import precede
 from precede.checker.analyses.audit_workloads import KEY_ATTRIBUTE, write_spans
-from precede.checker.audit.on_spark import reading, span_groups, splits
+from precede.checker.audit.distributed import partitioning
+from precede.checker.audit.on_spark import reading, splits
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from tests.common.fixtures.random_logs import random_spans, with_wrong_clocks
 from tests.common.oracles.keyed_reference import check_keys, random_keyed_run, to_ndjson, to_otlp
@@ -28,7 +29,6 @@ KEY = "messaging.kafka.message.key"
 @pytest.fixture(autouse=True)
 def small_tasks(monkeypatch):
     monkeypatch.setattr(splits, "SPLIT_BYTES", 150_000)
-    monkeypatch.setattr(span_groups, "TASK_SPANS", 300)
 
 
 def test_random_spans_of_many_executions(spark, tmp_path):
@@ -42,7 +42,8 @@ def test_random_spans_of_many_executions(spark, tmp_path):
 
 @pytest.mark.sample(2)
 @pytest.mark.parametrize(("seed", "options"), [(5, {"key": KEY}), (6, {}), (3, {"sequence": "messaging.kafka.offset"})])
-def test_random_spans_of_one_execution_in_several_files(spark, tmp_path, seed, options):
+def test_random_spans_of_one_execution_in_several_files(spark, tmp_path, monkeypatch, seed, options):
+    monkeypatch.setattr(partitioning, "PARTITION_EVENTS", 1500)  # two ranges of spans
     lines = list(dict.fromkeys(random_spans(seed, 400)))
     (tmp_path / "a.json").write_text("".join([*lines[:500], '{"resourceSpans": [\n', "\n", *lines[500:600]]))
     (tmp_path / "b.json.gz").write_bytes(gzip.compress("".join(lines[600:]).encode()))

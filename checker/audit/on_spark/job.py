@@ -13,13 +13,11 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
 
-import pyarrow as pa
-
 from precede.checker.spark.cluster_diagnostics import summarise_spark_error
 from precede.checker.spark.connect import is_connect
 from precede.checker.spark.session import dataframe_session
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from ..distributed.datasets import Block, Dataset, drop_empty_columns
+from ..distributed.datasets import Block, Dataset
 from ..execution_audit import AuditOptions
 from ..readers.detection import SPANS
 from ..readers.read_stats import LogSurvey
@@ -27,10 +25,9 @@ from ..readers.sources import Log, ReadOptions
 from ..sequences.rules import SequenceCounts, SequenceRules
 from ..tables import EVENTS, IGNORED
 from .cluster import Cluster
-from .datasets import BLOCKS, SparkDataset, encode_blocks, to_frame
+from .datasets import to_frame
 from .executions import audit_executions
-from .frames import Caches, map_events
-from .numbering import Numbering
+from .frames import Caches
 from .reading import Context, EventParser, parse_blocks, require_logs
 from .sequence_columns import read_plain_rows
 from .sequence_records import select_parsed_records
@@ -118,7 +115,7 @@ def _parse(context: Context, survey: LogSurvey) -> tuple[Dataset, list[Report]]:
     """Return the `EVENTS` of all logs but skipped lines, and reports on them. Give the logs of spans their fields."""
     logs, parts, reports = list(survey.logs), [], []
     if any(log.format == SPANS for log in logs):
-        spans, survey.logs = _interpret_spans(context, logs)
+        spans, survey.logs = interpret_spans(context, logs)
         parts.append(spans)
         reports += spans.select("rows").map(partial(report_block, survey.logs)).collect_reports()
     if others := [log for log in logs if log.format != SPANS]:
@@ -134,14 +131,3 @@ def _report_and_drop_skipped(logs: Sequence[Log], block: Block) -> Iterator[Bloc
     is_kept = block.table["kind"].to_numpy() != IGNORED
     if is_kept.any():
         yield block if is_kept.all() else block._replace(table=block.table.filter(is_kept))
-
-
-def _interpret_spans(context: Context, logs: Sequence[Log]) -> tuple[Dataset, list[Log]]:
-    """Return the result of `interpret_spans` as blocks."""
-
-    def encode(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
-        return encode_blocks((Block("rows", 0, drop_empty_columns(pa.table(batch))) for batch in batches), 0)
-
-    spans, logs = interpret_spans(context, logs)
-    blocks = map_events(spans.assemble(context.caches, Numbering()), encode, BLOCKS)
-    return SparkDataset(blocks, context.caches).cache(), logs

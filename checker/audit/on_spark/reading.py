@@ -38,7 +38,7 @@ from ..readers.records import build_events_table
 from ..readers.sources import Log, ReadOptions, no_logs_error, read_log, skip_if_unreadable
 from . import spark_readers, splits
 from .clock_splits import connect_clock_splits
-from .datasets import BLOCKS, SparkDataset, encode_blocks, to_frame
+from .datasets import BLOCKS, SparkDataset, encode_blocks
 from .frames import Caches, collect_rows, create_frame, is_empty, map_tables, run_tasks
 from .spark_readers import FILE, LINE
 from .splits import DOCUMENT, LINES, ROWS, LineCount, Split
@@ -149,11 +149,6 @@ def parse_blocks(context: Context, logs: Sequence[Log], parser: Parser, finish: 
         with skip_if_unreadable(log.path, log.inside, context.options):
             raise EnvironmentProblem(errors[log.number].replace(THIS_LOG, str(log.path)))
     return replace(parsed, frame=parsed.frame.where(~parsed.frame["file"].isin(list(errors))).drop("file"))
-
-
-def parse_logs(context: Context, logs: Sequence[Log], parser: Any) -> DataFrame:
-    """Return the result of `parse_blocks` as Spark's rows, for a parser that names their `schema`."""
-    return context.caches.keep(to_frame(parse_blocks(context, logs, parser), parser.schema))
 
 
 def require_logs(logs: Sequence[Log], options: ReadOptions) -> None:

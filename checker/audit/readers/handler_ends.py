@@ -53,24 +53,43 @@ class _Deliveries(NamedTuple):
         return rows[:-1][has_next], rows[1:][has_next]
 
 
-def bound_handler_ends(drafts: pa.Table, service: Array, process: Array) -> pa.Table:
+class OtherDeliveries(NamedTuple):
+    """What a part of the drafts must know about all deliveries of the log."""
+
+    has_whole_seconds: bool
+    last_end: float
+    has_several_buffers: Array  # for each draft of the part
+
+
+def find_deliveries(drafts: pa.Table) -> Array:
+    """Return the rows of the deliveries that consumer spans show."""
+    return np.flatnonzero(np.array(drafts["extent"].is_valid()) & (drafts["kind"].to_numpy() == DELIVER))
+
+
+def bound_handler_ends(
+    drafts: pa.Table, service: Array, process: Array, others: OtherDeliveries | None = None
+) -> pa.Table:
     """Return the drafts, which must be in order of time, with `end` and `latest_end` corrected.
 
-    `service` and `process` number the service and the process of each row.
+    `service` and `process` number the service and the process of each row. A part of the drafts needs `others`, and
+    must include the deliveries next to its own.
     """
     extent = np.array(pc.fill_null(drafts["extent"], 0))
-    rows = np.flatnonzero((extent > 0) & (drafts["kind"].to_numpy() == DELIVER))
+    rows = find_deliveries(drafts)
     if not len(rows):
         return drafts
     time, end, latest_end = (np.array(drafts[name].to_numpy()) for name in ("time", "end", "latest_end"))
     deliveries = _Deliveries(extent[rows], process[rows], time[rows], end[rows], latest_end[rows])
     _close_handovers(deliveries)
     _shorten_shared_acks(deliveries)
-    if (deliveries.extent == Extent.HANDLER_OR_BUFFER).any():
+    if others:
+        _open_buffers(deliveries, others.has_several_buffers[rows], others.last_end)
+    elif (deliveries.extent == Extent.HANDLER_OR_BUFFER).any():
         key, topic = (dictionary_encode(drafts[name])[1][rows] for name in ("key", "channel"))
-        _open_buffers(deliveries, combine(service[rows], key), combine(deliveries.process, topic))
+        has_several = has_several_buffers(combine(service[rows], key), combine(deliveries.process, topic))
+        _open_buffers(deliveries, has_several, np.fmax.reduce(deliveries.end))
     # In nanoseconds, since a time in seconds rounds away the last few hundred of them.
-    if (drafts["tick"].take(rows).to_numpy() % 10**9 == 0).all():
+    if others.has_whole_seconds if others else (drafts["tick"].take(rows).to_numpy() % 10**9 == 0).all():
         _widen_whole_seconds(deliveries, drafts["span"].take(rows).to_numpy())
     end[rows], latest_end[rows] = deliveries.end, deliveries.latest_end
     drafts = replace_column(drafts, "end", pa.array(end, from_pandas=True))
@@ -95,17 +114,20 @@ def _shorten_shared_acks(deliveries: _Deliveries) -> None:
     end[shared] = deliveries.time[shared]
 
 
-def _open_buffers(deliveries: _Deliveries, group: Array, buffer: Array) -> None:
-    """Leave the end open for messages that may have waited in a buffer, if their `group` has several buffers.
-
-    `group` numbers each delivery's service and key, and `buffer` its process and topic. One buffer keeps its order, but
-    nothing shows how fast each of several was emptied.
-    """
+def has_several_buffers(group: Array, buffer: Array) -> Array:
+    """Return for each delivery whether its `group`, a service and key, has several buffers (process and topic)."""
     first = np.unique(combine(group, buffer), return_index=True)[1]
-    has_several_buffers = np.bincount(group[first])[group] > 1
-    is_open = has_several_buffers & (deliveries.extent == Extent.HANDLER_OR_BUFFER)
+    return np.asarray(np.bincount(group[first])[group] > 1)
+
+
+def _open_buffers(deliveries: _Deliveries, has_several: Array, last_end: float) -> None:
+    """Leave the end open for messages that may have waited in a buffer, if their key has several in their service.
+
+    One buffer keeps its order, but nothing shows how fast each of several was emptied.
+    """
+    is_open = has_several & (deliveries.extent == Extent.HANDLER_OR_BUFFER)
     # At worst, the earliest message is done last. So mirror the start times to beyond the last end of the log.
-    deliveries.latest_end[is_open] = 2 * np.fmax.reduce(deliveries.end) + 1 - deliveries.time[is_open]
+    deliveries.latest_end[is_open] = 2 * last_end + 1 - deliveries.time[is_open]
 
 
 def _widen_whole_seconds(deliveries: _Deliveries, span: Array) -> None:

@@ -19,6 +19,8 @@ from .span_conventions import OPERATION_ATTRIBUTES, PEERS
 from .span_formats import CLIENT, CONSUMER, Span
 
 MILLISECOND = 10**6
+POLL_PREFIX = "poll "
+"""How the name of KafkaJS's span for a batch begins."""
 
 
 class Extent(IntEnum):
@@ -125,7 +127,7 @@ def find_extent(one: Consumption) -> Extent:
     if rule := RULES.get(one.span.scope):
         return rule(one)
     if one.operation == "process":
-        is_polled = one.parent is not None and one.parent.name.startswith("poll ")
+        is_polled = one.parent is not None and one.parent.name.startswith(POLL_PREFIX)
         is_like_kafkajs = is_polled and _is_rounded(one.span)
         return Extent.BATCH_MEMBER if is_like_kafkajs else Extent.HANDLER
     return Extent.POLL if one.span.scope.startswith(JAVA_AGENT_SCOPE) else _infer_extent(one)

@@ -2,7 +2,7 @@
 
 Such files come from pretty-printers, and from the query APIs of CloudWatch, Loki and Kinesis. `read_entries` returns
 each event as its line number with a dict of its fields, or with `Skipped` and the reason. The reader of OpenTelemetry's
-spans uses `read_json_values`, which can go on after a damaged value.
+spans uses `scan_piece`, which can go on after a damaged value.
 """
 
 from __future__ import annotations
@@ -50,13 +50,10 @@ def read_json_values(path: LogPath, skip_broken_lines: bool = False) -> Iterator
 
     With `skip_broken_lines`, yield `Skipped` instead, and go on at the next line that begins with a brace.
     """
-    first_line = 1
-    for text in _cut_between_values(path) if skip_broken_lines else [read_whole_text(path)]:
-        yield from _scan_values(path, _COMMENT.sub("", text), first_line, skip_broken_lines)
-        first_line += text.count("\n")
+    return _scan_values(path, _COMMENT.sub("", read_whole_text(path)), 1, skip_broken_lines)
 
 
-def _cut_between_values(path: LogPath) -> Iterator[str]:
+def cut_between_values(path: LogPath) -> Iterator[str]:
     """Yield the text of a file in pieces of whole values, so that only a single value has a limit on its size."""
     if not _is_value_sequence(next(read_chunks(path), "")):
         yield read_whole_text(path)
@@ -72,14 +69,14 @@ def _cut_between_values(path: LogPath) -> Iterator[str]:
     yield "".join(rest).rstrip("\n")  # a last line that was cut gets one explanation, with or without a line end
 
 
+def scan_piece(path: LogPath, first_line: int, text: str) -> Iterator[tuple[int, Any]]:
+    """Like `read_json_values` with `skip_broken_lines`, for a part of a file that has whole values."""
+    return _scan_values(path, _COMMENT.sub("", text), first_line, True)
+
+
 def has_value_lines(head: str) -> bool:
     """Return whether a text that starts with `head` seems to have each of its values on one line."""
     return _is_value_sequence(head) and head.lstrip().partition("\n")[0].rstrip() != "{"
-
-
-def scan_block(path: LogPath, first_line: int, block: str) -> Iterator[tuple[int, Any]]:
-    """Like `read_json_values` with `skip_broken_lines`, for some lines of a file that `has_value_lines`."""
-    return _scan_values(path, _COMMENT.sub("", block).rstrip("\n"), first_line, True)
 
 
 def _is_value_sequence(head: str) -> bool:

@@ -32,8 +32,9 @@ from precede.checker.spark.hdfs import COPY_CHUNK_BYTES, HdfsPath
 from precede.checker.spark.remote_files import LogPath, RemoteFolder, locate, to_pure_path
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.errors import EnvironmentProblem
+from ..distributed.datasets import concatenate
 from ..tables import EVENTS, IGNORED
-from . import csv_blocks, encodings, json_documents, ndjson, parquet_logs, precede_traces, shiviz, spans
+from . import csv_blocks, encodings, json_documents, ndjson, parquet_logs, precede_traces, shiviz
 from .detection import (
     JSON,
     NDJSON,
@@ -51,9 +52,9 @@ from .garbage_collection import collect_garbage_rarely
 from .nested_lists import list_known_fields
 from .records import Entry, build_events_table
 from .span_files import NoSpansError, SpanFile, read_span_file
-from .span_graph import SpanGraph
-from .span_positions import build_position_events
+from .span_interpretation import build_events
 from .span_survey import SpanFacts, SpanSurvey
+from .span_tables import has_repeated_ids
 
 __all__ = ["Log", "ReadOptions", "fetch", "find_logs", "read_all", "read_log", "read_log_or_skip"]
 
@@ -228,7 +229,7 @@ def read_spans(logs: list[Log], reading: ReadOptions) -> list[Log]:
     if not files:
         return logs
     attributes = _merge_surveys(files, reading).choose_attributes()
-    if reading.together or len(files) == 1 or not _has_repeated_ids(files):
+    if reading.together or len(files) == 1 or not has_repeated_ids(concatenate(one.table for one in files.values())):
         executions = [files]
     else:
         executions = [{number: file} for number, file in files.items()]
@@ -248,21 +249,14 @@ def _merge_surveys(files: dict[int, SpanFile], reading: ReadOptions) -> SpanSurv
     return reduce(SpanSurvey.merge, (file.survey for file in files.values()), SpanSurvey(reading.fields))
 
 
-def _has_repeated_ids(files: dict[int, SpanFile]) -> bool:
-    ids = [{(span.trace, span.id, span.kind) for span in file.spans} for file in files.values()]
-    return len(set().union(*ids)) < sum(map(len, ids))
-
-
 def _convert_spans(logs: Sequence[Log], files: dict[int, SpanFile], facts: SpanFacts, execution: str) -> Iterator[Log]:
     """Yield the logs whose span `files` (by log number) form one execution, each with its share of the events."""
-    found = (span for file in files.values() for span in file.spans)
+    spans = concatenate(file.table for file in files.values())
     broken = (line for file in files.values() for line in file.broken)
-    if facts.names.get("sequence"):
-        table = build_position_events(SpanGraph(found, facts), broken).sort_by("file")
-    else:
-        table = spans.SpanEvents(found, facts).build_table(execution, broken).sort_by("file")
+    table = build_events(spans, broken, facts, execution)
+    table = table.sort_by("file") if len(files) > 1 else table
     layout = facts.build_layout()
-    counts, start = Counter(table["file"].to_pylist()), 0
+    counts, start = Counter(table["file"].to_numpy().tolist()), 0
     for number in files:
         yield replace(logs[number], form=LogFormat(SPANS, layout), events=table.slice(start, counts[number]))
         start += counts[number]

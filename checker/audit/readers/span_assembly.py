@@ -5,7 +5,7 @@ A *span* is a timed operation in a trace. `spans.SpanEvents` turns each group of
 provisional rows of the audit's table `tables.EVENTS`. On Spark, many tasks do so at once, and none sees the whole log.
 But some questions need it, such as whether a process has *handlers* (spans for the application's work on a message)
 anywhere, so that its receive spans only fetch messages. `assemble_events` settles these, on columns and without an
-object for each span.
+object for each span. `distributed.spans.assembly` applies the same steps to ranges of the drafts.
 
 A draft has four more columns than an event, and its exact times (`TICKS`) are still in nanoseconds. In an event they
 are *ticks*, ranks among all times of the log. A *subscription* is a service or process together with a topic.
@@ -19,12 +19,13 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from ..distributed.datasets import drop_empty_columns, restore_columns
 from ..execution import Array, dictionary_encode
 from ..handlers.ordered_pairs import combine
 from ..matching.message_ids import replace_column
 from ..tables import BROKEN, DELIVER, EVENTS, IGNORED, OTHER, RECEIVE, SEND, UNHANDLED
-from .fields import Record
 from .handler_ends import bound_handler_ends
+from .span_tables import find_first_rows, number_rows
 
 MAX_OUTSIDE_SUBSCRIPTIONS = 50
 """This limit keeps the time linear in the size of a file that has very many topics."""
@@ -56,35 +57,61 @@ class Role(IntEnum):
 
 
 DRAFTS = pa.schema([*EVENTS, ("rank", pa.int8()), ("span", pa.int64()), ("role", pa.int8()), ("extent", pa.int8())])
-"""`rank` is a `Rank` and `role` a `Role`. `span` numbers the span, and `sequence` counts its drafts. `extent` says what
+"""`rank` is a `Rank` and `role` a `Role`. `span` numbers the span, and `sequence` orders its drafts. `extent` says what
 a consumer's span covers (`instrumentations.Extent`). Unlike in `EVENTS`, `channel` (the topic) is set for consumers."""
 TICKS = ("tick", "request_start", "settled", "earliest_tick")
+ORDER = ("tick", "rank", "span", "sequence", "file", "line")
+"""The columns by which drafts are sorted."""
+_SUBSCRIPTION = ("namespace", "process", "channel")
+Subscription = tuple[str | None, ...]
+"""The namespace and name of a service, and a topic."""
 
 
 def assemble_events(drafts: pa.Table, default: str, has_executions: bool = False) -> pa.Table:
     """Return the `EVENTS` in order of time, followed by the problems. The drafts may be in any order.
 
     `default` names the execution. With `has_executions`, an attribute names it, which only messages have.
-    Ids, keys, names and texts may be numbers in place of strings, and then stay numbers.
     """
-    schema = pa.schema(field.with_type(drafts[field.name].type) for field in EVENTS)
-    table = drafts.sort_by([(name, "ascending") for name in ("tick", "rank", "span", "sequence", "file", "line")])
-    role = np.array(pc.fill_null(table["role"], 0))
-    service = combine(_number(table["namespace"]), _number(table["process"]))
-    process = combine(service, _number(table["instance"]))
-    # Apply the rules that need the whole log.
-    problems = pa.Table.from_pylist(_report_outside_messages(table, role, service), schema)
-    table = _demote_receipts(table, role, process)
-    table = bound_handler_ends(_group_imprecise_times(table, role, process), service, process)
-    # Remove the values and rows that only those rules needed.
+    order = pc.sort_indices(drafts, [(name, "ascending") for name in ORDER])
+    table = restore_columns(drop_empty_columns(drafts).take(order), DRAFTS) if len(order) else drafts
+    role, (service, process) = _read_roles(table), number_processes(table)
+    problems = EVENTS.empty_table()
+    if (role == Role.OUTSIDE).any():
+        subscriptions = list_subscriptions(list_first_outside(table.filter(role == Role.OUTSIDE)))
+        problems = report_outside_messages(table, find_untaken_sends(table, subscriptions), default)
+    if is_receipt(role).any():
+        subscription = combine(process, _number(table["channel"]))
+        table = demote_receipts(table, np.isin(subscription, subscription[role == Role.HANDLER]))
+    is_error = role == Role.CLOCK_ERROR  # these are sorted too, so the last of each process is its greatest
+    errors = dict(zip(process[is_error].tolist(), table["tick"].filter(is_error).to_pylist(), strict=True))
+    table = bound_handler_ends(group_imprecise_times(table, process, errors, {}), service, process)
+    table = pa.concat_tables([_rank_ticks(finish_drafts(table, default, has_executions)), problems])
+    return replace_column(table, "sequence", pa.array(np.arange(table.num_rows)))
+
+
+def finish_drafts(table: pa.Table, default: str, has_executions: bool) -> pa.Table:
+    """Return the `EVENTS`, without the values and rows that only the assembly needed. See `assemble_events`."""
     kind = table["kind"].to_numpy()
-    table = replace_column(table, "channel", pc.if_else(kind == SEND, table["channel"], None))
     is_dropped = (kind == IGNORED) | ((kind == OTHER) & has_executions & _is_null(table["execution"]))
-    table = replace_column(table, "name", pc.if_else(role == Role.OUTSIDE, None, table["name"]))
-    table = _rank_ticks(table.filter(~is_dropped) if is_dropped.any() else table).select(EVENTS.names)
-    table = pa.concat_tables([table.cast(schema), problems])
-    table = replace_column(table, "sequence", pa.array(np.arange(table.num_rows)))
-    return replace_column(table, "execution", pc.fill_null(table["execution"], default)).cast(schema)
+    table = replace_column(table, "channel", pc.if_else(kind == SEND, table["channel"], None))
+    table = replace_column(table, "name", pc.if_else(_read_roles(table) == Role.OUTSIDE, None, table["name"]))
+    table = replace_column(table, "execution", pc.fill_null(table["execution"], default))
+    return (table.filter(~is_dropped) if is_dropped.any() else table).select(EVENTS.names).cast(EVENTS)
+
+
+def number_processes(table: pa.Table) -> tuple[Array, Array]:
+    """Return numbers for the service and for the process of each draft."""
+    service = combine(_number(table["namespace"]), _number(table["process"]))
+    return service, combine(service, _number(table["instance"]))
+
+
+def is_receipt(role: Array) -> Array:
+    """Return which roles are those of receive spans."""
+    return np.asarray((role == Role.RECEIPT) | (role == Role.RECEIPT_FOR_OTHER))
+
+
+def _read_roles(table: pa.Table) -> Array:
+    return np.array(pc.fill_null(table["role"], 0))
 
 
 def _number(column: pa.ChunkedArray) -> Array:
@@ -107,13 +134,10 @@ def _rank_ticks(table: pa.Table) -> pa.Table:
     return table
 
 
-def _demote_receipts(table: pa.Table, role: Array, process: Array) -> pa.Table:
-    """Turn receive spans into local events where their process has handlers for the topic."""
-    is_receipt = (role == Role.RECEIPT) | (role == Role.RECEIPT_FOR_OTHER)
-    if not is_receipt.any():
-        return table
-    subscription = combine(process, _number(table["channel"]))
-    is_demoted = is_receipt & np.isin(subscription, subscription[role == Role.HANDLER])
+def demote_receipts(table: pa.Table, has_handlers: Array) -> pa.Table:
+    """Turn receive spans into local events where their process `has_handlers` for the topic."""
+    role = _read_roles(table)
+    is_demoted = is_receipt(role) & has_handlers
     if not is_demoted.any():
         return table
     is_unhandled = is_demoted & (role == Role.RECEIPT)
@@ -125,49 +149,67 @@ def _demote_receipts(table: pa.Table, role: Array, process: Array) -> pa.Table:
     return table
 
 
-def _group_imprecise_times(table: pa.Table, role: Array, process: Array) -> pa.Table:
+def group_imprecise_times(
+    table: pa.Table, process: Array, errors: dict[int, int], leaders: dict[int, tuple[int, int]]
+) -> pa.Table:
     """Give a common batch number to the handlers that start too closely to be ordered.
 
-    Some tracers anchor their clock anew for each trace. That shows in spans that start before their local parents.
+    Some tracers anchor their clock anew for each trace. That shows in spans that start before their local parents, and
+    `errors` has the greatest such lead in each process. `leaders` has the tick and the batch of the first handler in
+    each process's latest group, and is updated.
     """
-    is_error = role == Role.CLOCK_ERROR
-    if not is_error.any():
+    if not errors:
         return table
     tick, batch = pc.fill_null(table["tick"], 0).to_numpy(), pc.fill_null(table["batch"], -1).to_numpy().copy()
-    error = np.zeros(process.max() + 1, np.int64)
-    np.maximum.at(error, process[is_error], tick[is_error])
-    leaders: dict[int, int] = {}  # the first handler of each process's latest group
-    for row in np.flatnonzero((role == Role.HANDLER) & (error[process] > 0)).tolist():
-        leader = leaders.get(process[row])
-        if leader is None or tick[row] - tick[leader] > error[process[row]]:
-            leader = leaders[process[row]] = row
-        batch[row] = batch[leader]
+    rows = np.flatnonzero((_read_roles(table) == Role.HANDLER) & np.isin(process, list(errors)))
+    for row, own in zip(rows.tolist(), process[rows].tolist(), strict=True):
+        if own not in leaders or tick[row] - leaders[own][0] > errors[own]:
+            leaders[own] = tick[row], batch[row]
+        batch[row] = leaders[own][1]
     return replace_column(table, "batch", pa.array(batch, mask=batch < 0))
 
 
-def _report_outside_messages(table: pa.Table, role: Array, service: Array) -> list[Record]:
-    """Return a problem for each handler without a producer, if its message may be one of the log's.
+def list_first_outside(outside: pa.Table) -> pa.Table:
+    """Of some drafts with the role `OUTSIDE`, return the first of each subscription, up to the limit."""
+    outside = outside.select([*_SUBSCRIPTION, *ORDER]).sort_by([(name, "ascending") for name in ORDER])
+    first = find_first_rows(number_rows(*outside.select(_SUBSCRIPTION).columns))
+    return outside.take(np.sort(first)[:MAX_OUTSIDE_SUBSCRIPTIONS])
+
+
+def list_subscriptions(table: pa.Table) -> list[Subscription]:
+    """Return the subscription of each draft."""
+    return list(zip(*(table[name].to_pylist() for name in _SUBSCRIPTION), strict=True))
+
+
+def find_untaken_sends(table: pa.Table, subscriptions: list[Subscription]) -> dict[Subscription, float]:
+    """Return the tick of the first send on each subscription's topic that its service never takes, or infinity."""
+
+    def has(name: str, value: str | None) -> Array:
+        return _is_null(table[name]) if value is None else np.array(pc.equal(table[name], value).fill_null(False))
+
+    kind, message, tick = table["kind"].to_numpy(), _number(table["message"]), table["tick"].fill_null(0).to_numpy()
+    is_send, is_taken = (kind == SEND) & _is_null(table["call"]), (kind == DELIVER) | (kind == RECEIVE)
+    earliest: dict[Subscription, float] = {}
+    for namespace, service, topic in subscriptions:
+        is_on_topic = has("channel", topic) | has("channel", None) | (topic is None)
+        taken = message[is_taken & has("namespace", namespace) & has("process", service)]
+        ticks = tick[is_send & is_on_topic & ~np.isin(message, taken)]
+        earliest[namespace, service, topic] = int(ticks.min()) if len(ticks) else np.inf
+    return earliest
+
+
+def report_outside_messages(table: pa.Table, earliest: dict[Subscription, float], execution: str) -> pa.Table:
+    """Return a problem in `EVENTS` for each handler without a producer, if its message may be one of the log's.
 
     That is so if a message was sent on its topic before it, and its service never takes that message. Otherwise its
-    message comes from outside the log, which is harmless.
+    message comes from outside the log, which is harmless. `earliest` is the result of `find_untaken_sends`; for a
+    subscription that it lacks, assume the worst.
     """
-    outside = np.flatnonzero(role == Role.OUTSIDE)
-    if not len(outside):
-        return []
-    kind, message, topic = table["kind"].to_numpy(), _number(table["message"]), _number(table["channel"])
-    tick = pc.fill_null(table["tick"], 0).to_numpy()
-    sends = np.flatnonzero((kind == SEND) & _is_null(table["call"]))
-    is_taken = (kind == DELIVER) | (kind == RECEIVE)
-    earliest: dict[tuple[int, int], float] = {}  # by subscription: when the first such message was sent
-    reported = []
-    for row in outside.tolist():
-        subscription = service[row], topic[row]
-        if subscription not in earliest and len(earliest) < MAX_OUTSIDE_SUBSCRIPTIONS:  # beyond it, assume the worst
-            is_on_topic = (topic[sends] == topic[row]) | (topic[sends] < 0) | (topic[row] < 0)
-            is_unhandled = ~np.isin(message[sends], message[is_taken & (service == service[row])])
-            earliest[subscription] = min(tick[sends[is_on_topic & is_unhandled]][:1].tolist(), default=np.inf)
-        if earliest.get(subscription, 0) <= int(tick[row]):
-            reported.append(row)
-    rows = table.take(pa.array(reported, pa.int64())).select(["file", "line", "name"]).to_pylist()
-    problem = {"kind": BROKEN, "word": "unmatched-span"}
-    return [row | problem | {"text": row["name"], "name": None} for row in rows]
+    outside = table.select([*_SUBSCRIPTION, "tick", "file", "line", "name"]).filter(_read_roles(table) == Role.OUTSIDE)
+    problem = {"execution": execution, "kind": BROKEN, "word": "unmatched-span"}
+    rows = [
+        problem | {"file": row["file"], "line": row["line"], "text": row["name"]}
+        for row, subscription in zip(outside.to_pylist(), list_subscriptions(outside), strict=True)
+        if earliest.get(subscription, 0) <= row["tick"]
+    ]
+    return pa.Table.from_pylist(rows, EVENTS)

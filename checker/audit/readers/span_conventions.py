@@ -46,6 +46,7 @@ ATTRIBUTES = {
 }  # fmt: skip
 """For each meaning that --field may set, the attributes that have it by default."""
 ROUTING_KEYS = ("messaging.rabbitmq.destination.routing_key", "messaging.rabbitmq.routing_key")
+BATCH_SIZE = "messaging.batch.message_count"
 PEERS = ("net.peer.name", "server.address")
 OFFSETS = ("messaging.kafka.offset", "messaging.kafka.message.offset")
 """Kafka has no message ids, but an offset names a message within its partition."""
@@ -90,7 +91,7 @@ def is_native_zipkin(span: Span) -> bool:
 
 def find_batch_size(span: Span) -> str:
     """Return the number of messages that a span says it has, as it spells it; an empty string if it does not say."""
-    return find_value(["messaging.batch.message_count"], span.attributes) or ""
+    return find_value([BATCH_SIZE], span.attributes) or ""
 
 
 def find_value(names: Iterable[str], *holders: Attributes) -> str | None:

@@ -1,4 +1,4 @@
-"""The first step of reading OpenTelemetry's traces: parse a line, a row or a whole file into `Span` records.
+"""The first step of reading OpenTelemetry's traces: parse a line, a row or a whole file into spans.
 
 A *span* is a timed operation in a trace. Spans may be stored as JSON exports, as console output, or as the rows of a
 table in CSV, JSON or Parquet. This module recognises the container, and leaves each value to `span_formats` or
@@ -15,26 +15,32 @@ import csv
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from functools import lru_cache
-from sys import intern
+from itertools import islice
 from typing import Any, NamedTuple
+
+import numpy as np
+import pyarrow as pa
 
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem
+from ..distributed.datasets import concatenate, set_columns
 from ..tables import shorten
 from . import encodings, parquet_logs
 from .csv_tables import MAX_HEADER_LENGTH, MAX_TITLE_LINES
-from .fields import guess_key_field
-from .json_documents import has_value_lines, read_json_values
+from .json_documents import cut_between_values, has_value_lines, scan_piece
 from .node_console import NODE_MARKER, read_console_objects
 from .records import Skipped
-from .span_conventions import ATTRIBUTES, PEERS
 from .span_formats import PARSE_ERRORS, Span, parse_spans
+from .span_otlp_columns import parse_otlp_lines
 from .span_rows import UnusableTime, find_span_columns, parse_span_row
 from .span_survey import SpanSurvey
+from .span_tables import list_spans, tabulate_spans
 
 NO_SPANS = "no spans, only metrics or logs"
-_USUAL_ATTRIBUTES = {"error.type", *(name for names in ATTRIBUTES.values() for name in names)}
+BATCH_SPANS = 20_000
+"""The most spans that are kept as objects before they become a table."""
+MIN_COLUMN_TEXT = 50_000
+"""Arrow's parser does not pay for fewer characters."""
 _JSON_NAME = re.compile(r'"name": ?"([\w.]{1,40}+)",\s*+"type"|"([\w.]{1,40}+)"\s*+:')
 """Matches the name of a field, or of a column in the header of ClickHouse's JSON."""
 
@@ -57,11 +63,16 @@ class BrokenLine(NamedTuple):
 
 
 class SpanFile(NamedTuple):
-    """The spans of a log, numbered by start time, its unreadable lines, and its survey."""
+    """The spans of a log or of a part of it (see `span_tables`), its unreadable lines, and its survey."""
 
-    spans: list[Span]
+    table: pa.Table
     broken: list[BrokenLine]
     survey: SpanSurvey
+
+    @property
+    def spans(self) -> list[Span]:
+        """The spans as objects."""
+        return list_spans(self.table)
 
 
 def parse_span_line(line: str) -> list[Span] | Skipped:
@@ -107,17 +118,46 @@ def find_separator(head: str) -> str | None:
     return next((one for line in headers for one in ",\t;" if find_span_columns(line.split(one))), None)
 
 
-def read_span_values(path: LogPath) -> Iterator[tuple[int, Any]]:
-    """Yield each export or row of a file, or `Skipped`, with its line. Raises EnvironmentProblem."""
+def parse_values(values: Iterable[tuple[int, Any]], file: int, overrides: Mapping[str, str]) -> Iterator[SpanFile]:
+    """Parse exports, rows or `Skipped`, each with its line, in batches. The spans lack their `file` and `line`."""
+
+    def list_items() -> Iterator[Span | BrokenLine]:
+        for line, value in values:
+            parsed = value if isinstance(value, Skipped) else parse_or_skip(value)
+            yield from [BrokenLine(file, line, parsed.reason or "")] if isinstance(parsed, Skipped) else parsed
+
+    items = list_items()
+    while batch := list(islice(items, BATCH_SPANS)):
+        spans = [item for item in batch if isinstance(item, Span)]
+        broken = [item for item in batch if isinstance(item, BrokenLine)]
+        yield SpanFile(tabulate_spans(spans, overrides), broken, SpanSurvey(overrides).add(spans))
+
+
+def parse_json(path: LogPath, piece: encodings.Line, file: int, overrides: Mapping[str, str]) -> Iterable[SpanFile]:
+    """Like `parse_values`, for a text of whole JSON values with the number of its first line."""
+    first_line, text = piece
+    if len(text) >= MIN_COLUMN_TEXT and (parsed := parse_otlp_lines(text, overrides)):
+        table, survey = parsed
+        return [SpanFile(table, [], survey)]
+    return parse_values(scan_piece(path, first_line, text), file, overrides)
+
+
+def parse_file(path: LogPath, file: int, overrides: Mapping[str, str]) -> Iterator[SpanFile]:
+    """Like `parse_values`, for a whole file. Raises EnvironmentProblem."""
     if parquet_logs.is_parquet(path):
-        return enumerate(parquet_logs.read_span_rows(path), 1)
+        yield from parse_values(enumerate(parquet_logs.read_span_rows(path), 1), file, overrides)
+        return
     head = next(encodings.read_chunks(path), "")
     lines = (line for block in encodings.read_blocks(path) for line in encodings.split_block(*block))
     if separator := find_separator(head):
-        return _read_csv_rows(lines, separator)
-    if NODE_MARKER.search(encodings.ANSI_COLOUR.sub("", head[: 2**16])):
-        return read_console_objects(lines)
-    return read_json_values(path, skip_broken_lines=True)
+        yield from parse_values(_read_csv_rows(lines, separator), file, overrides)
+    elif NODE_MARKER.search(encodings.ANSI_COLOUR.sub("", head[: 2**16])):
+        yield from parse_values(read_console_objects(lines), file, overrides)
+    else:
+        first_line = 1
+        for text in cut_between_values(path):
+            yield from parse_json(path, (first_line, text), file, overrides)
+            first_line += text.count("\n")
 
 
 def has_span_lines(path: LogPath) -> bool:
@@ -149,38 +189,18 @@ def read_span_file(path: LogPath, file: int, overrides: Mapping[str, str] | None
 
     The spans keep only the attributes that the audit may need, given the `overrides` of --field.
     """
-    found = SpanFile([], [], SpanSurvey(overrides or {}))
-    for line, value in read_span_values(path):
-        parsed = value if isinstance(value, Skipped) else parse_or_skip(value)
-        if isinstance(parsed, Skipped):
-            found.broken.append(BrokenLine(file, line, parsed.reason or ""))
-        else:
-            found.survey.add(parsed)
-            found.spans.extend(drop_unused_attributes(span, found.survey.overrides) for span in parsed)
-    if found.broken and not found.spans:
-        raise EnvironmentProblem(f"{path}:{found.broken[0].line}: {found.broken[0].cause}")
-    if not found.spans:
-        raise NoSpansError.for_file(path)
+    tables, broken, survey = [], [], SpanSurvey(overrides or {})
+    for part in parse_file(path, file, survey.overrides):
+        tables.append(part.table)
+        broken += part.broken
+        survey.merge(part.survey)
+    if not (count := sum(map(len, tables))):
+        raise explain_missing_spans(path, broken)
     # One line may hold thousands of spans, so reports locate a span by its rank in time instead.
-    found.spans.sort(key=lambda span: span.start)
-    for number, span in enumerate(found.spans, 1):
-        span.file, span.line = file, number
-    return found
+    table = concatenate(tables).sort_by("start")
+    return SpanFile(set_columns(table, file=np.full(count, file, np.int32), line=np.arange(count) + 1), broken, survey)
 
 
-def drop_unused_attributes(span: Span, overrides: Mapping[str, str]) -> Span:
-    """Make a span as small as possible, and return it. Real spans are mostly attributes that no rule reads."""
-    named = overrides.values()
-    span.attributes = {
-        intern(name): intern(value) if type(value) is str else value
-        for name, value in span.attributes.items()
-        if type(name) is str and (_may_be_used(name) or name in named)
-    }
-    span.name, span.scope = intern(span.name), intern(span.scope)
-    return span
-
-
-@lru_cache(4096)
-def _may_be_used(name: str) -> bool:
-    is_usual = name in _USUAL_ATTRIBUTES or name in PEERS or name.startswith(("messaging.", "otel."))
-    return is_usual or bool(guess_key_field([name]))
+def explain_missing_spans(path: LogPath, broken: list[BrokenLine]) -> EnvironmentProblem:
+    """Return the error for a file without spans, given its first unreadable lines."""
+    return EnvironmentProblem(f"{path}:{broken[0].line}: {broken[0].cause}") if broken else NoSpansError.for_file(path)

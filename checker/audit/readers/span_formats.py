@@ -104,6 +104,11 @@ def parse_kind(value: Any) -> str:
     return next((kind for kind in KINDS if str(value).upper().endswith(kind)), INTERNAL)
 
 
+def is_error_code(value: Any) -> bool:
+    """Return whether a status code, as a number or as a name in any spelling, reports a failure."""
+    return str(value).upper().endswith(("2", "ERROR"))
+
+
 def _get(holder: Any, name: str) -> Any:
     """Return a field of OTLP by its name in lowerCamelCase, or by the original name that some exporters write."""
     return holder[name] if name in holder else holder.get(_SNAKE_CASE[name])
@@ -140,7 +145,7 @@ def _parse_otlp(resources: Any) -> Iterator[Span]:
                     end=max(start, int(_get(span, "endTimeUnixNano") or 0) % 2**63),
                     attributes=_merge(_parse_attributes(span), shared),
                     links=links,
-                    failed=str((span.get("status") or {}).get("code")).upper().endswith(("2", "ERROR")),
+                    failed=is_error_code((span.get("status") or {}).get("code")),
                     dropped_links=int(_get(span, "droppedLinksCount") or 0),
                     scope=str(library.get("name", "")),
                 )

@@ -32,7 +32,8 @@ class SpanGraph:
 
     def __init__(self, spans: Iterable[Span], facts: SpanFacts) -> None:
         self.names = facts.names
-        self.spans = sorted(_merge_duplicates(spans), key=lambda span: (span.start, span.number))
+        self.spans = sorted(merge_duplicates(spans), key=lambda span: (span.start, span.number))
+        self.address = {span: index for index, span in enumerate(self.spans)}  # rises in that order
         self.operation = {span: find_operation(span) for span in self.spans}
         shared: dict[Process, Process] = {}  # equal processes become one object, which saves memory
         processes = (facts.find_process(span.attributes) for span in self.spans)
@@ -46,7 +47,8 @@ class SpanGraph:
 
     def value(self, meaning: str, *holders: Attributes) -> str | None:
         """Return the value for a meaning, such as "key", from the first of the `holders` that has one."""
-        return find_value(self.names.get(meaning, ()), *holders)
+        names = self.names.get(meaning)
+        return find_value(names, *holders) if names else None
 
     def message_id(self, *holders: Attributes) -> str | None:
         """Return the id of a message, or else "partition@offset"; None if the `holders` have neither."""
@@ -83,6 +85,10 @@ class SpanGraph:
         If the trace has none, as when a link lacks the trace id, the span id alone decides.
         """
         return self._by_trace_and_id.get((shorten_trace_id(trace), id)) or self._by_id.get(id, [])[:2]
+
+    def list_targets(self, span: Span) -> list[Span | None]:
+        """Return the span to which each link of a span leads; None if it is not in the log."""
+        return [next(iter(self.lookup(trace, id)), None) for trace, id, _ in span.links]
 
     def local_ancestors(self, span: Span) -> Iterator[Span]:
         """Yield the spans around a span in its process. The send of a message that it consumes is not around it."""
@@ -121,7 +127,7 @@ def shorten_trace_id(trace: str) -> str:
     return trace[-16:].lstrip("0")
 
 
-def _merge_duplicates(spans: Iterable[Span]) -> list[Span]:
+def merge_duplicates(spans: Iterable[Span]) -> list[Span]:
     """Return each span once: an exporter that retries writes it twice, and Zipkin reports late tags as a fragment."""
     whole: dict[tuple[str, str, str, int], Span] = {}
     fragments = []

@@ -11,6 +11,8 @@ messages, a *process* span (the *handler*) that works on them, or both. A consum
 - its message id, or else the single message of the consumer span around it.
 
 A consumer span that has a message but no match becomes a `SpanProblem`, since it might hide a violation.
+
+`span_relations` must list every pair of spans that a rule here may relate.
 """
 
 from __future__ import annotations
@@ -138,7 +140,7 @@ class MessageMatcher:
         """Return the create spans among the links and the parent of a send span, each with its link's attributes."""
         graph = self.graph
         related: list[tuple[Span, Attributes]] = [
-            (target, link) for trace, id, link in send.links for target in graph.lookup(trace, id)[:1]
+            (target, link) for target, (*_, link) in zip(graph.list_targets(send), send.links, strict=True) if target
         ]
         if send in graph.parent:
             related.append((graph.parent[send], {}))
@@ -206,8 +208,7 @@ class MessageMatcher:
         """
         found: Consumed = {}
         has_lost_link = False
-        for trace, id, link in span.links:
-            target = next(iter(self.graph.lookup(trace, id)), None)
+        for target, (*_, link) in zip(self.graph.list_targets(span), span.links, strict=True):
             if message := self._resolve(span, target, link):
                 found[message] = link
             elif target is None or self.graph.process[target] != self.graph.process[span]:

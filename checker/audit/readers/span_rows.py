@@ -21,7 +21,7 @@ from functools import lru_cache
 from typing import Any
 
 from .fields import Record, normalise_name
-from .span_formats import Span, normalise_id, parse_kind, parse_trace_id
+from .span_formats import Span, is_error_code, normalise_id, parse_kind, parse_trace_id
 from .times import units_per_second
 
 COLUMNS = {
@@ -84,7 +84,7 @@ def parse_span_row(row: Mapping[str, Any], columns: Mapping[str, str]) -> Span:
         end=max(start, end % 2**63),
         attributes=service | _to_attributes(cells.get("resource")) | _to_attributes(cells.get("attributes")),
         links=_parse_links(cells),
-        failed=str(cells.get("status")).upper().endswith(("2", "ERROR")),
+        failed=is_error_code(cells.get("status")),
         scope=str(cells.get("scope", "")),
     )
 

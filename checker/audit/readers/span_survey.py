@@ -73,10 +73,14 @@ class SpanSurvey:
     messaging_names: dict[str, None] = field(default_factory=dict)  # of those that send or consume messages
     origins: set[Origin] = field(default_factory=set)
 
+    def list_naming_attributes(self) -> list[str]:
+        """Return the attributes that may name a process."""
+        meanings = ("process", "namespace", "instance")
+        return [name for meaning in meanings for name in (self.overrides.get(meaning), *ATTRIBUTES[meaning]) if name]
+
     def add(self, spans: Iterable[Span]) -> SpanSurvey:
         """Add some spans, and return the survey."""
-        meanings = ("process", "namespace", "instance")
-        naming = [name for meaning in meanings for name in (self.overrides.get(meaning), *ATTRIBUTES[meaning]) if name]
+        naming = self.list_naming_attributes()
         for span in spans:
             is_messaging = bool(find_operation(span))
             for attributes in list_attribute_maps(span):

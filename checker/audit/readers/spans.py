@@ -12,8 +12,8 @@ provisional rows of the audit's table of events. `span_assembly` then sorts and 
 events with equal times, and its `role` says what the assembly must still decide. Its `tick` is its time in
 nanoseconds.
 
-The drafts are the same however the spans are divided among Spark's tasks, if spans that share a trace, a link or a
-message id stay together.
+These are the general rules. `span_ordinary` is a faster way to the same drafts for the simplest traces, and
+`distributed.spans.dependencies` lists how far the rules look from a span. A new rule must be reflected in both.
 """
 
 from __future__ import annotations
@@ -39,20 +39,27 @@ NANOSECONDS = 1e9
 MAX_CLOCK_ERROR = 10**6
 """The most nanoseconds by which a span may precede its local parent because of an imprecise clock."""
 BATCH_ROWS = 50_000
+FIRST_CALL, ROWS_PER_CALL = 2**40, 2
+"""The `sequence` of a call's drafts follows from the address of the called span. So the calls of one caller get their
+order although different tasks write them."""
+
+
+def _tabulate(rows: list[Record]) -> pa.Table:
+    return pa.Table.from_arrays(pa.array(rows, pa.struct(DRAFTS)).flatten(), schema=DRAFTS)
 
 
 def draft_broken_lines(broken: Iterable[BrokenLine]) -> pa.Table:
     """Return the `DRAFTS` of unreadable lines."""
     rows = [{"kind": BROKEN, "file": file, "line": line, "text": clean_text(why)} for file, line, why in broken]
-    return pa.Table.from_pylist(rows, DRAFTS)
+    return _tabulate(rows)
 
 
 class SpanEvents:
     """Converts the spans of some connected traces to events."""
 
-    def __init__(self, spans: Iterable[Span], facts: SpanFacts) -> None:
+    def __init__(self, spans: Iterable[Span] | SpanGraph, facts: SpanFacts) -> None:
         self.names = facts.names  # the attributes for each meaning, such as "key"
-        self.graph = SpanGraph(spans, facts)
+        self.graph = spans if isinstance(spans, SpanGraph) else SpanGraph(spans, facts)
         self.matcher = MessageMatcher(self.graph)
         # The key of each send or handler, if only the application's own spans around it have one.
         self.keys_nearby = {} if facts.has_messaging_key else _find_keys_nearby(self.matcher)
@@ -82,12 +89,12 @@ class SpanEvents:
             problem = {"kind": BROKEN, "word": code, "text": clean_text(text), "span": span.number}
             self.rows.append(problem | {"file": span.file, "line": span.line})
         sends = list({id(row): row for row in self.send_rows.values()}.values())
-        return pa.concat_tables([*self.tables, pa.Table.from_pylist([*self.rows, *sends], DRAFTS)])
+        return pa.concat_tables([*self.tables, _tabulate([*self.rows, *sends])])
 
     def _add_row(self, span: Span, time: int, kind: int, rank: Rank, **columns: Any) -> None:
         self.rows.append(self._build_row(span, time, kind, rank, **columns))
         if len(self.rows) == BATCH_ROWS:
-            self.tables.append(pa.Table.from_pylist(self.rows, DRAFTS))
+            self.tables.append(_tabulate(self.rows))
             self.rows = []
 
     def _build_row(self, span: Span, time: int, kind: int, rank: Rank, **columns: Any) -> Record:
@@ -298,15 +305,16 @@ class SpanEvents:
             is_message = matcher.consumed.get(span) and (caller in matcher.messages or graph.operation[caller])
             if graph.process[span] == graph.process[caller] or is_message:
                 continue
-            number, label = span.number, f"`{span.name}` {span.id[-4:]}"
-            self._add_call(f"request {number}", f"request {label}", (caller, caller.start), (span, span.start))
+            self._add_call("request", span, 0, (caller, caller.start), (span, span.start))
             if not graph.operation[caller] and (replied := _time_reply(span, caller)) is not None:
-                self._add_call(f"reply to {number}", f"reply to {label}", (span, replied), (caller, caller.end))
+                self._add_call("reply to", span, 1, (span, replied), (caller, caller.end))
 
-    def _add_call(self, id: str, name: str, source: tuple[Span, int], target: tuple[Span, int]) -> None:
-        """Add a request or a reply. `source` and `target` are a span and a time."""
-        self._add_row(*source, SEND, Rank.CALL, message=id, name=clean_text(name), call=True)
-        self._add_row(*target, DELIVER, Rank.DELIVERY, message=id, call=True)
+    def _add_call(self, word: str, span: Span, step: int, source: tuple[Span, int], target: tuple[Span, int]) -> None:
+        """Add the request (step 0) or the reply (step 1) of a called span. Its two ends are a span and a time."""
+        sequence = FIRST_CALL + ROWS_PER_CALL * self.graph.address[span] + step
+        columns = {"message": f"{word} {span.number}", "sequence": sequence, "call": True}
+        self._add_row(*source, SEND, Rank.CALL, name=clean_text(f"{word} `{span.name}` {span.id[-4:]}"), **columns)
+        self._add_row(*target, DELIVER, Rank.DELIVERY, **columns)
 
     def _add_other_spans(self) -> None:
         """Add a local event for each span that has none yet, so that every span is counted."""

@@ -1,0 +1,286 @@
+"""Apply `readers.span_assembly` to ranges of the sorted drafts, with small summaries in place of the other ranges.
+
+Most logs need one pass. These rules take more, and only if some draft calls for them:
+
+- A handler's end may depend on the delivery before or after it in its process. Each range gets those as *neighbours*.
+- Handlers with imprecise times form groups one after another. A range reports its last group for each way to begin.
+- Whether a key has several buffers, and which messages a service never takes, is found by hash.
+
+The driver holds a few rows for each range and subscription (a process with a topic).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from ...execution import Array
+from ...readers import span_assembly as rules
+from ...readers.handler_ends import OtherDeliveries, bound_handler_ends, find_deliveries, has_several_buffers
+from ...readers.instrumentations import Extent
+from ...readers.span_assembly import DRAFTS, Role
+from ...readers.span_outlines import hash_rows, locate, read_columns
+from ...readers.span_tables import find_first_rows, is_valid, number_rows
+from ..datasets import (
+    Block,
+    Dataset,
+    Streams,
+    concatenate,
+    drop_empty_columns,
+    merge_blocks,
+    restore_columns,
+    set_columns,
+)
+from ..partitioning import choose_bounds, choose_sample, count_partitions, encode_sort_keys, find_ranges, scatter
+from .ranges import ROW_BITS, list_distinct, raise_flag, read_integers, send_distinct
+
+_ORDER = (*rules.ORDER, "index")
+"""`index` orders the problems of one span or line."""
+_SUMMARIES = ("count", "sample", "receipts", "errors", "outside", "hidden ends", "whole seconds", "exact handlers")
+_DELIVERY = ("namespace", "process", "instance", "kind", "extent", "time", "tick", "span", "end", "latest_end", "place")
+
+
+class _Plan(NamedTuple):
+    """What each range must know. Processes and subscriptions are hashes."""
+
+    execution: str
+    has_executions: bool
+    ranges: int
+    handled: Array  # the subscriptions that have both handlers and receipts
+    errors: dict[int, int]  # of the clock of each process, in nanoseconds
+    earliest: dict[rules.Subscription, float]
+
+
+def _read(table: pa.Table, name: str, default: int = 0) -> Array:
+    return np.asarray(table[name].cast(pa.int64()).fill_null(default).to_numpy())
+
+
+def _hash(table: pa.Table, *names: str) -> Array:
+    """Return a hash of each row's service and some other columns."""
+    return hash_rows(*(table[name] for name in ("namespace", "process", *names)))
+
+
+def _list_sort_columns(drafts: pa.Table) -> list[Array]:
+    return [_read(drafts, name, 2**63 - 1) for name in _ORDER]
+
+
+def summarise_drafts(size: int, block: Block) -> Iterator[Block]:
+    """Yield the blocks that `assemble_in_ranges` needs for some drafts with an `index`, given the size of a range."""
+    drafts, partition = restore_columns(block.table, DRAFTS), block.partition
+    if not drafts.num_rows:
+        return
+    role, extent, tick = (_read(drafts, name) for name in ("role", "extent", "tick"))
+    names = drafts.select(["namespace", "process", "instance", "channel", "tick"])
+    errors = names.filter(role == Role.CLOCK_ERROR)
+    errors = pa.table({"process": _hash(errors, "instance"), "error": errors["tick"]})
+    summaries = {
+        "drafts": drop_empty_columns(drafts),
+        "count": pa.table({"rows": [drafts.num_rows]}),
+        "sample": drafts.select(_ORDER).take(choose_sample(hash_rows(*_list_sort_columns(drafts)), size)),
+        "errors": errors.group_by("process", use_threads=False).aggregate([("error", "max")]),
+        "outside": rules.list_first_outside(drafts.filter(role == Role.OUTSIDE)),
+    }
+    for stream, is_chosen in (("handlers", role == Role.HANDLER), ("receipts", rules.is_receipt(role))):
+        subscriptions = list_distinct(names.drop_columns("tick").filter(is_chosen))
+        summaries[stream] = pa.table({"subscription": _hash(subscriptions, "instance", "channel")})
+    yield from (Block(stream, partition, table) for stream, table in summaries.items() if table.num_rows)
+    flags = {
+        "hidden ends": np.isin(extent, [Extent.HANDOVER, Extent.UNTIL_ACK, Extent.HANDLER_OR_BUFFER]),
+        "whole seconds": (extent > 0) & (tick % 10**9 == 0),
+        "exact handlers": (role == Role.HANDLER) & (tick % 10**9 != 0),
+    }
+    yield from (raise_flag(stream, partition) for stream, is_set in flags.items() if is_set.any())
+
+
+def assemble_in_ranges(drafts: Dataset, size: int, execution: str, has_executions: bool) -> Dataset:
+    """Return the "rows" of `assemble_events`, given the cached results of `summarise_drafts`.
+
+    Their ticks stay nanoseconds, and their `sequence` has gaps.
+    """
+    found = merge_blocks(drafts.select(*_SUMMARIES).collect())
+    sample = encode_sort_keys(_list_sort_columns(found["sample"])) if "sample" in found else np.empty(0, "S1")
+    bounds = choose_bounds(sample, count_partitions(int(read_integers(found, "count", "rows").sum()), size))
+    ranges = len(bounds) + 1
+    if "receipts" in found:
+        found |= merge_blocks(drafts.select("handlers").collect())
+    handled = np.intersect1d(*(read_integers(found, stream, "subscription") for stream in ("handlers", "receipts")))
+    errors = zip(*(read_integers(found, "errors", name).tolist() for name in ("process", "error_max")), strict=True)
+    earliest = _find_untaken_sends(drafts, found["outside"], ranges) if "outside" in found else {}
+    plan = _Plan(execution, has_executions, ranges, handled, dict(sorted(errors)), earliest)
+    blocks = drafts.select("drafts").map(partial(_scatter_by_time, bounds))
+    if not (plan.errors or "hidden ends" in found or ("whole seconds" in found and "exact handlers" not in found)):
+        return blocks.reduce(partial(_assemble_range, plan), ranges)
+    ordered = blocks.reduce(partial(_summarise_range, plan), ranges).cache()
+    found = merge_blocks(ordered.select("outermost", "last groups", "fractions", "has buffers").collect())
+    blocks = ordered.select("drafts")
+    if carried := [*_find_neighbours(found.get("outermost")), *_carry_groups(found.get("last groups"), plan.errors)]:
+        blocks = blocks.union(drafts.create(carried))
+    others = OtherDeliveries("fractions" not in found, np.nan, np.empty(0, bool))
+    if "has buffers" in found:
+        ends = merge_blocks(blocks.reduce(partial(_find_last_end, others), ranges).collect())["end"]
+        others = others._replace(last_end=pc.max(ends["end"]).as_py() or 0.0)
+        buffers = ordered.select("drafts").map(partial(_list_buffers, ranges))
+        blocks = blocks.union(buffers.reduce(_compare_buffers, ranges))
+    return blocks.reduce(partial(_correct_range, plan, others), ranges)
+
+
+def _scatter_by_time(bounds: Array, block: Block) -> Iterator[Block]:
+    keys = encode_sort_keys(_list_sort_columns(restore_columns(block.table, DRAFTS)))
+    return scatter("drafts", block.table, find_ranges(bounds, keys))
+
+
+def _sort_and_demote(plan: _Plan, partition: int, drafts: pa.Table) -> pa.Table:
+    """Return the sorted drafts of a range with their `place` in the whole log."""
+    drafts = drafts.sort_by([(name, "ascending") for name in _ORDER if name in drafts.column_names])
+    drafts = set_columns(restore_columns(drafts, DRAFTS), place=partition << ROW_BITS | np.arange(drafts.num_rows))
+    if not len(plan.handled):
+        return drafts
+    return rules.demote_receipts(drafts, locate(plan.handled, _hash(drafts, "instance", "channel")) >= 0)
+
+
+def _finish(plan: _Plan, partition: int, drafts: pa.Table) -> Iterator[Block]:
+    events = rules.finish_drafts(set_columns(drafts, sequence=drafts["place"]), plan.execution, plan.has_executions)
+    problems = rules.report_outside_messages(drafts, plan.earliest, plan.execution)
+    problems = set_columns(problems, sequence=(plan.ranges + partition) << ROW_BITS | np.arange(problems.num_rows))
+    return (Block("rows", partition, drop_empty_columns(table)) for table in (events, problems) if table.num_rows)
+
+
+def _assemble_range(plan: _Plan, partition: int, streams: Streams) -> Iterator[Block]:
+    return _finish(plan, partition, _sort_and_demote(plan, partition, streams.pop("drafts")))
+
+
+def _summarise_range(plan: _Plan, partition: int, streams: Streams) -> Iterator[Block]:
+    drafts = _sort_and_demote(plan, partition, streams.pop("drafts"))
+    yield Block("drafts", partition, drop_empty_columns(drafts))
+    deliveries = drafts.select(_DELIVERY).take(find_deliveries(drafts))
+    if deliveries.num_rows:
+        series = number_rows(_hash(deliveries, "instance"), deliveries["extent"])
+        outermost = np.union1d(find_first_rows(series), len(series) - 1 - find_first_rows(series[::-1]))
+        yield Block("outermost", partition, deliveries.take(outermost))
+    if (_read(deliveries, "tick") % 10**9).any():
+        yield raise_flag("fractions", partition)
+    if (_read(deliveries, "extent") == Extent.HANDLER_OR_BUFFER).any():
+        yield raise_flag("has buffers", partition)
+    yield from _list_last_groups(drafts, plan.errors, partition)
+
+
+def _correct_range(plan: _Plan, others: OtherDeliveries, partition: int, streams: Streams) -> Iterator[Block]:
+    drafts = _bound_ends(others, partition, streams)
+    rows = streams["leaders"].to_pylist() if "leaders" in streams else []
+    leaders = {row["process"]: (row["tick"], row["batch"]) for row in rows}
+    drafts = rules.group_imprecise_times(drafts, _hash(drafts, "instance"), plan.errors, leaders)
+    return _finish(plan, partition, drafts)
+
+
+# The ends of handlers
+
+
+def _find_neighbours(outermost: pa.Table | None) -> Iterator[Block]:
+    """Send each range the deliveries next to its own in their process: of any extent, and of the same."""
+    if outermost is None:
+        return
+    process, home = _hash(outermost, "instance"), _read(outermost, "place") >> ROW_BITS
+    neighbours, receivers = [], []
+    for series in (process, hash_rows(process, _read(outermost, "extent"))):
+        order = np.argsort(series, kind="stable")
+        crosses = (np.diff(series[order]) == 0) & (np.diff(home[order]) != 0)
+        earlier, later = order[:-1][crosses], order[1:][crosses]
+        neighbours += [earlier, later]
+        receivers += [home[later], home[earlier]]
+    for block in send_distinct("neighbours", np.concatenate(receivers), row=np.concatenate(neighbours)):
+        yield block._replace(table=outermost.take(block.table["row"]))
+
+
+def _bound_ends(others: OtherDeliveries, partition: int, streams: Streams) -> pa.Table:
+    drafts = concatenate(streams.pop(name) for name in ("drafts", "neighbours") if name in streams)
+    drafts = restore_columns(drafts.sort_by("place"), DRAFTS)
+    others = others._replace(has_several_buffers=np.isin(_hash(drafts, "key"), read_integers(streams, "open", "group")))
+    drafts = bound_handler_ends(drafts, *rules.number_processes(drafts), others)
+    return drafts.filter(_read(drafts, "place") >> ROW_BITS == partition)
+
+
+def _find_last_end(others: OtherDeliveries, partition: int, streams: Streams) -> Iterator[Block]:
+    last = pc.max(_bound_ends(others, partition, streams)["end"])
+    yield Block("end", partition, pa.table({"end": pa.array([last.as_py()], pa.float64())}))
+
+
+def _list_buffers(ranges: int, block: Block) -> Iterator[Block]:
+    drafts = restore_columns(block.table, DRAFTS)
+    rows = find_deliveries(drafts)
+    group, buffer = _hash(drafts, "key")[rows], _hash(drafts, "instance", "channel")[rows]
+    return send_distinct("buffers", group % ranges, group=group, buffer=buffer, home=block.partition)
+
+
+def _compare_buffers(partition: int, streams: Streams) -> Iterator[Block]:
+    group, buffer, home = read_columns(streams["buffers"], "group", "buffer", "home")
+    is_open = has_several_buffers(number_rows(group), number_rows(buffer))
+    return send_distinct("open", home[is_open], group=group[is_open])
+
+
+# Imprecise times
+
+
+def _list_last_groups(drafts: pa.Table, errors: dict[int, int], partition: int) -> Iterator[Block]:
+    """For each handler that may lead the `first` group of its process here, yield the leader of the last group."""
+    handlers = drafts.select(["namespace", "process", "instance", "tick", "batch"])
+    handlers = handlers.filter(_read(drafts, "role") == Role.HANDLER)
+    processes, rows = np.array(list(errors), np.int64), []
+    index = locate(processes, _hash(handlers, "instance"))
+    for _, number, own in scatter("handlers", handlers.filter(index >= 0), index[index >= 0]):
+        process, (tick, batch) = int(processes[number]), read_columns(own, "tick", "batch")
+        following = np.searchsorted(tick - errors[process], tick, "right")
+        last = np.where(following < len(tick), following, np.arange(len(tick)))
+        while (last != last[last]).any():
+            last = last[last]
+        for first in np.unique(tick[: following[0] + 1], return_index=True)[1]:
+            leader = {"tick": tick[last[first]], "batch": batch[last[first]]}
+            rows.append({"range": partition, "process": process, "first": tick[first]} | leader)
+    if rows:
+        yield Block("last groups", partition, pa.Table.from_pylist(rows))
+
+
+def _carry_groups(last_groups: pa.Table | None, errors: dict[int, int]) -> Iterator[Block]:
+    """Send each range the leader of the group that is open at its start, for each of its processes."""
+    if last_groups is None:
+        return
+    leaders: dict[int, dict[str, int]] = {}
+    for _, partition, table in scatter("leaders", last_groups, last_groups["range"].to_numpy()):
+        rows = table.to_pylist()
+        before = {row["process"]: leaders[row["process"]] for row in rows if row["process"] in leaders}
+        if before:
+            yield Block("leaders", partition, pa.Table.from_pylist(list(before.values())))
+        for row in reversed(rows):  # so the earliest handler beyond the open group decides
+            process = row["process"]
+            if process not in before or row["first"] - before[process]["tick"] > errors[process]:
+                leaders[process] = row
+
+
+# Handlers without a producer
+
+
+def _find_untaken_sends(drafts: Dataset, outside: pa.Table, ranges: int) -> dict[rules.Subscription, float]:
+    subscriptions = rules.list_subscriptions(rules.list_first_outside(outside))
+
+    def scatter_by_message(block: Block) -> Iterator[Block]:
+        table = restore_columns(block.table, DRAFTS)
+        table = table.select(["namespace", "process", "channel", "kind", "message", "tick", "call"])
+        table = table.filter(is_valid(table["message"]) & ~is_valid(table["call"]))
+        return scatter("messages", table, hash_rows(table["message"]) % ranges)
+
+    def find_untaken(partition: int, streams: Streams) -> Iterator[Block]:
+        ticks = rules.find_untaken_sends(streams["messages"], subscriptions).values()
+        rows = [{"index": index, "tick": tick} for index, tick in enumerate(ticks) if tick < np.inf]
+        if rows:
+            yield Block("untaken", partition, pa.Table.from_pylist(rows))
+
+    earliest = dict.fromkeys(subscriptions, np.inf)
+    for block in drafts.select("drafts").map(scatter_by_message).reduce(find_untaken, ranges).collect():
+        for row in block.table.to_pylist():
+            subscription = subscriptions[row["index"]]
+            earliest[subscription] = min(earliest[subscription], row["tick"])
+    return earliest

@@ -1,0 +1,159 @@
+"""Give each range copies of the spans that it needs from others: a search in the graph of `dependencies`.
+
+An edge is stored in the range of its source. A *visit* says that some range, the *asker*, needs a node. In each round,
+a range follows its new visits as far as its own edges lead, and passes on those that leave it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from functools import partial
+
+import numpy as np
+import pyarrow as pa
+
+from ...execution import Array
+from ...readers.span_outlines import attach_references, locate, read_columns
+from ...readers.span_relations import SpanRelations, join_pairs
+from ...readers.span_tables import is_true
+from ..datasets import Block, CannotPartition, Dataset, Streams, pass_on, set_columns
+from ..partitioning import scatter
+from . import ranges as limits
+from .dependencies import MATCHED, Edges, list_ancestor_edges, list_edges, list_id_edges
+from .ranges import ROW_BITS, TaskOverflow, raise_flag, read_integers, reduce_within_limits, send_distinct
+from .references import Ranges, gather_outlines
+
+LEVEL_BITS = 2
+"""A node is an address followed by a level."""
+NODE_BITS = ROW_BITS + LEVEL_BITS
+MAX_ROUNDS = 64
+"""The most times that a chain of dependencies may lead from one range to another."""
+_FINDINGS = ("more", "copies", "overflow")
+
+
+def add_copies(ranges: Ranges, size: int, has_positions: bool) -> Dataset:
+    """Return the resolved "spans" for each range of about `size`, with its copies. Raises CannotPartition.
+
+    `has_positions` stands for --sequence. The caches that the result needs are added to those of `ranges`.
+    """
+    count, inputs = ranges.total, ranges.outlines.select("outlines", "links", "foreign", "adopted", "may fail")
+    relate = partial(_find_edges, count, ranges.has_creations, has_positions)
+    related, _ = reduce_within_limits(inputs, relate, count)
+    named, _ = reduce_within_limits(related.select("uses"), _find_id_edges, count)
+    state, caches = related.union(named), [related, named]
+    for _ in range(MAX_ROUNDS):
+        inputs = state.select("edges", "visits", "seen")
+        state, found = reduce_within_limits(inputs, partial(_follow_edges, limits.MAX_TASK_ROWS), count, *_FINDINGS)
+        while caches:
+            caches.pop().release()
+        caches.append(state)
+        copies = np.bincount(read_integers(found, "copies", "asker"), read_integers(found, "copies", "count"))
+        if "overflow" in found or size + copies.max(initial=0) > limits.MAX_TASK_SPANS:
+            raise TaskOverflow
+        if "more" not in found:
+            ranges.caches.append(state)
+            inputs = ranges.spans.union(ranges.outlines.select("outlines", "links"), state.select("seen"))
+            return inputs.reduce(_send_copies, count)
+    raise CannotPartition("too long a chain of spans depend on each other")
+
+
+def _send_edges(edges: Iterable[Edges]) -> Iterator[Block]:
+    """Store edges between addresses. A range needs all its own nodes, so each edge that leaves it is a first visit."""
+    nodes = ((first << LEVEL_BITS | level, second << LEVEL_BITS | needed) for first, level, second, needed in edges)
+    source, target = join_pairs(*nodes)
+    asker, holder = source >> NODE_BITS, target >> NODE_BITS
+    yield from scatter("edges", pa.table({"source": source, "target": target}), asker)
+    leaves = asker != holder
+    yield from send_distinct("visits", holder[leaves], node=target[leaves], asker=asker[leaves])
+
+
+def _find_edges(
+    ranges: int, has_creations: bool, has_positions: bool, partition: int, streams: Streams
+) -> Iterator[Block]:
+    outlines = gather_outlines(streams)
+    address, has_failed = read_columns(outlines, "address", "has_failed")
+    relations = SpanRelations(outlines, streams["links"], address >> ROW_BITS == partition)
+    relations.is_adopted |= np.isin(address, read_integers(streams, "adopted", "address"))
+    if "foreign" in streams:
+        relations.is_adopted |= is_true(outlines["is_adopted"])
+    edges = list_ancestor_edges(relations) if has_positions else list_edges(relations, has_creations)
+    yield from _send_edges((address[first], level, address[second], needed) for first, level, second, needed in edges)
+    if not has_positions:
+        may_fail = has_failed | np.isin(address, read_integers(streams, "may fail", "address"))
+        uses = relations.list_id_uses(has_creations, may_fail)
+        yield from scatter("uses", uses, uses["id"].to_numpy() % ranges)
+
+
+def _find_id_edges(partition: int, streams: Streams) -> Iterator[Block]:
+    return _send_edges(list_id_edges(streams["uses"]))
+
+
+class _Graph:
+    """The edges of one range, and those from each node to the same span at the next lower level."""
+
+    def __init__(self, partition: int, source: Array, target: Array, visited: Array) -> None:
+        from scipy.sparse import csr_array
+
+        self.first, is_inner = partition << NODE_BITS, target >> NODE_BITS == partition
+        self.exits = source[~is_inner] - self.first, target[~is_inner]
+        self.size = max(int(one.max(initial=0)) for one in (source, target[is_inner], visited)) - self.first + 1
+        upper = np.flatnonzero(np.arange(self.size) % 2**LEVEL_BITS)
+        pairs = join_pairs((source[is_inner] - self.first, target[is_inner] - self.first), (upper, upper - 1))
+        self.inner = csr_array((np.ones(len(pairs[0]), bool), pairs), (self.size, self.size))
+
+    def reach(self, nodes: Array) -> Array:
+        """Return which nodes of the range, counted from its first, can be reached from some of them."""
+        from scipy.sparse import csr_array
+        from scipy.sparse.csgraph import breadth_first_order
+
+        # The search starts at one more node, which leads to the given ones.
+        targets = np.append(self.inner.indices, nodes - self.first).astype(np.int32)
+        starts = np.append(self.inner.indptr, len(targets)).astype(np.int32)
+        graph = csr_array((np.ones(len(targets)), targets, starts), (self.size + 1, self.size + 1))
+        is_reached = np.zeros(self.size, bool)
+        is_reached[breadth_first_order(graph, self.size, return_predecessors=False)[1:]] = True
+        return is_reached
+
+
+def _follow_edges(limit: int, partition: int, streams: Streams) -> Iterator[Block]:
+    """Do one round. "seen" has the nodes that each asker has reached, and "copies" counts their spans."""
+    seen, seen_by = read_integers(streams, "seen", "node"), read_integers(streams, "seen", "asker")
+    if "visits" in streams:
+        source, target = read_integers(streams, "edges", "source"), read_integers(streams, "edges", "target")
+        visited, visitor = read_columns(streams["visits"], "node", "asker")
+        graph, found = _Graph(partition, source, target, np.append(visited, seen)), [(seen, seen_by)]
+        if "seen" not in streams:  # the first visits include all ways into the range, so other edges are never used
+            is_used = graph.reach(visited)[source - graph.first]
+            streams["edges"] = pa.table({"source": source[is_used], "target": target[is_used]})
+        room, (exit_source, exit_target) = limit - len(seen), graph.exits
+        for asker in np.unique(visitor).tolist():
+            is_new = graph.reach(visited[visitor == asker])
+            is_new[seen[seen_by == asker] - graph.first] = False
+            new = np.flatnonzero(is_new) + graph.first
+            found.append((new, np.full(len(new), asker)))
+            if (room := room - len(new)) < 0:
+                yield raise_flag("overflow", partition)
+                return
+            if len(following := exit_target[is_new[exit_source] & (exit_target >> NODE_BITS != asker)]):
+                yield raise_flag("more", partition)
+                yield from send_distinct("visits", following >> NODE_BITS, node=following, asker=asker)
+        seen, seen_by = join_pairs(*found)
+    if len(seen):
+        askers, counts = np.unique(seen_by[seen % 2**LEVEL_BITS == 0], return_counts=True)
+        yield Block("copies", partition, pa.table({"asker": askers, "count": counts}))
+        yield Block("seen", partition, pa.table({"node": seen, "asker": seen_by}))
+        yield from pass_on(partition, streams, "edges")
+
+
+def _send_copies(partition: int, streams: Streams) -> Iterator[Block]:
+    if "outlines" not in streams:
+        return
+    spans = attach_references(streams["spans"], streams["outlines"], streams["links"])
+    address, file, line = read_columns(spans, "address", "file", "line")
+    files, earlier = read_columns(streams["offsets"], "file", "earlier")
+    spans = set_columns(spans, line=line + earlier[locate(files, file)], is_active=np.ones(len(line), bool))
+    yield Block("spans", partition, spans)
+    if "seen" in streams:
+        for _, asker, seen in scatter("seen", streams["seen"], streams["seen"]["asker"].to_numpy()):
+            needed, levels = np.unique(seen["node"].to_numpy() >> LEVEL_BITS, return_counts=True)
+            yield Block("spans", asker, set_columns(spans.take(locate(address, needed)), is_active=levels > MATCHED))
