@@ -110,6 +110,22 @@ def _stop_java(gateway: Any) -> None:
         SparkContext._active_spark_context = SparkContext._gateway = SparkContext._jvm = None
 
 
+def checkpoint_over_connect(frame: DataFrame) -> DataFrame:
+    """Compute the rows of a DataFrame of Spark Connect. Two executors keep them, as they cannot be computed again.
+
+    PySpark looks for the result in the thread's active session, even if the DataFrame belongs to another.
+    """
+    from pyspark import StorageLevel
+    from pyspark.sql.connect.session import SparkSession as ConnectSession
+
+    active = ConnectSession._active_session
+    before, active.session = getattr(active, "session", None), frame.sparkSession
+    try:
+        return frame.localCheckpoint(True, StorageLevel.DISK_ONLY_2)
+    finally:
+        active.session = before
+
+
 def persist_as_rdd(frame: DataFrame) -> tuple[DataFrame, Callable[[], None]]:
     """Return the rows of a DataFrame, kept on the executors' disks once computed, and a function that deletes them.
 

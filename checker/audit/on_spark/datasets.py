@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import pyarrow as pa
 
 from precede.checker.spark.connect import is_connect
-from precede.checker.spark.internals import persist_as_rdd
+from precede.checker.spark.internals import checkpoint_over_connect, persist_as_rdd
 from precede.checker.spark.session import JobTag, collect_as_arrow
 from ..distributed.datasets import Block, Dataset, Mapper, Reducer, merge_blocks, restore_columns
 from .frames import Caches, create_frame, map_tables
@@ -109,11 +109,9 @@ class SparkDataset(Dataset):
 
     def cache(self) -> SparkDataset:
         """See `Dataset`. The query plan starts anew here; it would otherwise double wherever a dataset is reused."""
-        from pyspark import StorageLevel
-
         spark = self.frame.sparkSession
-        if is_connect(spark):  # a checkpoint cannot be computed again, so two executors keep it
-            return SparkDataset(self.frame.localCheckpoint(True, StorageLevel.DISK_ONLY_2), self.caches)
+        if is_connect(spark):
+            return SparkDataset(checkpoint_over_connect(self.frame), self.caches)
         frame, unpersist = JobTag(spark.sparkContext).run(lambda: persist_as_rdd(self.frame))
         self.caches.callback(unpersist)
         return SparkDataset(frame, self.caches, unpersist)

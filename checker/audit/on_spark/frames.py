@@ -11,16 +11,13 @@ import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, suppress
 from functools import lru_cache
-from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
-import numpy as np
 import pyarrow as pa
 
 from precede.checker.spark.cluster_diagnostics import check_version
 from precede.checker.spark.session import collect_as_arrow
 from precede.checker.support.version import TOOL
-from ..execution import dictionary_encode
 from ..readers.garbage_collection import collect_garbage_rarely
 
 if TYPE_CHECKING:
@@ -134,41 +131,6 @@ def run_tasks(
                 yield from task(number)
 
     return map_tables(spark.range(0, count, 1, max(count, 1)), run, schema)
-
-
-def split_by(batches: Iterator[pa.RecordBatch], column: str) -> Iterator[pa.Table]:
-    """Yield a table for each value of a column by which the batches are sorted. Its empty columns share memory."""
-    current = None
-    parts: list[pa.RecordBatch] = []
-    for batch in batches:
-        values, numbers = dictionary_encode(batch[column])
-        for start, end in pairwise([*np.flatnonzero(np.diff(numbers, prepend=-1)).tolist(), batch.num_rows]):
-            value = values[numbers[start]].as_py()
-            if parts and value != current:
-                yield _join_parts(parts)
-            current = value
-            parts.append(_share_nulls(batch[start:end]))
-    if parts:
-        yield _join_parts(parts)
-
-
-def _share_nulls(batch: pa.RecordBatch) -> pa.RecordBatch:
-    """Copy the filled columns out of the buffer in which the batch arrived, so that the empty ones are freed."""
-    rows = batch.num_rows
-    columns = [_nulls(one.type, rows) if one.null_count == rows else pa.concat_arrays([one]) for one in batch.columns]
-    return pa.RecordBatch.from_arrays(columns, schema=batch.schema)
-
-
-@lru_cache(64)
-def _nulls(kind: pa.DataType, rows: int) -> pa.Array:
-    return pa.nulls(rows, kind)
-
-
-def _join_parts(parts: list[pa.RecordBatch]) -> pa.Table:
-    """Return a table of the parts, and empty their list, so that only the table holds them."""
-    table = pa.Table.from_batches(parts)
-    parts.clear()
-    return table
 
 
 def is_empty(frame: DataFrame) -> bool:
