@@ -45,6 +45,7 @@ TARGETS = {
     "checker/audit/order/*.py": "tests/audit",
     "checker/audit/handlers/ordered_pairs.py": "tests/audit",
     "checker/audit/sequences/check.py": "tests/audit",
+    "checker/audit/sequences/query.py": "tests/audit",
     "checker/runtime/core.py": "tests/runtime",
     "checker/runtime/epoch.py": "tests/runtime",
     "checker/runtime/transition.py": "tests/runtime",

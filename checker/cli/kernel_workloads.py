@@ -41,6 +41,7 @@ COMMANDS = (
     "check ks --scenario script",
     "audit log",
     "audit spans",
+    "audit log --sequence message",
     *(f"study simulate {name} --processes 3 --measured 10 --engine kernel" for name in ("rst", "prs", "ses")),
     *(f"study simulate {name} --processes 3 --measured 10 --engine kernel" for name in ("ks", "jang")),
     "study simulate sa --processes 3 --measured 10 --set K=1 --engine kernel",

@@ -9,9 +9,9 @@ import numpy as np
 import pyarrow as pa
 import pytest
 
-from precede.checker.audit.on_spark import sequence_windows
+from precede.checker.audit.on_spark import running_maxima, sequence_windows
 from precede.checker.audit.on_spark.frames import Caches
-from precede.checker.audit.sequences import check
+from precede.checker.audit.sequences import check, query
 from precede.checker.audit.sequences.monitor import SequenceMonitor
 from precede.checker.audit.sequences.rules import RECORDS, SequenceCounts, SequenceFinding, SequenceRules, UnusableValue
 from precede.checker.support.errors import UsageError
@@ -117,12 +117,12 @@ def count_by_definition(rows, rules, limit):
     return counts
 
 
-@pytest.mark.parametrize("first_seed", [0, 100])
+@pytest.mark.parametrize("first_seed", range(0, 200, 50))
 def test_every_count_and_example_of_a_sequence_check_is_as_defined(monkeypatch, first_seed):
-    for seed in range(first_seed, first_seed + 100):
+    for seed in range(first_seed, first_seed + 50):
         (rows, rules), limit = draw_records(random.Random(seed)), 100 if seed % 3 else 1
-        monkeypatch.setattr(check, "MAX_EXAMPLES", limit)
-        monkeypatch.setattr(check, "MAX_KEYS", limit)
+        monkeypatch.setattr(query, "MAX_EXAMPLES", limit)
+        monkeypatch.setattr(query, "MAX_KEYS", limit)
         found = check.check_records(pa.Table.from_pylist(rows, RECORDS), rules)
         assert found == count_by_definition(rows, rules, limit), seed
 
@@ -141,25 +141,79 @@ def test_the_monitor_of_a_growing_log_has_the_counts_of_the_oracle():
         assert monitor.counts == replace(expected, keys={}), seed
 
 
+def check_on_spark(spark, rows, rules):
+    frame = spark.createDataFrame(pa.Table.from_pylist(rows, RECORDS))
+    frame = frame.selectExpr("*", "bigint(value) AS position", "bigint(value) AS number")
+    files, replicas, streams, consumers = (len(split(rows, [n])) for n in ("file", "replica", "stream", "consumer"))
+    summary = query.RecordSummary(files > 1, replicas > consumers, streams > 1, consumers > 1, False, True)
+    settings = spark.conf.getAll
+    with Caches() as caches:
+        counts = sequence_windows.check_records(
+            sequence_windows.Records(frame, len(rows), Counter(), summary), rules, caches
+        )
+    assert spark.conf.getAll == settings
+    return counts
+
+
+@pytest.fixture
+def tiny_slices(monkeypatch):
+    """Have Spark cut each group into slices of two records."""
+    monkeypatch.setattr(sequence_windows, "RECORDS_PER_SORT", 150)
+    monkeypatch.setattr(running_maxima, "SLICES_PER_TASK", 75)
+    monkeypatch.setattr(running_maxima, "MIN_CUTS", 1)
+
+
 @pytest.mark.external
 @pytest.mark.sample(1)
 @pytest.mark.parametrize("seed", range(4))
-def test_spark_has_the_counts_of_the_oracle(spark, monkeypatch, seed):
+def test_spark_has_the_counts_of_the_oracle(spark, tiny_slices, seed):
     """Many random logs are joined into one, since Spark's time hardly depends on the size."""
-    monkeypatch.setattr(sequence_windows, "RECORDS_PER_SORT", 150)
-    rules = SequenceRules("version", "key", gaps=True, allow_repeats=bool(seed % 2))
+    rules = SequenceRules("version", "key", gaps=True, allow_repeats=bool(seed % 2), watches_times=True)
     choose, rows = random.Random(seed), []
     for log in range(60):
         own = [row for row in draw_records(choose)[0] if row["value"] != "?"]
         rows += [row | {"key": f"{log} {row['key']}", "line": 100 * log + row["line"]} for row in own]
     expected = count_by_definition(rows, rules, 100)
     assert len(expected.findings) == 4 and expected.ties
-    frame = spark.createDataFrame(pa.Table.from_pylist(rows, RECORDS))
-    frame = frame.selectExpr("*", "bigint(value) AS position", "bigint(value) AS number")
-    facts = dict.fromkeys(("has_files", "has_replicas", "has_streams", "has_consumers", "has_numbers"), True)
-    records = sequence_windows.Records(frame, len(rows), Counter(), shares_replicas=False, **facts)
-    with Caches() as caches:
-        assert sequence_windows.check_records(records, rules, caches) == expected
+    assert (
+        check_on_spark(spark, rows, rules)
+        == check.check_records(pa.Table.from_pylist(rows, RECORDS), rules)
+        == expected
+    )
+
+
+def build_record(line, value, time, key=None, identity=""):
+    own = {"line": line, "value": str(value), "time": time, "key": key, "identity": identity}
+    return {"consumer": "c", "replica": "c", "stream": None, "file": 0, **own}
+
+
+@pytest.mark.external
+def test_spark_has_the_counts_of_the_oracle_with_a_frequent_key_and_too_many_findings_to_broadcast(
+    spark, tiny_slices, monkeypatch
+):
+    monkeypatch.setattr(sequence_windows, "MAX_BROADCAST_ROWS", 0)
+    monkeypatch.setattr(query, "MAX_EXAMPLES", 5)
+    monkeypatch.setattr(query, "MAX_KEYS", 5)
+    choose, rules, rows = random.Random(0), SequenceRules("offset", "key", order="time"), []
+    for line in range(440):
+        value = choose.choice([line, line - 1, choose.randint(0, line)])
+        key = f"k{choose.randrange(12)}" if line % 4 == 0 else "frequent"
+        rows.append(build_record(line, value, line + choose.randint(0, 3), key, choose.choice("ab")))
+    expected = count_by_definition(rows, rules, 5)
+    assert expected.findings["regression"] == 111 and expected.has_late_repeats
+    assert (
+        check_on_spark(spark, rows, rules)
+        == check.check_records(pa.Table.from_pylist(rows, RECORDS), rules)
+        == expected
+    )
+
+
+def test_equal_times_are_noticed_exactly_if_their_positions_differ():
+    rules = SequenceRules("offset", order="time", has_row_order=False)
+    for pairs in itertools.combinations_with_replacement(itertools.product(range(2), range(3)), 3):
+        rows = [build_record(line, value, time) for line, (time, value) in enumerate(pairs)]
+        counts = check.check_records(pa.Table.from_pylist(rows, RECORDS), rules)
+        assert counts.has_equal_times == (len(set(pairs)) > len(dict(pairs))), pairs
 
 
 def test_positions_of_several_parts_are_checked_but_have_no_gaps():

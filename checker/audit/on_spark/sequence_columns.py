@@ -34,6 +34,7 @@ from ..readers.message_fields import IDENTITY_MEANINGS
 from ..readers.read_stats import LogSurvey, ReadStats
 from ..readers.records import JSON_OBJECT_MARK, normalise_table
 from ..readers.sources import Log
+from ..sequences.query import RecordSummary
 from ..sequences.records import list_delivering_processes, select_records
 from ..sequences.rules import SequenceRules
 from .field_columns import JSON_SURPRISE, Fields, read_fields
@@ -322,15 +323,13 @@ def _select_records(rows: DataFrame, combinations: pa.Table, events: pa.Table, r
     def count_distinct(*names: str) -> int:
         return len({tuple(row[name] for name in names) for row in compared})
 
-    return Records(
-        frame.withColumns(own).select(*LABELS, *own, "time", "file", "line"),
-        count,
-        left_out,
+    summary = RecordSummary(
         has_files=count_distinct("file") > 1,
         has_replicas=count_distinct("consumer", "replica") > count_distinct("consumer"),
         has_streams=count_distinct("stream") > 1,
         has_consumers=count_distinct("consumer") > 1,
         shares_replicas=count_distinct("consumer", "replica") > count_distinct("replica"),
         has_numbers=True,
-        labels=list(codes),
     )
+    frame = frame.withColumns(own).select(*LABELS, *own, "time", "file", "line")
+    return Records(frame, count, left_out, summary, labels=list(codes))

@@ -16,6 +16,7 @@ import pyarrow as pa
 
 from ..execution import dictionary_encode
 from ..sequences.positions import Position, parse_position
+from ..sequences.query import RecordSummary
 from ..sequences.records import select_records
 from ..sequences.rules import RECORDS, SequenceRules, UnusableValue
 from ..tables import DELIVER, EVENTS
@@ -81,7 +82,8 @@ def select_parsed_records(context: Context, events: DataFrame, rules: SequenceRu
     usable = rows.where("position IS NOT NULL").withColumn("number", F.col("number").cast("decimal(38, 0)"))
     has_numbers = not rules.gaps or is_empty(usable.where("number IS NULL"))
     frame, place = usable.drop("left_out", "count"), ("file", "line", "serial")
-    records = Records(frame, compared, left_out, **collect_rows(groups)[0], has_numbers=has_numbers, place=place)
+    summary = RecordSummary(**collect_rows(groups)[0], has_numbers=has_numbers)
+    records = Records(frame, compared, left_out, summary, place=place)
     if not left_out["unusable"]:
         return records
     [first] = collect_rows(rows.where("left_out = 'unusable'").orderBy(*place).select(*UnusableValue._fields).limit(1))

@@ -3,6 +3,8 @@
 The log needs no sends: the numbers in that field, the *positions*, must rise.
 
 - `rules` defines the check, `positions` parses the numbers, and `records` selects the lines that are compared.
-- `runner` audits whole logs with `check`, and `monitor` follows a growing one.
+- `query` is the check of a whole log, in the table operations of `rows`. `check` runs it in one process, and
+  `on_spark.sequence_windows` on Spark.
+- `runner` audits whole logs, and `monitor` follows a growing one.
 - `report` gives the verdict. `field_summary` and `mixed_logs` tell it which fields the logs have and lack.
 """

@@ -1,101 +1,47 @@
-"""Check that the positions in a consumer's log rise (--sequence), for whole logs and with array operations.
+"""Check in one process that the positions in a consumer's log rise (--sequence).
 
-A *record* is one message that a consumer took, and its *position* is its offset or version. Positions must rise within
-each *ordering group*, such as the records of one consumer, partition and key. Example: in 0, 2, 1, 2, 5, the 1 is a
-*regression*, the second 2 is a *repeat*, and 3 to 4 is a *gap*. Different messages with one position are a *tie*.
-
-`check_records` takes a table with the schema `rules.RECORDS`, and returns counts and examples. A log may not say which
-records share a group, so several groupings (*comparisons*) are tried, from the narrowest to the widest. A finding in a
-grouping that is only a guess is *undecided*. Positions are compared by their *ranks*, their indices in sorted order.
+`check_records` takes a table with the schema `rules.RECORDS`, and returns counts and examples. The check itself is in
+`query`; this module gives it the table operations of `rows`, on NumPy's arrays. Positions are compared by their
+*ranks*, their indices in sorted order.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from functools import cache
-from typing import NamedTuple
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import reduce
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from precede.checker.support.errors import UsageError
+from precede.checker.support.native.arrays import Floats, Int64s
+from precede.checker.support.native.kernels import kernel
 from ..execution import Array, dictionary_encode
 from ..handlers.ordered_pairs import combine
-from ..tables import shorten
 from .positions import rank_positions
-from .rules import (
-    GAP,
-    KINDS,
-    MAX_EXAMPLES,
-    MAX_KEYS,
-    REGRESSION,
-    REPEAT,
-    UNDECIDED,
-    Relation,
-    SequenceCounts,
-    SequenceFinding,
-    SequenceRules,
-    UnusableValue,
-    relate,
-)
-
-NO_FINDING = -1
-
-
-class _Records(NamedTuple):
-    """`RECORDS` rows in their order, with the rank of each position and a number for each value that groups them."""
-
-    table: pa.Table
-    rank: Array  # for each record
-    codes: dict[str, Array]  # for columns such as "key": each record's value as a number; 0 for null
-
-    def select(self, mask: Array) -> _Records:
-        """Return some of the records."""
-        if mask.all():
-            return self
-        return _Records(self.table.filter(mask), self.rank[mask], {n: code[mask] for n, code in self.codes.items()})
-
-    def number_groups(self, columns: Sequence[str]) -> Array:
-        """Return the ordering group of each record, numbered from 0."""
-        group = np.zeros(len(self.rank), np.int64)
-        for name in filter(self.varies, columns):
-            group = combine(group, self.codes[name])
-        return group
-
-    def varies(self, column: str) -> bool:
-        """Return whether a column has several values."""
-        return bool((self.codes[column] != self.codes[column][:1]).any())
-
-
-def gaps_error(rules: SequenceRules) -> UsageError:
-    """Return the error for --gaps with positions that have several parts."""
-    return UsageError(f"--gaps needs whole numbers, and `{shorten(rules.field)}` has other values; leave out --gaps")
+from .query import RecordSummary, run_query
+from .rules import SequenceCounts, SequenceRules, UnusableValue
 
 
 def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
     """Check `RECORDS` rows, which may be in any order. Raises UsageError if gaps cannot be sought."""
-    counts = SequenceCounts()
     order = ["time", "file", "line"] if rules.order == "time" else ["file", "line"]
     if rules.order == "time" or not _is_in_line_order(table):
         table = table.sort_by([(name, "ascending") for name in order])
     rank, numbers = rank_positions(table["value"])
-    columns = ("consumer", "replica", "stream", "key", "file")
-    codes = {name: dictionary_encode(table[name])[1] + 1 for name in columns}
-    usable = _Records(table, rank, codes).select(rank >= 0)
-    records = usable.select(usable.codes["key"] > 0) if rules.key else usable
-    counts.records = len(records.rank)
-    counts.left_out.update(unusable=len(rank) - len(usable.rank), keyless=len(usable.rank) - counts.records)
+    columns = {name: dictionary_encode(table[name])[1] for name in ("consumer", "replica", "stream", "key", "file")}
+    columns |= {"position": rank, "time": table["time"].to_numpy()}
+    usable = ArrayRows(table, numbers, columns, np.flatnonzero(rank >= 0))
+    compared = usable.where(usable["key"] >= 0) if rules.key else usable
+    counts = SequenceCounts(records=len(compared.record))
+    counts.left_out.update(unusable=len(rank) - len(usable.record), keyless=len(usable.record) - counts.records)
     if counts.left_out["unusable"]:
         unusable = table.select(UnusableValue._fields).filter(rank < 0)
         [first] = unusable.sort_by([("file", "ascending"), ("line", "ascending")])[:1].to_pylist()
         counts.first_unusable = UnusableValue(**first)
-    if counts.records:
-        _compare(counts, records, rules)
-    if rules.gaps and counts.records:
-        if numbers is None:
-            raise gaps_error(rules)
-        _find_gaps(counts, records if "key" in rules.gap_columns else usable, numbers, rules)
+    run_query(counts, usable, compared, _summarise(compared), rules)
     return counts
 
 
@@ -104,108 +50,140 @@ def _is_in_line_order(table: pa.Table) -> bool:
     return bool(((file > 0) | ((file == 0) & (line >= 0))).all())
 
 
-def _compare(counts: SequenceCounts, records: _Records, rules: SequenceRules) -> None:
-    """Run all comparisons, and count the first finding of each record."""
-
-    @cache  # comparisons often differ only in columns with a single value
-    def relate_within(*columns: str) -> tuple[Array, Array, Array]:
-        group = records.number_groups(columns)
-        return group, *_find_relations(records, group)
-
-    _, relations, _ = relate_within(*filter(records.varies, rules.group_columns))
-    for value, count in enumerate(np.bincount(relations).tolist()):
-        counts.add_relation(Relation(value), count)
-    # For each record, `kind` gets an index into `KINDS`, and `other` the earlier record that shows the finding.
-    has_replicas = records.number_groups(["consumer", "replica"]).max() > records.number_groups(["consumer"]).max()
-    kind, other = np.full(counts.records, NO_FINDING, np.int8), np.zeros(counts.records, np.int64)
-    has_files, has_streams, has_consumers = map(records.varies, ("file", "stream", "consumer"))
-    for comparison in rules.list_comparisons(has_files, has_replicas, has_streams, has_consumers):
-        group, relations, earlier = relate_within(*filter(records.varies, comparison.columns))
-        if rules.watches_times and not counts.has_contrary_times:
-            counts.has_contrary_times = _has_falling_times(group, records.table["time"].to_numpy())
-        counts.has_late_repeats |= bool((relations == Relation.LATE_SAME).any())
-        for relation in Relation:
-            if found := rules.classify(comparison, relation):
-                is_new = (relations == relation) & (kind == NO_FINDING)
-                kind[is_new], other[is_new] = KINDS.index(found), earlier[is_new]
-                if comparison.guess and is_new.any():
-                    counts.undecided_by.add(comparison.guess)
-    for name in (REGRESSION, REPEAT, UNDECIDED):
-        rows = np.flatnonzero(kind == KINDS.index(name))
-        _add_findings(counts, name, records.table, rows, other[rows])
+def _summarise(rows: ArrayRows) -> RecordSummary:
+    consumers, replicas, both = (
+        int(rows.number_groups(group).max(initial=0)) for group in (["consumer"], ["replica"], ["consumer", "replica"])
+    )
+    return RecordSummary(
+        has_files=_varies(rows["file"]),
+        has_replicas=both > consumers,
+        has_streams=_varies(rows["stream"]),
+        has_consumers=_varies(rows["consumer"]),
+        shares_replicas=both > replicas,
+        has_numbers=rows.numbers is not None,
+    )
 
 
-def _has_falling_times(group: Array, time: Array) -> bool:
-    """Return whether the times fall somewhere within an ordering group. A missing time is NaN, and is passed over."""
-    is_timed = ~np.isnan(time)
-    group, time = group[is_timed], time[is_timed]
-    if (np.diff(time) >= 0).all():
-        return False
-    by_group = _sort_by_group(group)
-    return bool(((np.diff(group[by_group]) == 0) & (np.diff(time[by_group]) < 0)).any())
+def _varies(column: Array) -> bool:
+    return bool((column != column[:1]).any())
 
 
-def _sort_by_group(group: Array) -> Array:
-    """Return what a stable `argsort` would. Sorting numbers that end in their index is several times quicker."""
-    return np.sort(group << 32 | np.arange(len(group))) & 0xFFFFFFFF
+@dataclass(frozen=True)
+class ArrayRows:
+    """Implements `rows.Rows`. The first three fields describe the whole log, and the others these rows."""
+
+    table: pa.Table  # the `RECORDS`, in their order
+    numbers: Array | None  # the whole number of each rank
+    columns: Mapping[str, Array]  # with numbers in place of strings (-1: null), and NaN for a missing time
+    record: Array  # the index of each row in `table`, ascending
+    added: Mapping[str, Array] = field(default_factory=dict)
+
+    def __getitem__(self, name: str) -> Array:
+        if name in self.added:
+            return self.added[name]
+        if name == "record":
+            return self.record
+        if name == "number":
+            return np.take(np.asarray(self.numbers), self["position"])
+        if name == "identity":  # these strings are long, and only those of a few rows are needed
+            return dictionary_encode(self._read([name], self.record)[name])[1]
+        return self.columns[name] if len(self.record) == self.table.num_rows else self.columns[name][self.record]
+
+    def _read(self, names: Sequence[str], records: Array) -> pa.Table:
+        """Return some rows of `table`. Arrow's `take` alone would first copy each column as a whole."""
+        is_wanted = np.zeros(self.table.num_rows, bool)
+        is_wanted[records] = True
+        return self.table.select(names).filter(is_wanted).take(np.searchsorted(np.flatnonzero(is_wanted), records))
+
+    def number_groups(self, group: Sequence[str]) -> Array:
+        """Return the group of each row, numbered from 0."""
+        codes = (dictionary_encode(pa.array(self[name]))[1] if name == "time" else self[name] for name in group)
+        return reduce(combine, filter(_varies, codes), np.zeros(len(self.record), np.int64))
+
+    def assign(self, **columns: Array) -> ArrayRows:
+        """Return the table with more columns."""
+        return replace(self, added={**self.added, **columns})
+
+    def choose(self, condition: Array, if_true: Any, if_false: Any) -> Array:
+        """Return one of two values for each row."""
+        return np.where(condition, if_true, if_false)
+
+    def where(self, condition: Array) -> ArrayRows:
+        """Return the rows that satisfy a condition."""
+        return self if condition.all() else self._take(np.flatnonzero(condition))
+
+    def _take(self, rows: Array) -> ArrayRows:
+        return replace(self, record=self.record[rows], added={name: one[rows] for name, one in self.added.items()})
+
+    def cache(self) -> ArrayRows:
+        """Return these rows, which are in memory anyway."""
+        return self
+
+    def scan(self, group: Sequence[str], maxima: Mapping[str, str], by: Sequence[str] = ()) -> ArrayRows:
+        """Add running maxima, and `is_first`."""
+        groups, added = self.number_groups(group), {}
+        order = np.lexsort([self[name] for name in reversed(by)]) if by else np.arange(len(groups))
+        earlier = np.empty(len(groups), np.int64)
+        for name, source in maxima.items():
+            values = self["position" if source == "number" else source]  # a float holds any rank, but not any number
+            _find_maxima(order, groups, values.astype(np.float64), np.full(groups.max(initial=0) + 1, -1), earlier)
+            added[name] = self[source][earlier]
+        return self.assign(**added, is_first=earlier < 0)
+
+    def restore(self, records: ArrayRows) -> ArrayRows:
+        """Return these rows, which have lost no column."""
+        return self
+
+    def narrow(self, other: ArrayRows, group: Sequence[str], positions: Sequence[str] = ()) -> ArrayRows:
+        """Return the rows whose values each occur in `other`, though perhaps not together."""
+        rows = self
+        if positions:
+            rows = rows.where(np.isin(rows["position"], [other[name] for name in positions], kind="table"))
+        for name in group:
+            rows = rows.where(np.isin(rows[name], other[name], kind="table"))
+        return rows
+
+    def look_up(self, name: str, records: ArrayRows, group: Sequence[str], position: str) -> ArrayRows:
+        """Add the first of `records`, which include these rows, with the same group and the given position."""
+        groups, ranks = records.number_groups(group), self.table.num_rows
+        known, firsts = np.unique(groups * ranks + records["position"], return_index=True)
+        wanted = groups[np.searchsorted(records.record, self.record)] * ranks + self[position]
+        return self.assign(**{name: records.record[firsts[np.searchsorted(known, wanted)]]})
+
+    def merge(self, others: Sequence[ArrayRows], by: str) -> ArrayRows:
+        """Unite tables, and keep the least row of each record."""
+        parts = [self, *others]
+        shared = (name for name in self.added if all(name in part.added for part in others))
+        added = {name: np.concatenate([part[name] for part in parts]) for name in shared}
+        record = np.concatenate([part.record for part in parts])
+        order = np.lexsort((added[by], record))
+        return replace(self, record=record, added=added)._take(order[np.diff(record[order], prepend=-1) > 0])
+
+    def sum(self, *columns: Array) -> list[int]:
+        """Return the sum of each column, without overflow."""
+        return [int(np.count_nonzero(one)) if one.dtype == bool else sum(one.tolist()) for one in columns]
+
+    def list_keys(self, limit: int) -> list[str]:
+        """Return the first distinct keys."""
+        keys = pc.unique(self._read(["key"], self.record)["key"]).drop_null()
+        return list(keys.take(pc.sort_indices(keys)[:limit]).to_pylist())
+
+    def list_pairs(self, other: str, limit: int) -> list[tuple[dict[str, Any], dict[str, Any]]]:
+        """Return the first rows, each with the record in its column `other`."""
+        places = self._read(["line", "file"], self.record)
+        first = np.lexsort([column.to_numpy() for column in places.columns])[:limit]
+        records = self._read(self.table.column_names, np.append(self.record[first], self[other][first])).to_pylist()
+        return list(zip(records[: len(first)], records[len(first) :], strict=True))
 
 
-def _find_relations(records: _Records, group: Array) -> tuple[Array, Array]:
-    """Return the `Relation` of each record, and the index of the record that would show its finding.
+@kernel
+def _find_maxima(order: Int64s, group: Int64s, value: Floats, greatest: Int64s, earlier: Int64s) -> None:
+    """Set `earlier` to the row of each row's group that has the greatest value before it in `order`; -1 if none.
 
-    That is the first of its group with the same message, or else the first with the highest position up to there.
+    `greatest` has that row for each group, and starts at -1. NaN counts as the least value.
     """
-    rows = _sort_by_group(group)
-    group = group[rows]
-    # These numbers grow from group to group, so one running maximum serves all ordering groups.
-    number = group * (int(records.rank.max()) + 1) + records.rank[rows]
-    relations, earlier = np.full(len(rows), Relation.HIGHEST, np.int8), np.zeros(len(rows), np.int64)
-    first_rows = rows[np.diff(group, prepend=-1) > 0]
-    # Only the groups in which some position fails to rise need a closer look.
-    is_affected = np.isin(group, group[1:][np.diff(number) <= 0])
-    rows, number = rows[is_affected], number[is_affected]
-    _, firsts, position = np.unique(number, return_index=True, return_inverse=True)
-    index, highest = np.arange(len(rows)), np.maximum.accumulate(position)
-    same = known = firsts[position]
-    if len(firsts) < len(rows):  # different messages may share a position
-        _, identity = dictionary_encode(records.table["identity"].take(rows))
-        _, first_messages, message = np.unique(combine(position, identity), return_index=True, return_inverse=True)
-        same = first_messages[message]
-    relations[rows] = relate(position < highest, known < index, same < index)
-    relations[first_rows] = Relation.FIRST
-    earlier[rows] = rows[np.where(same < index, same, firsts[highest])]
-    return relations, earlier
-
-
-def _find_gaps(counts: SequenceCounts, records: _Records, numbers: Array, rules: SequenceRules) -> None:
-    """Count the gaps. `numbers` has the whole number of each rank."""
-    group = records.number_groups(rules.gap_columns)
-    # The first record of each position, sorted by ordering group and then by position.
-    _, first = np.unique(group * len(numbers) + records.rank, return_index=True)
-    before, after = first[:-1], first[1:]
-    missing = numbers[records.rank[after]] - numbers[records.rank[before]] - 1
-    is_gap = (group[before] == group[after]) & (missing > 0)
-    counts.missing = sum(missing[is_gap].tolist())
-    table = records.table
-    if "key" not in rules.gap_columns:  # the key of the missing record is unknown
-        table = table.set_column(table.column_names.index("key"), "key", pa.nulls(table.num_rows, pa.string()))
-    _add_findings(counts, GAP, table, after[is_gap], before[is_gap])
-
-
-def _add_findings(counts: SequenceCounts, kind: str, table: pa.Table, rows: Array, others: Array) -> None:
-    """Record the findings of one kind. `rows` are their indices in `table`, and `others` those that show them."""
-    if not len(rows):
-        return
-    table = table.drop_columns(["replica", "identity", "time"])  # `take` copies each column as a whole
-    counts.findings[kind], found = len(rows), table.take(rows)
-    keys = pc.unique(found["key"]).drop_null()
-    counts.keys[kind] = keys.take(pc.sort_indices(keys)[:MAX_KEYS]).to_pylist()
-    first = np.lexsort((rows, found["line"].to_numpy(), found["file"].to_numpy()))[:MAX_EXAMPLES]
-    for one, other in zip(found.take(first).to_pylist(), table.take(others[first]).to_pylist(), strict=True):
-        counts.examples.append(build_finding(kind, one, other))
-
-
-def build_finding(kind: str, record: dict[str, object], other: dict[str, object]) -> SequenceFinding:
-    """Return the finding of a `RECORDS` row, which the row `other` shows."""
-    own = [record[name] for name in ("consumer", "stream", "key", "value", "file", "line")]
-    return SequenceFinding._make([kind, *own, other["value"], other["file"], other["line"]])
+    for row in order:
+        best = greatest[group[row]]
+        earlier[row] = best
+        if best < 0 or value[row] > value[best] or value[best] != value[best]:
+            greatest[group[row]] = row

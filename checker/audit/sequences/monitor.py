@@ -6,7 +6,7 @@ rise within each *ordering group*, such as the records of one consumer, partitio
 *regression*, the second 2 is a *repeat*, and 3 to 4 is a *gap*. A log may not say which records share a group, so
 several groupings (*comparisons*) are checked side by side. A finding in one that is only a guess is *undecided*.
 
-`follow_sequences` feeds the lines through `_LineParser` to a `SequenceMonitor`. That gives the same counts as `check`
+`follow_sequences` feeds the lines through `_LineParser` to a `SequenceMonitor`. That gives the same counts as `query`
 does for a whole log, but remembers only the last `window` groups and messages.
 
 The format of the log (`form`) is detected from its first lines. Its *layout* says which fields have each *meaning*,
@@ -47,10 +47,11 @@ from ..readers.nested_lists import list_known_fields
 from ..readers.read_stats import ReadStats
 from ..readers.records import build_events_table
 from ..readers.sources import Log
-from .check import build_finding, check_records, gaps_error
+from .check import check_records
 from .field_summary import describe_fields
 from .mixed_logs import list_stream_fields
 from .positions import Position, parse_position
+from .query import build_finding, gaps_error
 from .records import list_delivering_processes, note_guesses, select_records
 from .report import SequenceOutcome
 from .rules import (

@@ -19,7 +19,7 @@ the widest. A record has the finding of the first comparison that finds somethin
 Nor does a log say whether its lines or its times give the order. Without --order, it is checked by its lines, and again
 by its times if they contradict the lines. A regression is a violation only if both checks find one.
 
-The engines (arrays, Spark's windows, and the monitor of --follow) only compute each record's `Relation` to the earlier
+`query` (for whole logs, also on Spark) and `monitor` (for --follow) compute each record's `Relation` to the earlier
 ones. What that means is defined here alone, by `SequenceRules.classify` and `SequenceCounts.add_relation`.
 """
 

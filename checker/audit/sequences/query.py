@@ -1,0 +1,215 @@
+"""The check of --sequence for whole logs, as one query that runs both in one process and on Spark.
+
+`rules` explains the terms, and `rows` the operations. The query has three steps for each way to form ordering groups:
+
+1. A running maximum finds the *suspects*: the records that are not above the highest earlier position of their group.
+   They are usually few.
+2. For each suspect, it looks up the first record with its position, with its message, and with that highest position.
+   These give its `Relation`, and the `other` record that shows its finding.
+3. The rules say which relations are findings.
+
+Example: in 0, 2, 1, 2, the suspects are the last two. The 1 is the first record of its message, so it is a regression.
+The second 2 is not, so it is a repeat.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from functools import reduce
+from operator import or_
+from typing import NamedTuple
+
+from precede.checker.support.errors import UsageError
+from ..tables import shorten
+from .rows import Rows, Values
+from .rules import (
+    GAP,
+    MAX_EXAMPLES,
+    MAX_KEYS,
+    REGRESSION,
+    REPEAT,
+    UNDECIDED,
+    Comparison,
+    Relation,
+    SequenceCounts,
+    SequenceFinding,
+    SequenceRules,
+    relate,
+)
+
+SMALL_SHARE = 0.25
+"""Up to this share of all groups, it pays to set the groups with suspects apart for the narrower comparisons."""
+
+
+class RecordSummary(NamedTuple):
+    """What the records of a log have several of, and what their positions are like."""
+
+    has_files: bool
+    has_replicas: bool  # whether some consumer has several
+    has_streams: bool
+    has_consumers: bool
+    shares_replicas: bool  # whether some replica belongs to several consumers
+    has_numbers: bool  # whether every position is a whole number
+
+    def simplify(self, group: tuple[str, ...]) -> tuple[str, ...]:
+        """Return columns that form the same groups, with "consumer" in place of "replica" if possible."""
+        if self.has_replicas or self.shares_replicas:
+            return group
+        return tuple("consumer" if name == "replica" else name for name in group)
+
+    def is_within_main_groups(self, group: Sequence[str]) -> bool:
+        """Return whether each group by these columns has only one consumer and stream."""
+        return "stream" in group and ("consumer" in group or ("replica" in group and not self.shares_replicas))
+
+
+def gaps_error(rules: SequenceRules) -> UsageError:
+    """Return the error for --gaps with positions that have several parts."""
+    return UsageError(f"--gaps needs whole numbers, and `{shorten(rules.field)}` has other values; leave out --gaps")
+
+
+def run_query(
+    counts: SequenceCounts, usable: Rows, compared: Rows, summary: RecordSummary, rules: SequenceRules
+) -> None:
+    """Complete `counts`, which has the number of `compared` records. Raises UsageError if gaps cannot be sought.
+
+    `usable` are all records with a position. With --key, only those with a key are compared.
+    """
+    if not counts.records:
+        return
+    if rules.gaps and not summary.has_numbers:
+        raise gaps_error(rules)
+    _classify(counts, list(_compare(counts, compared, summary, rules)), rules)
+    if rules.gaps:
+        _find_gaps(counts, compared if "key" in rules.gap_columns else usable, rules.gap_columns)
+
+
+def _compare(
+    counts: SequenceCounts, records: Rows, summary: RecordSummary, rules: SequenceRules
+) -> Iterator[tuple[Comparison, Rows]]:
+    """Add the totals of the main groups to `counts`. Yield each comparison that has suspects, with their relations."""
+    comparisons = rules.list_comparisons(
+        summary.has_files, summary.has_replicas, summary.has_streams, summary.has_consumers
+    )
+    groups = [summary.simplify(comparison.columns) for comparison in comparisons]
+    narrower = set(filter(summary.is_within_main_groups, groups)) - {rules.group_columns}
+    main = _find_suspects(counts, records, rules.group_columns, rules)
+    counts.add_relation(Relation.FIRST, main.groups)
+    counts.add_relation(Relation.HIGHEST, counts.records - main.groups - main.size)
+    # Narrower groups can have suspects only within the main groups that have some.
+    affected, related = records, None
+    if main.size:
+        if narrower and main.size <= SMALL_SHARE * main.groups:
+            affected = records.narrow(main.rows, rules.group_columns)
+        related = _relate(counts, main.rows, affected, rules.group_columns, rules)
+    for comparison, group in zip(comparisons, groups, strict=True):
+        if group == rules.group_columns:
+            if related is not None:
+                yield comparison, related
+        elif main.size or group not in narrower:
+            scope = affected if group in narrower else records
+            if (suspects := _find_suspects(counts, scope, group, rules)).size:
+                yield comparison, _relate(counts, suspects.rows, scope, group, rules)
+
+
+class _Suspects(NamedTuple):
+    rows: Rows  # each with the `highest` position before it
+    size: int
+    groups: int  # all ordering groups, with or without suspects
+
+
+def _find_suspects(counts: SequenceCounts, records: Rows, group: Sequence[str], rules: SequenceRules) -> _Suspects:
+    """Find the suspects. In the same pass, count the groups, and note in `counts` how far times order the records."""
+    seeks_equal_times = not rules.has_row_order and group == rules.group_columns
+    times = {"latest": "time"} if rules.watches_times or seeks_equal_times else {}
+    rows = records.scan(group, {"highest": "position", **times})
+    follows = ~rows["is_first"]
+    marks = {"is_first": rows["is_first"], "is_suspect": follows & (rows["position"] <= rows["highest"])}
+    if rules.watches_times:
+        marks["has_lower_time"] = follows & (rows["time"] < rows["latest"])
+    if seeks_equal_times:
+        marks["has_equal_time"] = follows & (rows["time"] == rows["latest"]) & ~marks["is_suspect"]
+    marked = rows.assign(**marks).where(reduce(or_, marks.values())).cache()
+    totals = dict(zip(marks, marked.sum(*(marked[name] for name in marks)), strict=True))
+    counts.has_contrary_times |= bool(totals.get("has_lower_time"))
+    counts.has_equal_times |= bool(totals.get("has_equal_time"))
+    suspects = marked.where(marked["is_suspect"])
+    if seeks_equal_times and totals["is_suspect"] and not counts.has_equal_times:
+        # Equal times are sorted by position. So if the higher of two such positions is a suspect, the lower is one too.
+        rows = suspects.scan([*group, "time"], {"highest": "position"})
+        counts.has_equal_times = any(rows.sum(~rows["is_first"] & (rows["position"] > rows["highest"])))
+    return _Suspects(suspects, totals["is_suspect"], totals["is_first"])
+
+
+def _relate(counts: SequenceCounts, suspects: Rows, records: Rows, group: Sequence[str], rules: SequenceRules) -> Rows:
+    """Return the suspects, each with its `relation`, and the `other` record that would show its finding."""
+    records = records.narrow(suspects, group, ["position", "highest"])
+    rows = (
+        suspects.restore(records)
+        .look_up("first_of_position", records, group, "position")
+        .look_up("first_of_message", records, [*group, "identity"], "position")
+        .look_up("first_of_highest", records, group, "highest")
+    )
+    is_late = rows["position"] < rows["highest"]
+    has_known_position = rows["first_of_position"] != rows["record"]
+    is_known_message = rows["first_of_message"] != rows["record"]
+    rows = rows.assign(
+        relation=relate(*(rows.choose(answer, 1, 0) for answer in (is_late, has_known_position, is_known_message))),
+        other=rows.choose(is_known_message, rows["first_of_message"], rows["first_of_highest"]),
+    ).cache()
+    totals = rows.sum(*(rows["relation"] == relation.value for relation in Relation))
+    counts.has_late_repeats |= bool(totals[Relation.LATE_SAME])
+    if group == rules.group_columns:
+        for relation in Relation:
+            counts.add_relation(relation, totals[relation])
+    return rows
+
+
+def _classify(counts: SequenceCounts, related: Sequence[tuple[Comparison, Rows]], rules: SequenceRules) -> None:
+    """Count for each record the finding of the first comparison that has one."""
+    if not related:
+        return
+    # A *case* is a number for a comparison and a relation. Earlier comparisons have lower numbers.
+    parts, kinds, guesses = [], {}, {}
+    for index, (comparison, rows) in enumerate(related):
+        start = index * len(Relation)
+        own = {start + relation: kind for relation in Relation if (kind := rules.classify(comparison, relation))}
+        kinds.update(own)
+        guesses.update(dict.fromkeys(own, comparison.guess))
+        numbered = rows.assign(case=rows["relation"] + start)
+        parts.append(numbered.where(_is_among(numbered["case"], own)))
+    found = parts[0].merge(parts[1:], "case").cache() if parts[1:] else parts[0]
+    totals = dict(zip(kinds, found.sum(*(found["case"] == case for case in kinds)), strict=True))
+    counts.undecided_by.update(guess for case, guess in guesses.items() if guess and totals[case])
+    for kind in (REGRESSION, REPEAT, UNDECIDED):
+        if cases := [case for case in kinds if kinds[case] == kind and totals[case]]:
+            counts.findings[kind] = sum(totals[case] for case in cases)
+            _add_examples(counts, kind, found.where(_is_among(found["case"], cases)), has_keys=bool(rules.key))
+
+
+def _is_among(column: Values, values: Iterable[int]) -> Values:
+    return reduce(or_, (column == value for value in values))
+
+
+def _find_gaps(counts: SequenceCounts, records: Rows, group: Sequence[str]) -> None:
+    """Count the gaps. In the order of the positions, the running maximum is the position before."""
+    rows = records.scan(group, {"previous": "position", "previous_number": "number"}, by=["position"])
+    missing = rows["number"] - rows["previous_number"] - 1
+    gaps = rows.assign(missing=missing).where(~rows["is_first"] & (missing > 0)).cache()
+    size, counts.missing = gaps.sum(gaps["missing"] > 0, gaps["missing"])
+    if size:
+        counts.findings[GAP] = size
+        records = records.narrow(gaps, group, ["position", "previous"])
+        gaps = gaps.restore(records).look_up("other", records, group, "previous")
+        _add_examples(counts, GAP, gaps, has_keys="key" in group)  # otherwise the key of a missing record is unknown
+
+
+def _add_examples(counts: SequenceCounts, kind: str, findings: Rows, has_keys: bool) -> None:
+    counts.keys[kind] = findings.list_keys(MAX_KEYS) if has_keys else []
+    for record, other in findings.list_pairs("other", MAX_EXAMPLES):
+        counts.examples.append(build_finding(kind, record if has_keys else record | {"key": None}, other))
+
+
+def build_finding(kind: str, record: dict[str, object], other: dict[str, object]) -> SequenceFinding:
+    """Return the finding of a `RECORDS` row, which the row `other` shows."""
+    own = [record[name] for name in ("consumer", "stream", "key", "value", "file", "line")]
+    return SequenceFinding._make([kind, *own, other["value"], other["file"], other["line"]])
