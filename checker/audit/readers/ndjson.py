@@ -2,6 +2,7 @@
 
 This is the commonest format, so it has a fast path: Arrow parses whole blocks of lines, and only the fields that the
 audit needs. A block that Arrow rejects is parsed line by line in Python, so only the broken lines are lost.
+Long blocks of regular lines take a still quicker way, `json_templates`.
 
 The `layout` lists the fields for each *meaning*, such as process or time, and has an example value of each from the
 first lines. `file` is the log's index, and `default` the name of the run for events that name none.
@@ -18,12 +19,16 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from pyarrow import json as arrow_json
 
+from precede.checker.support.native.kernels import runs_natively
 from .encodings import split_block
 from .fields import FieldLayout
+from .json_templates import Field, read_columns
 from .line_formats import parse_json_line, read_entries
 from .nested_lists import open_lists
 from .records import MAX_DEPTH, build_events_table, normalise_table
 
+MIN_TEMPLATE_BYTES = 2**20
+"""Arrow has parsed a shorter block before the kernel of `json_templates` is loaded."""
 SCHEMA_BYTES = 2**15
 MAX_BRACKETS = 900
 """The most opening brackets in a line passed to Arrow, whose parser is recursive."""
@@ -49,14 +54,11 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
         return None
     if _has_other_spelling(data, paths.values()):
         return None
-    schema = pa.schema(_nest_fields([(path, _arrow_type(name, layout)) for name, path in paths.items()]))
-    found = _read_objects(data, arrow_json.ParseOptions(explicit_schema=schema, unexpected_field_behavior="ignore"))
-    if found is None:
+    fields = [(path, _arrow_type(name, layout)) for name, path in paths.items()]
+    if (found := _read_fields(data, fields)) is None:
         return None
-    table, lines = found
-    columns = {
-        name: pc.struct_field(table[outer], inner) if inner else table[outer] for name, (outer, *inner) in paths.items()
-    }
+    values, lines = found
+    columns = dict(zip(paths, values, strict=True))
     clocks = {
         name: _cut_out_clocks(data, paths[name][-1], one) for name, one in columns.items() if one.type == ANY_OBJECT
     }
@@ -86,6 +88,18 @@ def _cut_out_clocks(data: bytes, key: str, objects: pa.ChunkedArray) -> pa.Array
     for old, new in ((" ", ""), ('":', '": '), (",", ", ")):
         texts = pc.replace_substring(texts, old, new)
     return texts.take(pa.array(np.cumsum(is_present) - 1, mask=~is_present))
+
+
+def _read_fields(data: bytes, fields: list[Field]) -> tuple[list[pa.ChunkedArray], Any] | None:
+    """Return a column for each field, and the index of each row's line; None if Arrow rejects the block."""
+    if len(data) >= MIN_TEMPLATE_BYTES and runs_natively() and (columns := read_columns(data, fields)):
+        return [pa.chunked_array([column]) for column in columns], np.arange(len(columns[0]))
+    schema = pa.schema(_nest_fields(fields))
+    found = _read_objects(data, arrow_json.ParseOptions(explicit_schema=schema, unexpected_field_behavior="ignore"))
+    if found is None:
+        return None
+    table, lines = found
+    return [pc.struct_field(table[outer], inner) if inner else table[outer] for (outer, *inner), _ in fields], lines
 
 
 def read_all_fields(block: str, layout: FieldLayout) -> pa.Table | None:
@@ -158,9 +172,9 @@ def _find_paths(layout: FieldLayout) -> dict[str, list[str]] | None:
     return paths
 
 
-def _nest_fields(fields: list[tuple[list[str], pa.DataType]]) -> list[tuple[str, pa.DataType]]:
+def _nest_fields(fields: list[Field]) -> list[tuple[str, pa.DataType]]:
     """Return the names and types of an object with fields of these types at these paths."""
-    inner: dict[str, list[tuple[list[str], pa.DataType]]] = {}
+    inner: dict[str, list[Field]] = {}
     for (first, *rest), kind in fields:
         if rest:
             inner.setdefault(first, []).append((rest, kind))

@@ -31,6 +31,7 @@ __all__ = [
     "list_cached_kernels",
     "prefetch",
     "require_cache_folder",
+    "runs_natively",
 ]
 """With the type aliases of `arrays`, this is all that other packages import from this one."""
 
@@ -65,6 +66,11 @@ def kernel(function: Callable[Parameters, Returned]) -> TypedKernel[Parameters, 
 def inlined(function: Callable[Parameters, Returned]) -> TypedKernel[Parameters, Returned]:
     """Like `kernel`, but inline the function into its callers, however large it is."""
     return cast("TypedKernel[Parameters, Returned]", _wrap(function, inline=True))
+
+
+def runs_natively() -> bool:
+    """Return whether kernels are compiled, as far as is known before the next call."""
+    return MODE == "native" and _llvm_failure is None
 
 
 def compilation_notes() -> tuple[str, ...]:
