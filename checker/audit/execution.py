@@ -69,8 +69,8 @@ def execution_from_table(name: str, table: pa.Table, scope: Scope = WHOLE) -> Ex
     known = (lengths > 0).astype(np.uint8)
     starts = np.zeros(table.num_rows + 1, np.int64)
     np.cumsum(lengths, out=starts[1:])
-    own = _combine_chunks(table["process"])
-    names, numbers = dictionary_encode(pa.concat_arrays([own, pc.list_flatten(lists).cast(pa.string())]))
+    own = table["process"].chunks
+    names, numbers = dictionary_encode(pa.chunked_array([*own, pc.list_flatten(lists).cast(pa.string())]))
     ids, message = dictionary_encode(table["message"])
     return Execution(
         name=name,
@@ -95,10 +95,25 @@ def _combine_chunks(column: pa.ChunkedArray) -> pa.Array:
     return pa.concat_arrays(found.chunks) if isinstance(found, pa.ChunkedArray) else found
 
 
+def is_constant(column: pa.Array | pa.ChunkedArray) -> bool:
+    """Return whether a column has exactly one value, and no null. Many do, and this test is quicker than hashing."""
+    return len(column) > 0 and not column.null_count and bool(column[1:].equals(column[:-1]))
+
+
+def list_distinct(column: pa.Array | pa.ChunkedArray) -> pa.Array:
+    """Return the distinct values of a column in order of first occurrence, including null."""
+    return pc.unique(column[:1] if is_constant(column) else column)
+
+
 def dictionary_encode(names: pa.Array | pa.ChunkedArray) -> tuple[pa.Array, Array]:
     """Return the distinct names in order of first occurrence, and each entry's index among them (-1 for null)."""
     if names.null_count == len(names):
         return pa.array([], names.type), np.full(len(names), -1, np.int32)
-    encoded = (_combine_chunks(names) if isinstance(names, pa.ChunkedArray) else names).dictionary_encode()
-    numbers = np.array(pc.fill_null(encoded.indices, -1).to_numpy(zero_copy_only=False), np.int32)
-    return encoded.dictionary, numbers
+    if pa.types.is_dictionary(names.type):  # each chunk may have its own
+        names = _combine_chunks(names) if isinstance(names, pa.ChunkedArray) else names
+    elif is_constant(names):
+        return pa.repeat(names[0], 1), np.zeros(len(names), np.int32)
+    encoded = names.dictionary_encode()  # chunks get one dictionary, so the names need not be copied together first
+    chunks = encoded.chunks if isinstance(encoded, pa.ChunkedArray) else [encoded]
+    indices = [pc.fill_null(chunk.indices, -1) if chunk.null_count else chunk.indices for chunk in chunks]
+    return chunks[-1].dictionary, np.concatenate(indices, dtype=np.int32)

@@ -30,6 +30,7 @@ from precede.checker.runtime.step_records import locate_steps
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.verdicts import Verdict
+from .execution import dictionary_encode
 from .execution_audit import LOCAL_ENGINE, LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
 from .handlers.handler_order import OrderRules
 from .matching.message_ids import replace_column
@@ -383,13 +384,11 @@ def group_by_execution(table: pa.Table) -> Iterator[tuple[str, Slice]]:
     """Yield each execution's name, in order of first occurrence, with a function that selects its rows."""
     if not table.num_rows:
         return
-    encoded = table["execution"].combine_chunks().dictionary_encode()
-    encoded = encoded.combine_chunks() if isinstance(encoded, pa.ChunkedArray) else encoded
-    names = encoded.dictionary.to_pylist()
+    distinct, codes = dictionary_encode(table["execution"])
+    names = distinct.to_pylist()
     if len(names) == 1:
         yield names[0], lambda whole: whole
         return
-    codes = encoded.indices.to_numpy()
     order = np.argsort(codes, kind="stable")
     ends = np.cumsum(np.bincount(codes, minlength=len(names)))
     for number, name in enumerate(names):

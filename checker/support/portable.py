@@ -92,7 +92,7 @@ def limit_memory(max_bytes: int) -> None:
 
 
 def reuse_freed_memory() -> None:
-    """Let glibc keep freed blocks of up to 32 MiB: Z3 allocates and frees such blocks for every solver query."""
+    """Let glibc keep freed blocks of up to 32 MiB: Z3 frees some after each query, and NumPy after each step."""
     if sys.platform == "linux":
         import ctypes
 

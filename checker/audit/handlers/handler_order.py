@@ -161,11 +161,11 @@ class Handlers:
         self.has_spans = table["sequence"].null_count < table.num_rows  # only spans fill this column
         # `keys`, `topics` and `consumers` are names. `key` and `topic` number them for each message (-1: none), and
         # `consumer` for each event.
-        self.keys, self.key = self._per_message(table["key"])
-        channel = table["channel"]
-        if channel.null_count < len(channel):
-            channel = pc.replace_substring_regex(channel, r"/\d+$", "")  # without the partition
-        self.topics, self.topic = self._per_message(channel)
+        self.keys, self.logged_key = dictionary_encode(table["key"])  # `logged_key` is that of each event
+        self.key = self._number_messages(self.logged_key)
+        channels, channel = self._per_message(table["channel"])
+        self.topics, topic = dictionary_encode(pc.replace_substring_regex(channels, r"/\d+$", ""))  # without partitions
+        self.topic = np.append(topic, -1)[channel]
         self.consumer, self.consumers = self._find_consumers()
         # Whether the log says which processes are replicas of one consumer.
         self.names_consumers = min(table[name].null_count for name in ("group", "service")) < table.num_rows
@@ -212,17 +212,21 @@ class Handlers:
     def _per_message(self, column: pa.ChunkedArray) -> tuple[pa.Array, Array]:
         """Return the distinct values of a column, and each message's: that of its send, else that of a delivery."""
         names, numbers = dictionary_encode(column)
+        return names, self._number_messages(numbers)
+
+    def _number_messages(self, numbers: Array) -> Array:
+        """Like `_per_message`, given a number for each event (-1: none)."""
         found, send = np.full(len(self.paired.send), -1), self.paired.send
-        if not len(names):
-            return names, found
+        if numbers.max(initial=-1) < 0:
+            return found
         for events in (self.attempts[::-1], send[send >= 0]):  # the last assignment to a message wins
             events = events[numbers[events] >= 0]
             found[self.execution.message[events]] = numbers[events]
-        return names, found
+        return found
 
     def find_other_keys(self) -> Array:
         """Return, for each message with several keys, its first event whose key is not the one in `key`."""
-        execution, own = self.execution, dictionary_encode(self.table["key"])[1]
+        execution, own = self.execution, self.logged_key
         events = np.flatnonzero((own >= 0) & (execution.message >= 0) & np.isin(execution.kind, (DELIVER, RECEIVE)))
         message = execution.message[events]
         identity = np.arange(len(self.keys))
@@ -482,7 +486,10 @@ class Handlers:
         check.not_compared["keyless"] = len(self.select_own(chosen[~has_key]))
         check.not_compared["failed"] = len(self.select_own(failures))
         if self.may_hide_replicas(events):  # count the pairs that these would add
-            everywhere = self._groups(events, self.key[execution.message[events]]).count_pairs()
+            everywhere = check.pairs  # a lone process has had all its pairs counted
+            receivers = (execution.process[events], self.consumer[events])
+            if self.has_batches or any((one != one[:1]).any() for one in receivers):
+                everywhere = self._groups(events, self.key[execution.message[events]]).count_pairs()
             check.not_compared["processes"] = everywhere - check.pairs
         return check
 
@@ -565,7 +572,7 @@ class Handlers:
 
     def _compare(self, events: Array, group: Array) -> OrderCheck:
         """Compare the handlers in each group: by position within a process, and by the clocks between processes."""
-        group, process = np.unique(group, return_inverse=True)[1], self.execution.process[events]
+        group, process = combine(np.zeros_like(group), group), self.execution.process[events]
         is_shared = has_several_values(group, process)
         local_group = combine(group, process) if is_shared.any() else group  # the part of a group at one replica
         latest, pairs = self._groups(events, local_group).find_latest(self.position[events])

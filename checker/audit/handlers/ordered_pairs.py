@@ -73,7 +73,7 @@ def build_flow(order: Array, process: Array, message: Array, role: Array, send: 
     """
     events = order[(role[order] == SEND) | (role[order] == DELIVER)]
     columns = (process[events], message[events], role[events] == SEND, process[send], position[send] + 1)
-    return CausalFlow(events, *(column.astype(np.int32) for column in columns))
+    return CausalFlow(events, *(column.astype(np.int32, copy=False) for column in columns))
 
 
 def combine(first: Array, second: Array) -> Array:
@@ -142,8 +142,8 @@ class OrderingGroups:
         sends = flow.sender[message[entries]].astype(np.int64) << 32 | flow.number[message[entries]]
         entries = entries[np.argsort(sends, kind="stable")]
         # The indices of the remaining entries in that order, and below their messages.
-        self.entries = entries[np.argsort(group[entries].astype(np.int64) * len(entries) + np.arange(len(entries)))]
-        self.message = message[self.entries].astype(np.int32)
+        self.entries = entries[_sort_by_group(group[entries])]
+        self.message = message[self.entries].astype(np.int32, copy=False)
         self.runs = _find_runs(group[self.entries], flow.sender[self.message])
 
     def find_latest(self, value: Array, owner: Array | None = None) -> tuple[Array, int]:
@@ -160,7 +160,7 @@ class OrderingGroups:
             message=self.message,
             sender=flow.sender[self.message],
             number=flow.number[self.message],
-            value=value[self.entries].astype(np.float64),
+            value=value[self.entries].astype(np.float64, copy=False),
             owner=owners.astype(np.int32),
             priority=self.process[self.message].astype(np.int64) << 32 | flow.number[self.message],
             is_counted=self.weights.is_counted[self.entries] if self.weights else np.ones(len(owners), bool),
@@ -176,6 +176,11 @@ class OrderingGroups:
     def count_pairs(self) -> int:
         """Return the number of pairs of an entry and one of its predecessors."""
         return self.find_latest(np.zeros(self.size, np.int8))[1]
+
+
+def _sort_by_group(group: Array) -> Array:
+    """Return what a stable `argsort` would. Sorting numbers that end in their index is several times quicker."""
+    return np.sort(group.astype(np.int64) << 32 | np.arange(len(group))) & 0xFFFFFFFF
 
 
 def _find_runs(group: Array, sender: Array) -> _Runs:

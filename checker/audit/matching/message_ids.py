@@ -97,7 +97,8 @@ def _prefix_ids_with_channels(table: pa.Table, scope: Scope) -> pa.Table:
     if has_only_spans or table["channel"].null_count == table.num_rows:
         return table
     is_send, plain = pc.equal(table["kind"], SEND), table["message"]
-    prefixed = pc.coalesce(pc.binary_join_element_wise(table["channel"], plain, " "), plain)
+    prefixed = pc.binary_join_element_wise(table["channel"], plain, " ")
+    prefixed = pc.coalesce(prefixed, plain) if table["channel"].null_count else prefixed
     # Where each id has one topic, the prefix separates nothing. That is usual, and quicker to test than what follows.
     if scope.all("each id has one topic", _has_one_channel_for_each_id(table)):
         return replace_column(table, "message", prefixed)
@@ -117,7 +118,9 @@ def _prefix_ids_with_channels(table: pa.Table, scope: Scope) -> pa.Table:
 
 
 def _has_one_channel_for_each_id(table: pa.Table) -> bool:
-    named = table.select(["message", "channel"]).filter(pc.is_valid(table["message"]))
+    named = table.select(["message", "channel"])
+    if table["message"].null_count:
+        named = named.filter(pc.is_valid(table["message"]))
     channels, channel = dictionary_encode(named["channel"])
     if named["channel"].null_count or pc.any(pc.match_substring(channels, " ")).as_py():  # a prefix may be ambiguous
         return False

@@ -155,7 +155,7 @@ class SparkRows:
         )
 
     def narrow(self, other: SparkRows, group: Sequence[str], positions: Sequence[str] = ()) -> SparkRows:
-        """Return the rows whose hash occurs in `other`. A join by one number is much quicker than one by all columns."""
+        """Return the rows whose hash occurs in `other`. A join by one number is quicker than one by all columns."""
         from pyspark.sql import functions as F
 
         wanted, columns = other.frame.select(*group), [*group]
@@ -208,7 +208,7 @@ class SparkRows:
         return [(row | {name: self.labels[row[name]] for name in labelled}, row[other]) for row in rows]
 
     def _collect_first(self, rows: DataFrame, order: Sequence[str], limit: int) -> list[dict[str, Any]]:
-        """Return the first of some distinct rows. Spark alone would send `limit` rows from each task to a single one."""
+        """Return the first of some distinct rows. Spark alone would send `limit` rows from each task to one task."""
         from pyspark.sql import Window
         from pyspark.sql import functions as F
 

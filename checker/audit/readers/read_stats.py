@@ -24,6 +24,7 @@ import pyarrow.compute as pc
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.errors import UsageError
+from ..execution import list_distinct
 from ..tables import BROKEN, IGNORED, OTHER, SEND, UNCLEAR, UNUSABLE_BITS, list_some, shorten
 from .detection import SPANS, escape_name
 from .fields import LINE, FieldLayout, to_string, unknown_field_error
@@ -108,8 +109,8 @@ class ReadStats:
             if (unusable & bit).any():
                 self.unusable.setdefault(name, LineTally()).add(lines[unusable & bit > 0])
         if len(self.processes) < 2:
-            self.processes.update(pc.unique(rows["process"]).drop_null()[:2].to_pylist())
-            self.executions.update(pc.unique(rows["execution"]).to_pylist())
+            self.processes.update(list_distinct(rows["process"]).drop_null()[:2].to_pylist())
+            self.executions.update(list_distinct(rows["execution"]).to_pylist())
 
     @property
     def is_mostly_unread(self) -> bool:

@@ -30,6 +30,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from .. import tables
+from ..execution import dictionary_encode
 from ..tables import (
     BROKEN,
     DELIVER,
@@ -464,6 +465,8 @@ def _keep_where(mask: Any, column: pa.ChunkedArray) -> pa.ChunkedArray:
 
 
 def _valid_mask(column: pa.ChunkedArray) -> Any:
+    if column.null_count in (0, len(column)):
+        return np.full(len(column), not column.null_count)
     return pc.is_valid(column).to_numpy(zero_copy_only=False)
 
 
@@ -536,6 +539,6 @@ def _drop_unusable_lists(lists: pa.ChunkedArray) -> tuple[pa.ChunkedArray, Any]:
 
 def _to_kinds(column: pa.ChunkedArray, words: Vocabulary) -> Any:
     """Return the kind that each verb means, as a NumPy array; UNCLEAR for an unknown or missing verb."""
-    distinct = pc.unique(column)
-    kinds = [None if word is None else words.kind(word) for word in distinct.to_pylist()]
-    return np.array([UNCLEAR if k is None else k for k in kinds], np.int8)[pc.index_in(column, distinct).to_numpy()]
+    distinct, indices = dictionary_encode(column)
+    kinds = [*map(words.kind, distinct.to_pylist()), None]  # a missing verb has the index -1
+    return np.array([UNCLEAR if k is None else k for k in kinds], np.int8)[indices]

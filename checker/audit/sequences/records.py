@@ -17,7 +17,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from ..execution import Array, dictionary_encode
+from ..execution import Array, dictionary_encode, list_distinct
 from ..handlers.consumers import strip_replica
 from ..readers.detection import SPANS, LogFormat, ReadOptions
 from ..readers.records import join_with_slash
@@ -69,7 +69,7 @@ def note_guesses(rules: SequenceRules, forms: Sequence[LogFormat], reading: Read
 
 def list_delivering_processes(events: pa.Table) -> list[str]:
     """Return the processes that log deliveries. Their receipts may be in any order."""
-    return list(pc.unique(events["process"].filter(pc.equal(events["kind"], DELIVER))).to_pylist())
+    return list(list_distinct(events["process"].filter(pc.equal(events["kind"], DELIVER))).to_pylist())
 
 
 def select_records(

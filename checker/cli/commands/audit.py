@@ -12,6 +12,7 @@ from typing import Any
 import click
 
 from precede.checker.api.log_audit import LOG_FORMATS, AuditOptions, run_audit
+from precede.checker.support.portable import reuse_freed_memory
 from precede.checker.support.progress import ProgressLine
 from ..common.declared_options import declared_option, declared_options
 from ..common.options import STDOUT, ascii_option, console_for, json_option, probe_targets, write_json
@@ -81,6 +82,7 @@ def audit(json_target: str | None, **values: Any) -> int:
         result = run_audit(options, on_line=None if json_target == STDOUT else click.echo)
         write_json(json_target, result.as_json())
         return result.exit_code
+    reuse_freed_memory()
     with ProgressLine() as progress:
         result = run_audit(options, progress, needs_json=bool(json_target))
     report(result, None, json_target)
