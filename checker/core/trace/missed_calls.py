@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 import ast
+from collections import deque
+from copy import copy
+from dataclasses import fields, is_dataclass
+from typing import Any
 
+from precede.models import Packet, State
 from ..causal_past import MessageId
 from .causes import MAX_CONDITIONS, MAX_TEXT_LENGTH, describe_conditions, find_admission
 from .data import Condition
 from .evaluations import Evaluation, Log
+from .values import encode, holds_message
 
 
 def describe_first_admission(log: Log, message: MessageId) -> tuple[Condition, ...]:
@@ -51,3 +57,31 @@ def _identify(test: Evaluation) -> tuple[object, ...]:
 
 def _locate(evaluation: Evaluation) -> tuple[str, int, str]:
     return evaluation.site.file, evaluation.site.node.lineno, evaluation.site.text[:MAX_TEXT_LENGTH]
+
+
+def remove_packet(state: State, packet: Packet) -> State:
+    """Return a state without a packet in its lists, sets and dicts; or the state itself, if it cannot be rebuilt."""
+
+    def is_kept(part: Any) -> bool:
+        return not isinstance(part, Packet) or part.message != packet.message
+
+    def rebuild(value: Any) -> Any:
+        if not holds_message(encode(value), packet.message[:2]):
+            return value
+        if type(value) in (list, tuple, set, frozenset, deque):
+            return type(value)(rebuild(part) for part in value if is_kept(part))
+        if hasattr(value, "_make"):  # a named tuple
+            return value._make(map(rebuild, value))
+        result = copy(value)
+        if isinstance(value, dict):
+            result.clear()
+            result.update({key: rebuild(part) for key, part in value.items() if is_kept(part)})
+        elif result is not value:
+            for name in [one.name for one in fields(value)] if is_dataclass(value) else vars(value):
+                object.__setattr__(result, name, rebuild(getattr(value, name)))
+        return result
+
+    try:
+        return rebuild(state)
+    except Exception:  # the model's own classes may raise anything
+        return state

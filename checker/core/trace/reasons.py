@@ -30,7 +30,7 @@ from .causes import describe_conditions, find_admission, find_last_test, find_pa
 from .data import MAX_REASONS, Condition, Delivery, MissedDelivery, Reason, Trace
 from .evaluations import DECISIONS, Log
 from .lifetimes import find_stuck_messages
-from .missed_calls import describe_first_admission, describe_last_look, describe_return
+from .missed_calls import describe_first_admission, describe_last_look, describe_return, remove_packet
 from .probed_calls import call_with_probes
 from .values import encode, holds_message, is_same_value
 
@@ -134,11 +134,18 @@ class _ReasonFinder:
 
     def _offer(self, state: State, packet: Packet) -> tuple[Condition, ...] | None:
         """Return the tests that a packet passes if it arrives in this state; None if its message is not delivered."""
+        log, outcomes = self._receive(state, packet)
+        if not any(packet.message in step.delivered for step in outcomes):
+            # The model may discard a second copy, so take the first out of its buffer. That can unblock the messages
+            # behind it, so it counts only if this one is delivered before all others.
+            log, outcomes = self._receive(remove_packet(state, packet), packet)
+            if not any(list(step.delivered)[:1] == [packet.message] for step in outcomes):
+                return None
+        return None if log is None else describe_first_admission(log, packet.message[:2])
+
+    def _receive(self, state: State, packet: Packet) -> tuple[Log | None, list[Step]]:
         log, result = call_with_probes(self.model, "receive", (state, packet)) or (None, None)
-        outcomes = [result] if isinstance(result, Step) else list(result or ())
-        if log is None or not any(packet.message in step.delivered for step in outcomes):
-            return None
-        return describe_first_admission(log, packet.message[:2])
+        return log, [result] if isinstance(result, Step) else list(result or ())
 
     def _explain_refusal(self, message: MessageId, call: _Call) -> Reason | None:
         """Return the tests because of which `call` gives no step, as the reason why `message` waits."""

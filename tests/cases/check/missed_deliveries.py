@@ -31,3 +31,10 @@ class WrongDrain(NeverDrained):
 
     def drain(self, state):
         return [packet.message for packet in state["buffer"] if packet.control == state["count"]]
+
+
+class DiscardsCopies(NeverDrained):
+    """The same bug as NeverDrained, in a model that ignores a second copy of a buffered packet."""
+
+    def receive(self, state, packet):
+        return Step(state) if packet in state["buffer"] else super().receive(state, packet)

@@ -3,6 +3,8 @@ the source of each model and its run."""
 
 import json
 import re
+from collections import deque
+from dataclasses import make_dataclass
 from functools import cache
 from pathlib import Path
 
@@ -12,6 +14,7 @@ from precede import check, read_trace
 from precede.checker.cli import run
 from precede.checker.core.loading import load_model
 from precede.checker.core.trace import write_trace
+from precede.checker.core.trace.missed_calls import remove_packet
 from precede.checker.core.trace.probed_calls import call_with_probes
 from precede.checker.core.trace.reason_text import explain_messages, explanation_lines
 from precede.checker.core.trace.text import PAPER_NUMBERING, format_trace
@@ -77,6 +80,19 @@ def test_a_missing_test_is_told_from_a_wrong_one(style, line, outcome):
     result = check(f"{CASES}/missed_deliveries.py:{style}", processes=2, sends=2, property="Delivery", engine="states")
     first = explain_messages(result.trace)[0].conditions[0]
     assert (first.line, first.outcome) == (line, outcome)
+
+
+def test_a_model_that_discards_a_second_copy_is_tested_again_too():
+    model = f"{CASES}/missed_deliveries.py:DiscardsCopies"
+    assert "could be delivered now" in check(model, processes=2, sends=2, property="Delivery", engine="states")
+
+
+def test_a_packet_is_removed_from_a_copy_of_a_nested_state():
+    old, new = (Packet(1, 2, Message(1, number, frozenset({2})), None) for number in (1, 2))
+    Node = make_dataclass("Node", ["queue", "by_number"], frozen=True)
+    state = (7, Node(deque([old, new]), {1: old, 2: new}))
+    assert remove_packet(state, old) == (7, Node(deque([new]), {2: new}))
+    assert state == (7, Node(deque([old, new]), {1: old, 2: new}))
 
 
 def test_a_list_of_a_users_model_is_indexed_from_0():
