@@ -17,6 +17,7 @@ from tests.common.support.tla_runs import needs_java
 from tests.common.support.tla_traces import make_trace
 
 FORMS = CASES / "explained" / "Forms.tla"
+STEPS = CASES / "explained" / "Steps.tla"
 
 
 def list_findings(trace):
@@ -52,7 +53,7 @@ class TestWithTlc:
         found = list_findings(find_counterexample("explained/Forms"))
         expected = [
             ("`\\A i, j \\in DOMAIN items : i < j => Before(items[i], items[j])` is false for i = 1, j = 2", None),
-            ("`Before(items[i], items[j])` is false for a = [n |-> 2], b = [n |-> 1]", None),
+            ("`Before(items[i], items[j])` is false (in its definition, a = [n |-> 2], b = [n |-> 1])", None),
             ("`got[a][2].n` is 1, which is not in `2..5`", 2),
             ('`pairs` contains <<0, "a::b">>, which is not in `{1} \\X STRING`', 1),
             ('the premise, `text = "a::b"`, is true', None),
@@ -83,7 +84,29 @@ class TestWithTlc:
     def test_without_an_explanation_the_verdict_stands(self):
         result = precede.tlc(FORMS, invariant="Shallow", messages="none", workers=1)
         assert (result.exit_code, result.trace.why) == (12, ())
-        assert any("there is no explanation" in warning for warning in result.warnings)
+        assert any("invariant is false: it uses TLCGet" in warning for warning in result.warnings)
+
+    def test_choose_picks_what_it_picked_in_the_search_and_an_instance_keeps_its_own_variable(self):
+        found = list_findings(precede.tlc(STEPS, invariant="Inv", messages="none", workers=1).trace)
+        assert {('`CHOOSE name \\in names : TRUE` is "zoe"', None), ("`Gauge!level` is 3", None)} <= set(found)
+        assert [one for one in found if one[0].startswith("`level`")] == [("`level` is 2", 2)]
+
+    def test_an_action_property_has_its_values_before_and_after_the_step(self):
+        trace = precede.tlc(STEPS, property="Grows", messages="none", workers=1).trace
+        assert set(list_findings(trace)) >= {
+            ("`tank'[2]` is 3", 2),
+            ("`tank[2]` is 7", 1),
+            ("`(\\A i \\in 1..2 : tank[i] >= 5)'` is false for i = 2", None),
+            ("`level` is 1", 1),
+            ("`level'` is 2", 2),
+            ("`sum` is 12", None),
+            ("`sum'` is 8", None),
+        }
+        assert not any(one.expression == "names" for one in trace.why)
+
+    def test_a_refinement_is_followed_into_its_instance(self):
+        trace = precede.tlc(STEPS, property=["[][level' > level]_level", "Refines"], messages="none", workers=1).trace
+        assert [one.text for one in trace.why[:2]] == ["`level' > level` is false", "`Gauge!level'` is 3"]
 
 
 @pytest.mark.parametrize(("field", "value"), [("depth", -1), ("depth", 10**9), ("step", 2), ("outcome", None)])

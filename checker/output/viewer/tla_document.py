@@ -18,7 +18,7 @@ from precede.checker.tlc.traces.changes import format_index, list_changes
 from precede.checker.tlc.traces.findings import list_set_in
 from precede.checker.tlc.traces.messages import Messages, explain_no_diagram, find_messages
 from precede.checker.tlc.traces.tla_trace import TlaTrace, changed_variables
-from precede.checker.tlc.traces.trace_text import summarize, verdict_of
+from precede.checker.tlc.traces.trace_text import summarize, title_findings, verdict_of
 from .records import Pool
 
 MAX_ENTRIES = 300
@@ -56,6 +56,7 @@ def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
         "about": about,
         "verdict": trace.failure and verdict_of(trace),
         "explanation": _omit_name(summarize(trace, messages), trace),
+        "whyTitle": title_findings(trace),
         "why": [
             {"depth": one.depth, "location": one.location, "text": one.text, "step": one.step, "since": one.since}
             for one in trace.why

@@ -152,7 +152,7 @@ FINDING_FIELDS = {
     "why[].location": (str, "the file and line of a formula; may be empty"),
     "why[].role": (str, "its role in the formula around it, such as conjunct 2 of 3; may be empty"),
     "why[].expression": (str, "the formula or subexpression, abridged; empty for a remark"),
-    "why[].outcome": (str, "its value in the last state, and those of its quantified variables, in words"),
+    "why[].outcome": (str, "its value in the last state or step, and those of its quantified variables, in words"),
     "why[].step": (int | None, "the step that last changed it, 0 if none did; null if it is no part of a variable"),
 }
 
@@ -191,7 +191,7 @@ TLC_SPEC = Format(
             "for each formula, the states or steps on which it could have failed; empty unless TLC finished",
         ),
         **VIOLATION_FIELDS,
-        "why": (Added[list], "the lines that say why the invariant is false; empty for any other result"),
+        "why": (Added[list], "the lines that say why the invariant or action property is false; else empty"),
         **FINDING_FIELDS,
         "trace_length": (int | None, "steps of the counterexample, or null"),
         "distinct_states": (int | None, "as TLC last reported them, or null"),
@@ -217,7 +217,7 @@ TLA_TRACE = Format(
         "module": (str, "the name of the specification"),
         "source": (str, "the tool that found the run"),
         **VIOLATION_FIELDS,
-        "why": (NotRequired[list], "the lines that say why the invariant is false"),
+        "why": (NotRequired[list], "the lines that say why the invariant or action property is false"),
         **FINDING_FIELDS,
         "action_variables": (
             NotRequired[dict[str, list[str]]],

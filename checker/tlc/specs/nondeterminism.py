@@ -47,6 +47,12 @@ def explain_nondeterminism(formulas: CheckedFormulas) -> str | None:
     return None
 
 
+def find_varying_operator(formulas: CheckedFormulas, roots: list[Node]) -> str | None:
+    """Return the name of an operator that these expressions use, and whose value may differ in another run of TLC."""
+    origins = map(formulas.origin, _list_evaluated(formulas, roots))
+    return next((origin[1] for origin in origins if origin in EFFECTS or origin == GET), None)
+
+
 def _iter_uses(formulas: CheckedFormulas) -> Iterator[tuple[Node, str]]:
     """Yield each use of such an operator, with its effect in words."""
     nodes = _list_evaluated(formulas, formulas.checked)

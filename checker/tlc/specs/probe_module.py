@@ -25,14 +25,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from ..common.config_file import KEYWORDS, ConfigFile
-from ..common.values import Value, format_value, record
+from ..common.values import Function, Symbol, Value, format_value, record
 from ..traces.message_containers import Container
 from ..traces.tla_trace import Member, TlaTrace
 from .action_calls import NextAction
 from .spec_recheck import name_model_values
 from .spec_tools import Search
 from .syntax_tree import rewrite_nodes
-from .workspace import HEADER, Module
+from .workspace import HEADER, STRING, Module
 
 MAX_WAYS = 16
 """The most ways to take one step that are printed."""
@@ -60,6 +60,7 @@ PrecedeWithout(value, members, depth) ==
   IN TLCEval(CASE Len(one.p_keys) >= depth ->
                     [k \in DOMAIN value |-> PrecedeWithout(value[k], TLCEval(At(k)), depth + 1)]
                [] OTHER -> CASE one.p_kind = "p_set" -> value \ gone
+                             [] one.p_kind = "p_queue" -> SelectSeq(value, LAMBDA m : m \notin gone)
                              [] one.p_kind = "p_bag" -> [m \in DOMAIN value \ gone |-> value[m]]
                              [] OTHER -> [m \in DOMAIN value |-> IF m \in gone THEN 0 ELSE value[m]])
 \* A text that does not depend on the order of fields. Unlike values, texts can be compared whatever their types.
@@ -128,7 +129,7 @@ class StepProbe:
 class ProbeWriter:
     """Builds the input for the run of TLC that makes the trials on a `trace`, which `search` has found.
 
-    `containers` has the set or bag that holds each candidate. With `compares_texts`, states are compared as text, since
+    `containers` has the container that holds each candidate. With `compares_texts`, states are compared as text, since
     `=` is an error in TLC for values of different types.
     """
 
@@ -211,18 +212,33 @@ class ProbeWriter:
             "Names": frozenset(self.action.definitions),
             "ByText": self.compares_texts,
         }
-        model_values = set(self.search.config.names("CONSTANT"))
-        lines = [
-            f"Precede{name} == {format_value(name_model_values(value, model_values, constants))}"
-            for name, value in data.items()
-        ]
+        lines = [f"Precede{name} == {format_probe_data(value, self.search, constants)}" for name, value in data.items()]
         return "\n".join([*(f"CONSTANT {constant}" for constant in constants.values()), *lines])
 
 
 def _name_kind(container: Container) -> str:
     if container.is_bag:
         return "p_counts" if container.has_fixed_domain else "p_bag"
-    return "p_set"
+    return "p_queue" if container.is_queue else "p_set"
+
+
+def format_probe_data(value: Value, search: Search, constants: dict[str, str]) -> str:
+    """Return a value of a run as TLA+, for a module that the user's module extends. `constants` collects model values.
+
+    TLC orders strings as it first meets them, and CHOOSE depends on that order. It would meet those of the added module
+    first, so they are computed, as Tail("#ann"). A string that is also an identifier has its rank from the parser.
+    """
+    code = "\n".join(module.code for module in search.workspace.modules.values())
+    literals = {found[0][1:-1] for found in STRING.finditer(code)} - set(re.findall(r"\w+", STRING.sub(" ", code)))
+
+    def hide(part: Value) -> Value:
+        if isinstance(part, Function):
+            return Function(hide(part.pairs))
+        if type(part) in (tuple, frozenset):
+            return type(part)(map(hide, part))
+        return Symbol(f"Tail({format_value(f'#{part}')})") if part in literals else part
+
+    return format_value(hide(name_model_values(value, set(search.config.names("CONSTANT")), constants)))
 
 
 def configure_probe(config: ConfigFile, constants: Mapping[str, str]) -> None:

@@ -409,7 +409,7 @@ class _Session:
                 "invariant fails later than shown; an old TLC does that if a variable changes its type"
             )
         trace = trace_from_output(output, self.workspace.root, failure, self._locate_briefly)
-        trace = replace(trace, hints=self.run.hints, why=self._explain(trace) if failure.kind == "invariant" else ())
+        trace = replace(trace, hints=self.run.hints, why=self._explain(trace, failure))
         hinted = probe_steps(self.tools, self.search, lambda: self.formulas, trace, self._locate_briefly)
         try:
             require_usable_hints(hinted)
@@ -418,12 +418,15 @@ class _Session:
             return replace(hinted, hints=NO_HINTS)
         return hinted
 
-    def _explain(self, trace: TlaTrace) -> tuple[Finding, ...]:
-        """Return why the invariant is false. If that cannot be computed, add a note."""
+    def _explain(self, trace: TlaTrace, failure: Failure) -> tuple[Finding, ...]:
+        """Return why the invariant or action property is false. If that cannot be computed, add a note."""
+        if failure.kind != "invariant" and not (failure.kind == "step" and trace.actions):
+            return ()
         try:
             return explain_invariant(self.tools, self.search, lambda: self.formulas, trace, self._locate_briefly)
         except NoExplanation as reason:
-            self.warnings.append(f"there is no explanation of why the invariant is false: {reason}")
+            noun = "invariant" if failure.kind == "invariant" else "property"
+            self.warnings.append(f"there is no explanation of why the {noun} is false: {reason}")
             return ()
 
     def _locate_briefly(self, module: str, line: int) -> str:

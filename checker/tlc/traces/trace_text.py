@@ -130,11 +130,18 @@ def _missing_diagram_lines(trace: TlaTrace, messages: Messages | None) -> list[T
     return [*fit_lines([Text(_shorten(f"no diagram: {explain_no_diagram(trace)}", whole=False), style="dim")]), Text()]
 
 
+def title_findings(trace: TlaTrace) -> str:
+    """Return the heading of the explanation."""
+    if trace.failure and trace.failure.kind == "step":
+        return f"Why the property is false in step {len(trace.actions)} (x is the value before it, x' after it)"
+    return "Why the invariant is false"
+
+
 def _finding_lines(trace: TlaTrace, whole: bool) -> list[Text]:
     """Return why the invariant is false. A location is given where it differs from the one before."""
     if not trace.why:
         return []
-    lines, previous = [Text("Why the invariant is false:", style="bold")], ""
+    lines, previous = [Text(f"{title_findings(trace)}:", style="bold")], ""
     shown = trace.why if whole else trace.why[:MAX_FINDINGS]
     for finding in shown:
         place = "" if finding.location in ("", previous) else f"{printable(finding.location)}: "

@@ -24,7 +24,7 @@ class TlaPage extends TlaRun {
         fold("about", "About this run", this.about.map((line) => note(line))),
       ],
       banner: this.guess && note(`Note: ${this.guess}.`),
-      story: this.why.length > 0 && [html("h2", {}, "Why the invariant is false in the last state"), html("div", { class: "findings", tabindex: "0" }, this.why.map(finding))],
+      story: this.why.length > 0 && [html("h2", {}, this.whyTitle), html("div", { class: "findings", tabindex: "0" }, this.why.map(finding))],
       narration: html("p", { class: "lead" }, step ? this.at(step).sentence : "The initial state", step === this.steps.length && this.ending()),
       selection: packet && [html("h2", {}, "Selected ", link("clear", () => goTo({ selected: null }), "clear")),
         html("p", { class: "lead" }, aboutPacket(this, packet, step)), html("code", {}, packet.content)],

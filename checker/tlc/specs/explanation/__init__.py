@@ -6,6 +6,7 @@ always true, and prints the deciding parts of the invariant while TLC evaluates 
     \\E p \\in S : IF P(p) THEN FALSE ELSE (print p) /\\ (the report on why P(p) is false)
 
 A report makes its tests in the order in which TLC made them, so it respects guards such as `q # <<>> => Head(q) > 0`.
+An action property `[][A]_v` gets the same report on A, which TLC evaluates in the last step.
 
 `formula_reports` writes the reports on Boolean formulas, and `value_reports` those on the values in them. `sites` has
 what they print, and `companions` puts them into a copy of the user's modules. `runner` starts TLC, and `reader` turns

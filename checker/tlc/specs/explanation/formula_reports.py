@@ -30,15 +30,18 @@ class Goal(NamedTuple):
 
 
 class FormulaReports:
-    """Writes reports on formulas, and collects their `sites`. `locate` turns a module and a line into file:line."""
+    """Writes reports on formulas, and collects their `sites`. `locate` turns a module and a line into file:line.
 
-    def __init__(self, companions: Companions, locate: Locate) -> None:
+    `level` is ACTION if TLC will evaluate the reports in a step, and STATE if in a state.
+    """
+
+    def __init__(self, companions: Companions, locate: Locate, level: Level) -> None:
         self.companions, self.tree, self.locate = companions, companions.tree, locate
-        self.sites = Sites()
+        self.level, self.sites = level, Sites()
         self.values = ValueReports(companions, self.sites)
 
     def write_invariant(self, body: Node) -> str:
-        """Return the report on each false conjunct of an invariant, or of the `[]P` in a temporal property."""
+        """Return the report on each false conjunct of an invariant, or of the `[]P` or `[][A]_v` in a property."""
         companions, conjuncts = self.companions, self._list_operands(body, CONJUNCTIONS)
         if body.tag == "LetInNode":
             return companions.write_let(body, self.write_invariant(body_of(body)))
@@ -49,8 +52,10 @@ class FormulaReports:
                 return self.write_invariant(operands_of(body)[0])
             temporal = [one for one in conjuncts if one is not body and level_of(one) is Level.TEMPORAL]
             return write_sequence(*map(self.write_invariant, temporal))
-        if level_of(body) is Level.ACTION:
+        if level_of(body) > self.level:
             return "TRUE"
+        if self.tree.builtin_of(body) == "$SquareAct":
+            return write_if(companions.quote(body), "TRUE", self.write_invariant(operands_of(body)[0]))
         if len(conjuncts) == 1:
             return write_if(companions.quote(body), "TRUE", self._write_formula(conjuncts[0], Goal(False)))
         reports = [
@@ -99,6 +104,12 @@ class FormulaReports:
         if builtin == "$IfThenElse":
             branch = write_if(companions.quote(operands[0]), *(self._write_operand(one, goal) for one in operands[1:]))
             return write_sequence(branch, self._write_either(operands[0], goal, "the condition"))
+        if builtin == "'":
+            return self.sites.write_primed(self._write_causes(operands[0], goal))
+        if builtin == "$SquareAct" and not goal.value:
+            return self._write_operand(operands[0], goal)
+        if builtin == "UNCHANGED":
+            return self.values.write_changes(operands[0])
         if builtin == "$Case":
             return self._write_arms(operands, goal)
         if callee := companions.find_callee(node):
@@ -161,7 +172,7 @@ class FormulaReports:
         case = self.sites.write_block(Site(Kind.CASE), "0", bindings, report)
         sets = [bound[-1] for bound in node.iterfind("boundSymbols/bound")]
         return write_sequence(
-            *(self.values.write_term(one) for one in sets if level_of(one) is Level.STATE),
+            *(self.values.write_term(one) for one in sets if level_of(one) >= Level.STATE),
             f"PrecedeReset({goal.cases})",
             f"(\\A {bounds} : {write_if(f'PrecedeAdmit({goal.cases})', case)})",
             self.sites.write_print(Site(Kind.CASE_COUNT), f"PrecedeCount({goal.cases})"),

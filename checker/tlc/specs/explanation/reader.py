@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from precede.checker.support.progress import counted, join_with_and
@@ -12,6 +12,7 @@ from ...common.values import Symbol, TlaParseError, Value, format_value, is_same
 from ...traces.changes import format_index
 from ...traces.findings import Finding
 from ...traces.tla_trace import State
+from ..syntax_tree import Level
 from .sites import AccessPath, Kind, Site
 
 PRINTED_VALUE = re.compile(r'<<\s*"precede begins",\s*(\d+),(.*?),\s*"precede ends"\s*>>', re.DOTALL)
@@ -25,22 +26,27 @@ class _Part(NamedTuple):
     label: str
     variable: str = ""
     keys: tuple[Value, ...] = ()
+    is_primed: bool = False
 
 
 @dataclass
 class _Block:
-    """A formula or a case, with its `bindings` such as "p = 1", and the `lines` below it."""
+    """A formula or a case, with its `bindings` such as "p = 1", the `arguments` of a call, and the `lines` below it."""
 
     site: Site
     value: Value = None
     bindings: list[str] = field(default_factory=list)
+    arguments: list[str] = field(default_factory=list)
     lines: list[_Block | Finding] = field(default_factory=list)
     cases: int | None = None
 
 
-def read_findings(printed: str, sites: Sequence[Site], states: Sequence[State]) -> list[Finding]:
-    """Return the explanation in TLC's output, which may end early. `states` are those of the counterexample."""
-    reader = _Reader(states)
+def read_findings(printed: str, sites: Sequence[Site], states: Sequence[State], level: Level) -> list[Finding]:
+    """Return the explanation in TLC's output, which may end early. `states` are those of the counterexample.
+
+    The report was made in the last of them; or, if `level` is ACTION, in the step that leads to it.
+    """
+    reader = _Reader(states, level)
     for number, text in PRINTED_VALUE.findall(printed):
         try:
             value = parse_value(text)
@@ -57,8 +63,8 @@ def read_findings(printed: str, sites: Sequence[Site], states: Sequence[State]) 
 class _Reader:
     """Builds the tree of blocks. `blocks` are those that have not ended, the outermost first."""
 
-    def __init__(self, states: Sequence[State]) -> None:
-        self.states = states
+    def __init__(self, states: Sequence[State], level: Level) -> None:
+        self._run, self._level = states, level
         self.blocks = [_Block(Site(Kind.FORMULA))]
         self.true_conjuncts: list[str] = []
         self._keys: Value = ()
@@ -72,26 +78,29 @@ class _Reader:
         block, part = self.blocks[-1], self._resolve(site.path) if site.path else _Part(site.text)
         match site.kind:
             case Kind.FORMULA | Kind.CASE:
-                self.blocks.append(_Block(site, value))
+                self.blocks.append(_Block(site._replace(text=self._prime(site.text)), value))
                 block.lines.append(self.blocks[-1])
-            case Kind.CALL:
-                self.blocks.append(_Block(site, lines=block.lines))
+            case Kind.CALL | Kind.PRIMED:  # these have no line of their own
+                self.blocks.append(replace(block, site=site))
             case Kind.END:
-                self.blocks.pop()
+                if self.blocks.pop().site.kind is Kind.PRIMED:
+                    self.blocks[-1].cases = block.cases
             case Kind.CASE_COUNT:
                 block.cases = value
             case Kind.TRUE_CONJUNCT:
                 self.true_conjuncts.append(str(value))
             case Kind.KEYS:
                 self._keys = value
-            case Kind.BINDING | Kind.ARGUMENT:
+            case Kind.ARGUMENT:
+                block.arguments.append(f"{site.text} = {format_value(value)}")
+            case Kind.BINDING:
                 block.bindings.append(f"{site.text} = {format_value(value)}")
                 if part.variable and block.site.kind is Kind.FORMULA:
                     self._add(part.label, f"contains {site.text}", self._find_addition(part, value))
             case Kind.VARIABLE:
-                self._add_value(_Part(site.text, site.text), self.states[-1][site.text])
+                self._add_value(_Part(site.text, site.text), self._list_states(part)[-1][site.text])
             case Kind.TERM:
-                if part.variable or block.site.kind is not Kind.CALL:
+                if part.variable or not self._is_inside(Kind.CALL):
                     self._add_value(part, value)
             case Kind.TYPED:
                 self._mistyped, self._is_reported = part, True
@@ -103,7 +112,7 @@ class _Reader:
         match site.kind:
             case Kind.INDEX | Kind.FIELD:
                 label = part.label + format_index(value, site.kind is Kind.FIELD)
-                self._mistyped = _Part(label, part.variable, (*part.keys, value))
+                self._mistyped = part._replace(label=label, keys=(*part.keys, value))
             case Kind.STRAY_MEMBER:
                 self._add(
                     part.label, f"contains {text}, which is not in `{site.text}`", self._find_addition(part, value)
@@ -121,27 +130,41 @@ class _Reader:
             self._add(part.label, f"is {text}", self._find_change(part, value))
 
     def _add(self, expression: str, outcome: str, step: int | None) -> None:
-        finding, lines = Finding(expression=expression, outcome=outcome, step=step), self.blocks[-1].lines
+        finding, lines = Finding(expression=self._prime(expression), outcome=outcome, step=step), self.blocks[-1].lines
         if finding not in lines:
             lines.append(finding)
+
+    def _list_states(self, part: _Part) -> Sequence[State]:
+        """Return the run up to the state in which a part has just been evaluated."""
+        is_before_step = self._level is Level.ACTION and not (part.is_primed or self._is_inside(Kind.PRIMED))
+        return self._run[:-1] if is_before_step else self._run
+
+    def _is_inside(self, kind: Kind) -> bool:
+        return any(block.site.kind is kind for block in self.blocks)
+
+    def _prime(self, expression: str) -> str:
+        """Add a prime to an expression if it was evaluated in the state after the step."""
+        if not expression or not self._is_inside(Kind.PRIMED):
+            return expression
+        return f"{expression}'" if re.fullmatch(r'[\w!.,"()[\]]+', expression) else f"({expression})'"
 
     def _resolve(self, path: AccessPath) -> _Part:
         """Fill in the keys that were printed last."""
         if not isinstance(self._keys, tuple):
             return _Part(path.base + "".join(path.selectors))
-        label, is_in_call = path.base, self.blocks[-1].site.kind is Kind.CALL
+        label, is_in_call = path.base, self._is_inside(Kind.CALL)
         for selector, key in zip(path.selectors, self._keys, strict=True):
             is_replaced = selector.startswith("[") and (is_in_call or len(format_value(key)) <= MAX_KEY)
             label += format_index(key, is_field=False) if is_replaced else selector
-        return _Part(label, path.variable, self._keys)
+        return _Part(label, path.variable, self._keys, path.is_primed)
 
     def _find_change(self, part: _Part, value: Value) -> int | None:
         """Return the step since which a part of a variable has had this value; None for any other expression."""
-        return _find_last_rise([is_same(_select(state, part), value) for state in self.states])
+        return _find_last_rise([is_same(_select(state, part), value) for state in self._list_states(part)])
 
     def _find_addition(self, part: _Part, member: Value) -> int | None:
         """Return the step since which a set in a variable has had this member; None for any other set."""
-        sets = (_select(state, part) for state in self.states)
+        sets = (_select(state, part) for state in self._list_states(part))
         return _find_last_rise([isinstance(one, frozenset) and member in one for one in sets])
 
 
@@ -170,6 +193,8 @@ def _describe_outcome(block: _Block) -> str:
     words = [f"is {'true' if block.value else 'false'}"] if block.site.kind is Kind.FORMULA else []
     if block.bindings:
         words.append(f"for {', '.join(block.bindings)}")
+    if block.arguments:  # a parameter may have the name of a quantified variable, and another value
+        words.append(f"(in its definition, {', '.join(block.arguments)})")
     if block.cases == 0:
         words.append("because its set is empty")
     elif block.cases:

@@ -25,6 +25,8 @@ class Kind(Enum):
     """None: one of the many cases of a quantifier follows, up to the matching END."""
     CALL = auto()
     """None: values from the body of an operator with parameters follow, up to the matching END."""
+    PRIMED = auto()
+    """None: values in the state after the step follow, up to the matching END."""
     END = auto()
     CASE_COUNT = auto()
     TRUE_CONJUNCT = auto()
@@ -54,12 +56,13 @@ class Kind(Enum):
 class AccessPath(NamedTuple):
     """An expression such as `log[p].term`: its `base`, and the source text of the `selectors` `[p]` and `.term`.
 
-    `variable` is the variable of the state for which the base stands, or "".
+    `variable` is the variable of the state for which the base stands, or "". `is_primed` says that it has a prime.
     """
 
     base: str
     selectors: tuple[str, ...] = ()
     variable: str = ""
+    is_primed: bool = False
 
 
 class Site(NamedTuple):
@@ -83,6 +86,10 @@ class Sites(list[Site]):
     def write_block(self, site: Site, value: str, *reports: str) -> str:
         """Return a report that prints a FORMULA, a CASE or a CALL, with other reports below it."""
         return write_sequence(self.write_print(site, value), *reports, self.write_print(Site(Kind.END)))
+
+    def write_primed(self, report: str) -> str:
+        """Return a report that makes this one in the state after the step."""
+        return self.write_block(Site(Kind.PRIMED), "0", f"({report})'")
 
 
 def write_sequence(*reports: str) -> str:

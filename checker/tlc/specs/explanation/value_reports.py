@@ -2,13 +2,24 @@
 
 from __future__ import annotations
 
-from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node, body_of, is_variable, level_of, name_of, operands_of
+from ..syntax_tree import (
+    CONJUNCTIONS,
+    DISJUNCTIONS,
+    Level,
+    Node,
+    body_of,
+    is_variable,
+    level_of,
+    name_of,
+    operands_of,
+    span_of,
+)
 from .companions import Callee, Companions
 from .sites import AccessPath, Kind, Site, Sites, write_if, write_sequence
 
 SELECTIONS = ("$FcnApply", "$RcdSelect")
 ENUMERATIONS = ("$SetEnumerate", "$Tuple", "$RcdConstructor", "$Pair")
-LAZY_OPERATORS = (*CONJUNCTIONS, *DISJUNCTIONS, "=>", "$Case", "$Except", "$Nop", "ENABLED")
+LAZY_OPERATORS = (*CONJUNCTIONS, *DISJUNCTIONS, "=>", "$Case", "$Except", "$Nop", "ENABLED", "UNCHANGED")
 """Their operands may be undefined, or may have no meaning on their own."""
 TYPES = ("$SetOfFcns", "$SetOfRcds", "$CartesianProd", "SUBSET", "Seq", "Nat", "Int", "Real", "STRING", "BOOLEAN")
 """These sets are not printed: their text says more, and they may be too large to enumerate."""
@@ -33,10 +44,12 @@ class ValueReports:
             return "TRUE"
         if self._is_type(node):
             return self.write_variables(node)
+        if builtin == "'":
+            return self.write_parts(node, unfoldings)
         parts = self.write_parts(node, unfoldings)
         if builtin in ENUMERATIONS or self._is_selection(node):
             return parts
-        site = Site(Kind.TERM, self.companions.abridge(node))
+        site = Site(Kind.TERM, self._label(node))
         return write_sequence(self.sites.write_print(site, self.companions.quote(node)), parts)
 
     def write_parts(self, node: Node, unfoldings: int = MAX_UNFOLDINGS) -> str:
@@ -46,6 +59,12 @@ class ValueReports:
             return self._write_selection(node, unfoldings)
         if node.tag == "LetInNode":
             return companions.write_let(node, self.write_parts(body_of(node), unfoldings))
+        if builtin == "'":
+            operand = operands[0]
+            value = self.write_term(operand, unfoldings)
+            if value == "TRUE":  # a parameter, whose value is known only before the step
+                value = self.sites.write_print(Site(Kind.TERM, companions.abridge(operand)), companions.quote(operand))
+            return self.sites.write_primed(value)
         if builtin == "$IfThenElse":
             test, then, otherwise = (self.write_term(operand, unfoldings) for operand in operands)
             return write_sequence(test, write_if(companions.quote(operands[0]), then, otherwise))
@@ -53,12 +72,22 @@ class ValueReports:
             return self.write_variables(node)
         reports = [self.write_term(operand, unfoldings) for operand in operands]
         symbol, callee = self.formulas.symbol_of(node), companions.find_callee(node)
-        if callee and unfoldings and level_of(callee.body) is Level.STATE:
+        if callee and unfoldings and level_of(callee.body) >= Level.STATE:
             left = unfoldings - 1
             reports.append(companions.write_call(callee, left, lambda body, _: self._write_body(callee, body, left)))
         elif symbol is not None:
             reports += map(self.write_variables, self.formulas.meanings(symbol))
         return write_sequence(*reports)
+
+    def write_changes(self, node: Node) -> str:
+        """Return the report on the old and the new value of an expression, or of the items of a tuple, that change."""
+        if self.tree.builtin_of(node) == "$Tuple":
+            return write_sequence(*map(self.write_changes, operands_of(node)))
+        if (callee := self.companions.find_callee(node)) and not callee.arguments:
+            return self.companions.write_call(callee, "changes", lambda body, _: self.write_changes(body))
+        value = self.write_term(node)
+        report = write_sequence(value, self.sites.write_primed(value))
+        return write_if(f"UNCHANGED {self.companions.quote(node)}", "TRUE", report)
 
     def write_variables(self, node: Node) -> str:
         """Return the report that names the variables which an expression may read."""
@@ -76,7 +105,7 @@ class ValueReports:
             if is_renamed and argument.tag != "OpArgNode" and not self._is_type(argument):
                 site = Site(Kind.ARGUMENT, name_of(parameter))
                 reports.append(self.sites.write_print(site, self.companions.quote(argument)))
-            if level_of(argument) is Level.STATE:
+            if level_of(argument) >= Level.STATE:
                 reports.append(self.write_parts(argument))
         return write_sequence(*reports)
 
@@ -95,7 +124,8 @@ class ValueReports:
             form, parts = ("<<{}>>", operands_of(key)) if is_tuple else ("{}", [key])
             keys.append(form.format(", ".join(map(self.companions.quote, parts))))
             selectors.append(f"[{form.format(', '.join(map(self.companions.abridge, parts)))}]")
-        path = AccessPath(self.companions.abridge(base), tuple(selectors), self._find_variable(base))
+        plain = self._skip_prime(base)
+        path = AccessPath(self._label(base), tuple(selectors), self._find_variable(plain), plain is not base)
         return write_sequence(
             self.sites.write_print(Site(Kind.KEYS), f"<<{', '.join(keys)}>>"),
             self.sites.write_print(site._replace(path=path), value),
@@ -152,9 +182,23 @@ class ValueReports:
         base, selections = self._split_path(node)
         reports = [self.write_with_path(Site(Kind.TERM), self.companions.quote(node), node)]
         reports += [self.write_term(operands_of(selection)[1], unfoldings) for selection in selections]
-        if not self._find_variable(base):
+        if not self._find_variable(self._skip_prime(base)):
             reports.append(self.write_parts(base, unfoldings))
         return write_sequence(*reports)
+
+    def _skip_prime(self, node: Node) -> Node:
+        return operands_of(node)[0] if self.tree.builtin_of(node) == "'" else node
+
+    def _label(self, node: Node) -> str:
+        """Return the text of a node. The variable of an instance must not pass for its namesake in the state."""
+        symbol, text = self.tree.operator_of(node), self.companions.abridge(node)
+        if self.tree.builtin_of(node) == "'" and (variable := self._find_variable(operands_of(node)[0])):
+            return f"{variable}'"
+        if symbol is None or not is_variable(symbol):
+            return text
+        return self._find_variable(node) or (
+            f"{span_of(symbol).module}!{text}" if text in self.tree.variables else text
+        )
 
     def _is_selection(self, node: Node) -> bool:
         return self.tree.builtin_of(node) in SELECTIONS or bool(self._find_variable(node))
