@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from precede import read_tla_trace
 from precede.checker.tlc.traces.messages import explain_no_diagram, find_messages
-from precede.checker.tlc.traces.tla_trace import MessageHints
+from precede.checker.tlc.traces.tla_trace import MessageHints, StepDetails
 from tests.common.support.tla_cases import find_counterexample
 from tests.common.support.tla_runs import needs_java
 from tests.common.support.tla_traces import describe_steps, make_trace
@@ -48,6 +50,10 @@ class TestWithTlc:
     def test_what_no_other_process_reads_has_no_arrows(self, module):
         trace = find_counterexample(module)
         assert list_arrows(trace) == [] and "it may be a log" in explain_no_diagram(trace)
+
+    def test_a_batch_from_a_queue_is_received_only_as_far_as_the_step_needs_it(self):
+        steps = describe_steps(find_counterexample("explained/Batch"))
+        assert steps[1] == "news to b is gone; b receives ask; b sends yes to a"
 
     def test_a_tuple_of_two_processes_needs_its_direction(self):
         trace = find_counterexample("explained/Tup")
@@ -92,6 +98,23 @@ RUNS = {
         ["net = {}; n = (a :> 0 @@ b :> 0 @@ c :> 0)", f"net = {{{HI}}}; n = (a :> 1 @@ b :> 0 @@ c :> 0)",
          f"net = {{{HI}, [from |-> a, to |-> c]}}; n = (a :> 1 @@ b :> 1 @@ c :> 0)"], "Send Forge",
         [("a", 1, "b", None)]),
+    "a coordinator whose action has a process as its argument": (
+        [f"net = {{}}; out = {{}}; {table('n', 0, 0)}", "net = {[typ |-> evicted]}; out = {a}",
+         f"net = {{}}; {table('n', 0, 1)}"], "Evict(a) Receive(b)", [("(others)", 1, "b", 2)]),
+    "a sender that changes only a bound on the run": (
+        [f"net = {{}}; left = 1; {table('n', 0, 0)}", "net = {[typ |-> hi]}; left = 0",
+         f"net = {{}}; {table('n', 0, 1)}"], "Greet(a) Receive(b)", [("a", 1, "b", 2)]),
+    "a message that its sender replaces": (
+        [f"net = {{}}; {table('n', 0, 0)}", f"net = {{{HI}}}; {table('n', 1, 0)}",
+         f"net = {{{HI.replace('hi', 'bye')}}}; {table('n', 2, 0)}", f"net = {{}}; {table('n', 2, 1)}"],
+        "Post Post Receive", [("a", 1, "b", 2), ("a", 2, "b", 3)]),
+    "a field that only looks like the receiver": (
+        [f"net = {{}}; {table('n', 0, 0)}", f"net = {{[typ |-> suspect, target |-> c]}}; {table('n', 1, 0)}",
+         f"net = {{}}; {table('n', 1, 1)}"], "Post Get", []),
+    "a history of which each process keeps and uses its own": (
+        [f"{queues('past')}; {table('n', 0, 0)}", f"{queues('past', HI)}; {table('n', 1, 0)}",
+         f"{queues('past', HI, HI)}; {table('n', 1, 1)}", f"{queues('past', HI)}; {table('n', 1, 2)}"],
+        "Note Learn Apply", []),
 }  # fmt: skip
 
 
@@ -99,6 +122,19 @@ RUNS = {
 def test_the_arrows_are_the_transfers_of_the_run(case):
     states, actions, arrows = RUNS[case]
     assert list_arrows(make_trace(*states, actions=actions)) == arrows
+
+
+@pytest.mark.parametrize("content", [f"{{{HI}}}", f"<<{HI}, {HI}>>"], ids=["set", "queue"])
+def test_a_step_that_empties_a_channel_unread_receives_nothing(content):
+    empty = "net = {}" if content.startswith("{") else "net = <<>>"
+    states = f"{empty}; {table('n', 0, 0)}", f"net = {content}", f"{empty}; {table('n', 0, 1)}"
+    trace = replace(make_trace(*states, actions="Post PowerOff"), details={2: StepDetails(needed=())})
+    assert set(describe_steps(trace)[1].split("; ")) == {"hi to b is gone"}
+
+
+def test_a_history_is_not_suggested_in_place_of_a_channel_in_use():
+    states = "net = {}; past = {}", f"net = {{[from |-> a, to |-> a]}}; past = {{{HI}}}", "net = {}"
+    assert explain_no_diagram(make_trace(*states, actions="Send Receive")).startswith("each message in net goes")
 
 
 def test_a_guessed_direction_is_said_to_be_one_until_the_user_gives_it():

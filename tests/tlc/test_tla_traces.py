@@ -238,7 +238,7 @@ def test_damaged_files_are_opened_or_refused(tmp_path, capsys):
 
 @pytest.mark.parametrize(
     ("action", "actor", "lost"),
-    [("Crash", "ann", True), ("DiscardOld", "carol", True), ("Timeout", "ann", True), ("Timeout", "carol", False),
+    [("Crash", "ann", True), ("DiscardOld", "carol", True), ("Timeout", "ann", True), ("Timeout", "carol", True),
      ("HandleLoss", "carol", False), ("CLOSE", "carol", False), ("CountVote", "ann", True)],
 )  # fmt: skip
 def test_a_fault_that_removes_a_message_is_no_receipt(action, actor, lost):

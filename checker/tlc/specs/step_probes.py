@@ -110,15 +110,18 @@ def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, lo
     action = find_next_action(formulas.tree, search.config, search.workspace)
     if action is None or not (containers or len(action.definitions) > 1):
         return trace
-    # A queue shows by itself who takes a message. The candidates of a step are the members of the other containers.
+    # A queue shows by itself who takes a message. The candidates of a step are the members of the other containers,
+    # and those of a batch that it takes out of a queue, of which it may throw some away.
     sets = [one for one in containers if not one.is_queue and (one.is_named or one.has_compound_members)]
     # If the size of a container numbers its messages, the trials say nothing about the steps that add to it.
     counted = {one.variable for one in sets if search.workspace.mentions(AS_COUNTER.format(one.variable))}
-    owners = {difference.member: one for one in sets for difference in one.differences}
+    owners = {difference.member: one for one in containers for difference in one.differences}
     probes = []
     for number, members in enumerate(_iter_members(sets, len(trace.actions)), 1):
         name = trace.actions[number - 1].name.partition("(")[0]
-        probes.append(StepProbe(number, name if name in action.definitions else "", members[-MAX_CANDIDATES:]))
+        batches = [member for one in containers for member in one.batches.get(number, ())]
+        candidates = [*members, *batches][-MAX_CANDIDATES:]
+        probes.append(StepProbe(number, name if name in action.definitions else "", candidates))
     answers = _run_probes(tools, ProbeWriter(search, trace, action, owners), probes)
     # A path is the chain of calls from Next to the action that names the step; there is one for each way.
     actions, details = list(trace.actions), {}

@@ -195,7 +195,21 @@ class ChannelSearch:
         is_record_of_receipts = container.is_store or not container.is_named
         if by_receiver and len(by_receiver) == len(adders) and is_record_of_receipts and not self.is_named_by_user:
             return None
-        return Candidate(channel, copies, _shows_transfer(transit, container)) if copies else None
+        is_supported = _shows_transfer(transit, container) and not self._is_private(container, actors)
+        return Candidate(channel, copies, is_supported) if copies else None
+
+    def _is_private(self, container: Container, actors: Actors) -> bool:
+        """Return whether each process uses only its own entry of a container, such as `past[p]`.
+
+        Then nothing is transferred through it, even if equal members appear in the entries of several processes.
+        """
+        uses = [
+            (indices, actors.by_state(step), is_added)
+            for step, indices, is_added in self._list_accesses(container)
+            if step
+        ]
+        is_filled = any(is_added for _, _, is_added in uses)  # or else its messages were sent before the run
+        return is_filled and all(indices and name_of(indices[0]) == actor for indices, actor, _ in uses)
 
     def _find_indexing(self, container: Container, actors: Actors) -> Indexing:
         """Decide what a container's indices mean, by the processes that add and take its members."""

@@ -14,6 +14,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -96,6 +97,17 @@ class Container:
     def has_compound_members(self) -> bool:
         """Whether it holds records or tuples."""
         return any(isinstance(difference.member.value, Function | tuple) for difference in self.differences)
+
+    @cached_property
+    def batches(self) -> dict[int, list[Member]]:
+        """For each step that takes several members out of one queue, all that it takes out of these queues."""
+        removals = [one for one in self.differences if self.is_queue and one.change < 0]
+        sizes = Counter((one.step, one.member.keys) for one in removals for _ in range(-one.change))
+        batches: dict[int, list[Member]] = {step: [] for (step, _), size in sizes.items() if size > 1}
+        for one in removals:
+            if one.step in batches:
+                batches[one.step].append(one.member)
+        return batches
 
 
 def find_containers(trace: TlaTrace) -> list[Container]:

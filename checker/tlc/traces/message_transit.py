@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict, deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from typing import NamedTuple
@@ -108,7 +108,7 @@ class Transit:
     """The `copies` of all messages in some channels, and the actor of each step, which may be "".
 
     A message for `ANYONE` also gets a copy for each process that reads it. Of equal messages, the oldest leaves first.
-    `skipped` counts the messages of each channel whose sender is unknown.
+    `skipped` counts the messages of each channel whose sender or receiver is unknown.
     """
 
     def __init__(self, trace: TlaTrace, channels: Sequence[Channel], actors: Actors) -> None:
@@ -124,8 +124,11 @@ class Transit:
         """For a process and a sender field, the contents of the messages that the process has taken."""
         self._growing = [channel for channel in channels if not channel.container.is_consumed]
         """The channels from which no message is ever removed."""
+        self._misaddressed: set[Copy] = set()
+        """The copies whose receiver field has turned out to mean something else."""
         for step in range(len(trace.states)):
             self._take_step(step)
+        self.copies = [copy for copy in self.copies if self._misaddressed.isdisjoint(_iter_originals(copy))]
 
     def _take_step(self, step: int) -> None:
         """Find the actor of a step, end the copies that it reads or removes, and start those that it adds."""
@@ -134,7 +137,7 @@ class Transit:
         added = _sort(_Posted(channel, one) for channel, counts in changes for one in (+counts).elements())
         needed = self._list_needed(step)
         read = [posted for posted in needed or () if posted not in removed and posted not in added]
-        read += self._follow_rewriting(removed, added)
+        read += self._follow_rewriting(step, removed, added)
         actor = self._find_actor(step, removed, read, added) if step else ""
         self.step_actors.append(actor)
         if needed is None and step and not removed:
@@ -142,18 +145,44 @@ class Transit:
         for posted in read:
             if self._waiting[posted] and posted.envelope.receiver in (None, actor):
                 self._end(self._waiting[posted][0], step, actor, Fate.INFERRED)
-        removes_several = needed is not None and len(removed) > 1
         for posted in removed:
-            # A step that handles one message may clear others away.
-            is_unread = removes_several and not posted.channel.container.is_queue and posted not in (needed or ())
             fate = self._find_fate(step, posted.envelope.receiver or actor, actor, is_single=len(removed) == 1)
-            self._remove(posted, step, actor, Fate.GONE if is_unread and fate is not Fate.DROPPED else fate)
+            if fate is not Fate.DROPPED and self._may_be_cleared(posted, step, len(removed), needed):
+                fate = Fate.GONE
+            elif fate is Fate.GONE and self._contradicts_receiver(posted, step):
+                self._misaddressed.add(self._waiting[posted].popleft())
+                self.skipped[posted.channel.container.name] += 1
+                continue
+            self._remove(posted, step, actor, fate)
         # Remember what the actor has taken, to recognise it if a later step forwards it.
         for _, envelope in removed + read:
             if envelope.receiver in (None, actor):
                 self._taken.setdefault((actor, envelope.sender), set()).add(envelope.content)
         for posted in added:
             self._add(posted, step, actor, is_reaction=bool(removed or read))
+
+    def _may_be_cleared(self, posted: _Posted, step: int, removals: int, needed: list[_Posted] | None) -> bool:
+        """Return whether a step that removes so many messages may remove this one unread, as a crash does."""
+        container, effects = posted.channel.container, list_effects(self.trace, step)
+        if needed is not None and (not container.is_queue or step in container.batches):
+            was_tried = container.is_named or (container.has_compound_members and not container.is_store)
+            # Even a step that handles one message may clear others away.
+            return posted not in needed and (removals > 1 or (was_tried and effects != {Effect.RECEIPT}))
+        # TLC was not asked. A receipt usually takes one message from a queue, and a crash sends none.
+        is_silent = not any(+one.changes.get(step, Counter()) for one in self.channels)
+        return (is_silent and Effect.FAULT in effects) or (step in container.batches and effects != {Effect.RECEIPT})
+
+    def _contradicts_receiver(self, posted: _Posted, step: int) -> bool:
+        """Return whether a third process takes a message, whose field `target`, say, is then not its receiver."""
+        waiting, taker = self._waiting[posted], self.actors.by_state(step)
+        if (
+            not waiting
+            or waiting[0].ended
+            or posted.envelope.receiver not in self.actors.addresses
+            or self.trace.hints.receiver
+        ):
+            return False
+        return taker not in ("", waiting[0].sender, waiting[0].receiver)
 
     def _list_needed(self, step: int) -> list[_Posted] | None:
         """Return the messages without which TLC could not take a step; None if it was not asked."""
@@ -186,10 +215,12 @@ class Transit:
         ]
         return unread if len(unread) == 1 else []
 
-    def _follow_rewriting(self, removed: list[_Posted], added: list[_Posted]) -> list[_Posted]:
+    def _follow_rewriting(self, step: int, removed: list[_Posted], added: list[_Posted]) -> list[_Posted]:
         """Take the messages that only change in transit out of both lists. Return those whose change is a receipt."""
         read = []
         for old in removed[:MAX_SEARCHED]:
+            if old.envelope.receiver and old.envelope.sender == self.actors.by_state(step):
+                continue  # its sender replaces it by another message
             candidates = (new for new in added[:MAX_SEARCHED] if new.channel is old.channel)
             new = next((new for new in candidates if _is_rewritten(old.envelope, new.envelope)), None)
             if new and self._waiting[old]:
@@ -256,6 +287,8 @@ class Transit:
         actors, taken = self.actors, removed + read
         origins = {self._waiting[posted][0].sender for posted in taken if self._waiting[posted]}
         argument = actors.by_argument(step)
+        if actors.is_coordinator_step(step) and not any(posted.envelope.receiver for posted in taken):
+            return actors.name_outsider(step) if taken or added else ""
         if len(set(actors.iter_process_arguments(step)) - origins) > 1 and not any(
             posted.envelope.receiver for posted in taken + added
         ):
@@ -369,6 +402,13 @@ class Transit:
             equal = next(similar, equal)
         is_anonymous = Effect.UNKNOWN in effects and not self.actors.by_state(step)
         return equal[0] if equal and (Effect.DUPLICATION in effects or is_anonymous) else None
+
+
+def _iter_originals(copy: Copy | None) -> Iterator[Copy]:
+    """Yield a copy, the one that it duplicates, and so on."""
+    while copy:
+        yield copy
+        copy = copy.original
 
 
 def _only(names: Iterable[str | None]) -> str:

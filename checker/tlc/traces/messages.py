@@ -142,7 +142,8 @@ def explain_no_diagram(trace: TlaTrace) -> str:
     transit = search.follow_likely_channels()
     if transit and len(_list_processes(transit)) > MAX_PROCESSES:
         return f"the messages name over {MAX_PROCESSES} processes; --sender and --receiver name other fields"
-    if search.unsupported:
+    # A channel that is in use, if only by processes that write to themselves, says more than a possible log.
+    if search.unsupported and not any(one.signs.is_named and one.signs.is_taken for one in search.candidates):
         name = search.unsupported[0].name
         return (
             f"no other process removes or reads a member of {name} in this run, so it may be a log; "

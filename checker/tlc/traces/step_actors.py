@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
+from itertools import pairwise
 from typing import NamedTuple
 
 from ..common.values import Function, Process, Symbol, Value, is_record, list_pairs
@@ -38,10 +39,10 @@ NUMBERED_NAME = re.compile(r"[A-Za-z_]+\d+")
 
 class _Changes(NamedTuple):
     """What a step changes. `processes` are those whose entries change; if PlusCal's program counter `pc` changes for
-    just one, only that. `is_global` says that it changes a variable that is neither a channel nor a table."""
+    just one, only that. `shared` are the variables that it changes and that are neither channels nor tables."""
 
     processes: frozenset[str]
-    is_global: bool
+    shared: frozenset[str]
 
 
 class Actors:
@@ -67,9 +68,13 @@ class Actors:
         }
         """The parameters that have held the actor of some step, as its changes show it."""
         roles = {step: find_role(trace, step) for step in steps}
-        self._global_roles = {roles[step] for step in steps if self._changes[step].is_global} - {""}
+        self._global_roles = {roles[step] for step in steps if self._changes[step].shared} - {""}
         self._global_roles -= {roles[step] for step in steps if self._changes[step].processes}
         """The roles whose steps change only global variables, and which are therefore none of the processes."""
+        self._common = {name for one in self._changes.values() if one.processes for name in one.shared}
+        """The global variables that steps of processes change, the tables, and counters that may only bound a run."""
+        self._common |= {path[0] for path in self._tables}
+        self._common |= {name for name in trace.states[0] if _is_counter([one[name] for one in trace.states])}
 
     def by_state(self, step: int) -> str:
         """Return the process whose variables change in a step; "" if there is none, or no single one."""
@@ -78,6 +83,14 @@ class Actors:
     def changes_state(self, step: int) -> bool:
         """Return whether a step changes anything but the channels."""
         return any(self._changes[step])
+
+    def is_coordinator_step(self, step: int) -> bool:
+        """Return whether a step is about the process that is its argument, as Evict(p) is, and not taken by it.
+
+        The sign is that this process has variables, but the step changes only some that no process ever changes.
+        """
+        processes, shared = self._changes[step]
+        return not processes and bool(shared - self._common) and self.has_variables(self.by_argument(step))
 
     def has_variables(self, process: str) -> bool:
         """Return whether some variable has an entry for this process."""
@@ -116,7 +129,7 @@ class Actors:
         for parameter, value in self._arguments[step]:
             if not parameter or name_of(value) == excluded:
                 continue
-            if role in self._global_roles and name_of(value) in self.processes:
+            if (role in self._global_roles or self.is_coordinator_step(step)) and name_of(value) in self.processes:
                 continue
             if isinstance(value, Symbol | Process | str) and PARTY_PARAMETER.fullmatch(parameter):
                 return name_of(value)
@@ -125,7 +138,7 @@ class Actors:
             if type(value) is int and any(one.fullmatch(parameter) for one in (ROUND_PARAMETER, PARTY_PARAMETER)):
                 return f"{parameter}={value}"
         # A step that is called just Next, and changes only channels, may be anybody's.
-        is_anonymous = Effect.UNKNOWN in list_effects(self.trace, step) and not self._changes[step].is_global
+        is_anonymous = Effect.UNKNOWN in list_effects(self.trace, step) and not self._changes[step].shared
         return role or ("" if is_anonymous else OTHERS)
 
     def _find_tables(self) -> dict[tuple[str, ...], frozenset[str]]:
@@ -160,19 +173,19 @@ class Actors:
         """Attribute each change of a step to the owner of a table's entry, or else call it global."""
         before, after = self.trace.states[step - 1 : step + 1]
         changed: dict[tuple[str, ...], set[str]] = {}
-        is_global = False
+        shared = set()
         for variable in changed_variables(before, after):
             for path in self._iter_changed_paths((variable,), before.get(variable), after[variable]):
                 table = next((path[:size] for size in (1, 2) if path[:size] in self._tables), None)
                 if table and (owner := self._find_owner(step, self._tables[table], path[len(table) :])):
                     changed.setdefault(table, set()).add(owner)
                 else:
-                    is_global = True
+                    shared.add(variable)
         if len(changed.get(("pc",), ())) == 1:
-            return _Changes(frozenset(changed["pc",]), is_global)
+            return _Changes(frozenset(changed["pc",]), frozenset(shared))
         # Functions of keys or slots also look like those of processes, so those that messages name count first.
         named = [names for table, names in changed.items() if self._tables[table] & self.addresses]
-        return _Changes(frozenset().union(*(named or changed.values())), is_global)
+        return _Changes(frozenset().union(*(named or changed.values())), frozenset(shared))
 
     def _find_owner(self, step: int, domain: frozenset[str], keys: Sequence[str]) -> str:
         """Return the process to which a changed entry of a table belongs, or "". `keys` lead to it from the table.
@@ -208,6 +221,10 @@ class Actors:
         if len(changed) == 1:
             return next(iter(changed))
         return next((name for _, value in self._arguments[step] if (name := name_of(value)) in changed), "")
+
+
+def _is_counter(values: Sequence[Value]) -> bool:
+    return all(type(value) is int for value in values) and all(abs(new - old) <= 1 for old, new in pairwise(values))
 
 
 def _starts_with(channel: Sequence[str], path: Sequence[str]) -> bool:

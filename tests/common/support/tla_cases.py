@@ -12,6 +12,7 @@ CASES = Path(__file__).parents[2] / "cases" / "tla"
 INVARIANTS = {
     **dict.fromkeys(["Awkward", "Ballots", "Commit", "Hist", "Numbered", "Peek", "Vote", "Wrapped"], "Inv"),
     "explained/Audit": "NobodyBroke",
+    "explained/Batch": "Inv",
     "explained/Bit": "Inv",
     "explained/Diary": "SomeoneIsBehind",
     "explained/Forms": "Broken",
