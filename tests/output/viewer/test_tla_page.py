@@ -1,4 +1,7 @@
-"""Tests of the page for the run of a TLA+ specification, in a browser."""
+"""Tests of the page for the run of a TLA+ specification, in a browser.
+
+tests/tlc/conftest.py also checks the labels of every counterexample that TLC finds in the tests of that folder.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +15,7 @@ from precede.checker.output.viewer.tla_document import build_tla_document
 from precede.checker.tlc.common.values import parse_state
 from precede.checker.tlc.traces.findings import Finding
 from precede.checker.tlc.traces.tla_trace import Action, Failure, build_trace
+from tests.common.support.label_faults import FIND_LABEL_FAULTS
 from tests.common.support.tla_cases import INVARIANTS, find_counterexample
 from tests.common.support.tla_runs import needs_java
 from tests.common.support.tla_traces import make_trace
@@ -47,37 +51,9 @@ def test_a_run_without_messages_shows_its_states_as_text_and_no_diagram(opened, 
     )
 
 
-FIND_LABEL_FAULTS = """
-const picture = document.querySelector(".canvas svg"), slider = document.querySelector("input[type=range]");
-const faults = new Set();
-if (document.documentElement.scrollWidth > innerWidth) faults.add("the page is wider than its window");
-for (let step = Number(slider.max); step >= 0; step -= 1) {
-  slider.value = step;
-  slider.dispatchEvent(new Event("input"));
-  document.getAnimations().forEach((animation) => animation.cancel());
-  const frame = picture.getBoundingClientRect();
-  const labels = [...picture.querySelectorAll(".name, .caption")].filter((label) => !label.closest(".later, .away"))
-    .map((label) => [label, label.getBoundingClientRect()]).filter(([, box]) => box.width);
-  labels.forEach(([label, a], i) => {
-    const text = label.textContent, title = label.parentNode.querySelector("title")?.textContent ?? "";
-    if (a.left < frame.left - 1 || a.right > frame.right + 1) faults.add(`${text} leaves the picture`);
-    if (text.includes("…") && !text.split(/,?…/).every((part) => title.includes(part))) faults.add(`${text} is cut`);
-    for (const [other, b] of labels.slice(0, i)) {
-      const across = Math.min(a.right, b.right) - Math.max(a.left, b.left);
-      const down = Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top);
-      // The box of a text has about 3 pixels of space above and below its letters.
-      if (across > 1 && down > 3) faults.add(`${text} overlaps ${other.textContent}`);
-    }
-  });
-}
-return [...faults];
-"""
-"""A script that goes through all steps, and lists the labels that overlap, or are cut and have no title."""
-
-
 @needs_java
 @pytest.mark.external
-@pytest.mark.parametrize("module", INVARIANTS)
+@pytest.mark.parametrize("module", ["Vote", "explained/Ping"])
 def test_no_label_overlaps_or_is_cut_and_the_headline_names_the_invariant_once(opened, module):
     trace = find_counterexample(module)
     browser = opened(build_tla_document(trace))
