@@ -110,3 +110,18 @@ def test_random_requests_agree_with_a_comparison_of_all_pairs(tmp_path, seeds):
         (found,) = precede.audit(write_log(tmp_path, to_otlp(";".join(spans))), key="key").as_json()["executions"]
         counts = found["early_deliveries"], found["problem_counts"].get("concurrent", 0)
         assert counts == (certain, possible - certain), seed
+
+
+@pytest.mark.parametrize(("requests", "problems"), [(256, {}), (260, {"concurrent": 3})])
+def test_more_requests_than_threads_give_no_false_violation(tmp_path, requests, problems):
+    def row(service, id, kind, start, end, parent=""):
+        times = {"StartTime": f"{1_700_000_000 + start}.5", "EndTime": f"{1_700_000_000 + end}.5"}
+        ids = {"TraceId": id[1:], "SpanId": id, "ParentSpanId": parent}
+        return json.dumps({"ServiceName": service, "SpanKind": kind, **ids, **times}) + "\n"
+
+    with (tmp_path / "spans.json").open("w") as log:
+        for n in range(1, requests + 1):  # all sends overlap, and are handled in reverse
+            log.write(row("web", f"a{n}", "Server", n, 900) + row("web", f"b{n}", "Producer", 300 + n, 899, f"a{n}"))
+            log.write(row("mail", f"c{n}", "Consumer", 3000 - 2 * n, 3001 - 2 * n, f"b{n}"))
+    [found] = precede.audit(tmp_path / "spans.json").details.documents
+    assert (found["messages"], found["early_deliveries"], found["problem_counts"]) == (requests, 0, problems)

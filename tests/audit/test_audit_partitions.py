@@ -167,3 +167,34 @@ def test_wide_clocks_get_smaller_partitions_and_long_lists_are_merged_in_steps(t
 def test_an_overtaken_message_that_failed_at_another_replica_is_drawn(tmp_path):
     trace = precede.audit(write_log(tmp_path, "".join(random_spans(6))), key=KEY).trace
     assert trace.violation.property == "CausalOrder"
+
+
+def test_a_list_of_destinations_that_names_everyone_is_ignored_as_a_whole(tmp_path):
+    sends = [
+        ("shop", "send", id, to, time, "k") for time, (id, to) in enumerate([("a", ["all", "audit"]), ("b", None)])
+    ]
+    log = write_events(tmp_path, [*sends, ("worker-1", "deliver", "b", None, 3), ("worker-2", "deliver", "a", None, 4)])
+    found = audit_divided(log, 2, key="key")
+    assert (found["early_deliveries"], found["processes"]) == (1, 3)
+
+
+def test_a_failure_in_another_partition_hides_a_pair(tmp_path):
+    rows = [
+        ("a", "send", "x", "ok"),
+        ("b", "deliver", "x", "ok"),
+        ("a", "send", "y", "ok"),
+        ("b", "deliver", "y", "error"),
+    ]
+    log = write_log(
+        tmp_path, to_ndjson(dict(zip(("process", "kind", "id", "status"), row, strict=True)) for row in rows)
+    )
+    found = audit_divided(log, 2)
+    assert (found["verdict"], found["why_no_pairs"]) == ("incomplete", "failed")
+
+
+@pytest.mark.slow
+def test_many_subscribers_get_smaller_partitions(tmp_path, monkeypatch):
+    monkeypatch.setattr(partitioning, "MAX_TASK_ROWS", 1200)
+    events = [(f"node{p}", "deliver" if p else "send", f"m{n}") for p in range(5) for n in range(300)]
+    _, largest, refusals = assert_same_in_partitions(write_events(tmp_path, events), 500)
+    assert not refusals and largest["_check"] < 1200

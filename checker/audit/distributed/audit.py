@@ -24,7 +24,7 @@ from ..replay.costs import ALGORITHMS
 from ..tables import shorten
 from . import partitioning
 from .checks import Checker
-from .datasets import Block, CannotPartition, Dataset, drop_empty_columns
+from .datasets import Block, CannotPartition, Dataset, PartitionsTooLarge, drop_empty_columns
 from .directory import Directory, build_directory
 from .examples import analyse_excerpt, find_chains
 from .findings import Findings, Listing
@@ -34,7 +34,7 @@ from .problems import add_problems, merge_problems
 from .ranges import Ranges, sort_events
 from .slices import Slices, gather_slices
 from .synchrony import allows_rendezvous, find_crown
-from .vector_clocks import CausalCycle, ClocksTooWide, require_room
+from .vector_clocks import CausalCycle, require_room
 
 NO_COSTS_NOTE = "control information: not computed for an execution that is audited in partitions"
 COUNTED_FIELDS = (
@@ -51,8 +51,9 @@ def audit_in_partitions(
     size = partitioning.PARTITION_EVENTS
     while True:
         try:
-            return _Audit(name, options, progress).run(events, count, size)
-        except ClocksTooWide as error:
+            with events.release_derived() as rows:
+                return _Audit(name, options, progress).run(rows, count, size)
+        except PartitionsTooLarge as error:
             size = error.size
 
 
@@ -86,7 +87,7 @@ class _Audit:
             ordered = self._put_in_order(logged)
             ranges = self._read_clocks(ordered)
             if ranges and ranges.count:
-                self._analyse(ranges, logged.blocks.select("mentions") if ranges is ordered else None)
+                self._analyse(ranges, logged.blocks if ranges is ordered and logged.has_mentions else None)
         document = DocumentBuilder(analysis, options.files).document(needs_costs=False)
         document |= self.fields | {"delays": document["delays"] | self.fields.get("delays", {}), "model": None}
         if options.needs_costs and document["copies"]:
@@ -185,7 +186,7 @@ class _Audit:
     def _compare_with_times(self, ranges: Ranges, main: _Reading) -> None:
         """Withdraw the violations that depend on whether lines or times order the events, or on equal times."""
         findings = main.findings
-        _, step = main.slices.find_failures("backward time")
+        _, step = main.slices.failures["backward time"]
         if self.rules.order is None and step:
             with suppress(CausalCycle):  # then the times cannot be the order
                 is_violated = self._check(ranges.sort_by_time(ranges.is_newest_first)).findings.is_violated
@@ -194,12 +195,15 @@ class _Audit:
                     text = texts.BACKWARD_TIME.format(process, "is violated" if is_violated else "holds")
                     self.analysis.report([LogProblem(step["file"], step["line"], "time-order", text)])
                     findings.withdraw_violations()
-        count, step = main.slices.find_failures("equal time")
+        count, step = main.slices.failures["equal time"]
         if not self.rules.has_row_order and step:
             problem = LogProblem(step["file"], step["line"], "equal-times", texts.EQUAL_TIME)
             add_problems(self.analysis, [problem], Counter({problem.code: count}))
-            if findings.is_violated and not self._check(ranges.sort_by_time(reverses_ties=True)).findings.is_violated:
-                findings.withdraw_violations()
+            try:
+                if findings.is_violated and not self._check(ranges.sort_by_time(True)).findings.is_violated:
+                    findings.withdraw_violations()
+            except CausalCycle:
+                raise CannotPartition("messages cross at equal times, and its rows have no order") from None
 
     def _compare_span_readings(self, ranges: Ranges, findings: Findings) -> None:
         """Report the findings that depend on how a span is interpreted, as problems and not as violations."""
@@ -243,7 +247,7 @@ class _Audit:
         self.fields |= builder.describe_examples()
         if options.diagrams and (options.is_stored or chains):
             self.diagrams = draw_diagrams(builder, options.diagrams)
-        may_be_synchronous = not (findings.is_violated or with_crown or slices.find_failures("interrupted")[0])
+        may_be_synchronous = not (findings.is_violated or with_crown or slices.failures["interrupted"][0])
         is_synchronous = may_be_synchronous and allows_rendezvous(slices.blocks, slices.count, slices.size)
         counts = findings.counts
         self.analysis.verdict = name_verdict(

@@ -29,6 +29,8 @@ from .threads import compute_thread_clocks
 from .vector_clocks import compute_clocks
 from .witnesses import Witnesses
 
+MAX_WITNESS_CELLS = 200_000_000
+"""The most events of the witnesses of a partition, times the entries of their clocks."""
 FREQUENT = "frequent "
 """The prefix of the streams of the first n partitions, so that they can be read without the others."""
 
@@ -69,7 +71,7 @@ class _Plan:
 
 
 class Checker:
-    """Checks the messages of an execution. Its methods raise CannotPartition or ClocksTooWide."""
+    """Checks the messages of an execution. Its methods raise CannotPartition or PartitionsTooLarge."""
 
     def __init__(self, messages: Messages, slices: Slices) -> None:
         self.messages, self.slices = messages, slices
@@ -105,7 +107,8 @@ def _add_witnesses(plan: _Plan, rows: Dataset) -> tuple[_Plan, Dataset]:
         plan = replace(plan, all_pairs=(groups[0][0], pairs))
     answers = search_prefixes(offered, plan.size)
     supplied = frequent.union(answers.select("requests")).reduce(_supply, plan.partitions).cache()
-    if max(_add_up(supplied.collect_reports()).values(), default=0) > partitioning.MAX_TASK_ROWS:
+    most = max(_add_up(supplied.collect_reports()).values(), default=0)
+    if most > partitioning.MAX_TASK_ROWS or most * sum(map(len, plan.senders.values())) > MAX_WITNESS_CELLS:
         raise CannotPartition("the deliveries of one partition must be compared with too many of other partitions")
     offered.release()
     return plan, rows.union(supplied.select(*streams), answers.select("ordinals"))

@@ -26,7 +26,8 @@ from .datasets import CannotPartition, Dataset
 
 MAX_ROUNDS = 30
 """Each round settles at least one more question, and fewer than so many depend on each other."""
-MAX_LABELS = 1_000_000
+MIN_LABELS, MAX_LABELS = 5000, 1_000_000
+"""The partitions share `MAX_LABELS` for each question, but each may have `MIN_LABELS`."""
 Totals = Mapping[str, Any]
 """For each question, its maximum, or a `Counter` of labels."""
 
@@ -100,8 +101,10 @@ class PartitionScope(Scope):
         yield
         del self.answers[used:]
 
-    def as_json(self) -> dict[str, Any]:
-        """Return the field `scope` of the task's report."""
+    def as_json(self, partitions: int) -> dict[str, Any] | None:
+        """Return the field `scope` of the task's report; None if the labels of all partitions would be too many."""
+        if any(len(labels) > max(MIN_LABELS, MAX_LABELS // partitions) for _, labels, _ in self.sums):
+            return None
         return {"maxima": self.maxima, "sums": self.sums, "answers": self.answers, "must_repeat": self.must_repeat}
 
 
@@ -128,6 +131,8 @@ def run_until_agreed(run: Callable[[Totals], Dataset]) -> Agreed:
         results = run(totals).cache()
         reports = [report for _, report in results.collect_reports()]
         scopes = [report.pop("scope") for report in reports]
+        if None in scopes:
+            raise CannotPartition("it has too many topics, keys of broadcasts, or races between partitions")
         totals = _add_up(scopes)
         is_finished = not any(scope["must_repeat"] for scope in scopes)
         if is_finished and all(_is_right(totals, *answer) for scope in scopes for answer in scope["answers"]):
@@ -143,8 +148,6 @@ def _add_up(scopes: list[dict[str, Any]]) -> Totals:
             totals[question] = np.maximum(value, totals.get(question, value))
         for question, labels, numbers in scope["sums"]:
             totals.setdefault(question, Counter()).update(dict(zip(map(tuple, labels), numbers, strict=True)))
-            if len(totals[question]) > MAX_LABELS:
-                raise CannotPartition(f"it has more than {MAX_LABELS:,} topics, consumer groups or keys of broadcasts")
     return totals
 
 

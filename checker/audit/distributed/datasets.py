@@ -13,6 +13,7 @@ import json
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager
 from typing import Any, NamedTuple
 
 import pyarrow as pa
@@ -37,6 +38,13 @@ Reducer = Callable[[int, Streams], Iterable[Block]]
 
 class CannotPartition(Exception):
     """An execution exceeds a limit of the audit in partitions. The message completes "..., because"."""
+
+
+class PartitionsTooLarge(Exception):
+    """Some task would fit into memory only with partitions of `size` events."""
+
+    def __init__(self, size: int) -> None:
+        self.size = size
 
 
 class Dataset(ABC):
@@ -72,6 +80,10 @@ class Dataset(ABC):
     @abstractmethod
     def release(self) -> None:
         """Free the disk space of a result of `cache`."""
+
+    @abstractmethod
+    def release_derived(self) -> AbstractContextManager[Dataset]:
+        """Provide the same blocks, and afterwards release every cache that was derived from them."""
 
     @abstractmethod
     def collect(self) -> list[Block]:

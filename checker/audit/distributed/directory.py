@@ -7,18 +7,22 @@ give each process the same number.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 from operator import itemgetter
 from typing import Any
 
+import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from ..execution import Execution
 from ..handlers.consumers import split_replicas
 from ..matching.message_ids import build_execution
 from ..order.execution_analysis import MAX_PROCESSES
 from ..tables import EVENTS, OTHER
-from .datasets import CannotPartition, concatenate
+from .datasets import Block, CannotPartition, build_report, concatenate
 from .ranges import IDENTITY, MAX_IDENTITIES, Ranges
 
 FLAGGED_COLUMNS = ("channel", "key", "group", "end", "batch", "sequence")
@@ -60,11 +64,27 @@ def build_directory(ranges: Ranges) -> Directory:
     common |= {"kind": OTHER, "time": max((one["times"]["latest"] for one in surveys if one["times"]), default=None)}
     rows = [row | common for row in firsts.values()]
     files = [file for survey in surveys for file in survey["files"]]
-    rows += [rows[0] | {"destinations": [name]} for name in destinations]
     rows += [rows[0] | {"file": file} for file in (min(files), max(files))]
-    head = pa.Table.from_pylist(rows, EVENTS)
+    head, execution = _add_destinations(rows, destinations)
+    # A list that names everyone, or a service with replicas, is ignored as a whole.
+    if vague := [name for name, known in zip(destinations, execution.known[len(rows) :], strict=True) if not known]:
+        reports = ranges.blocks.select("rows").map(partial(_list_used_destinations, vague)).collect_reports()
+        used = dict.fromkeys(name for _, names in reports for name in names)
+        head, execution = _add_destinations(rows, list(used))
     tail = pa.Table.from_pylist([firsts[one] | common for one in sorted(lasts, key=lasts.__getitem__)], EVENTS)
-    execution = build_execution("", split_replicas(head), [])
     if len(execution.processes) > MAX_PROCESSES:
         raise too_many
     return Directory(head, tail, execution, dict(zip(firsts, execution.process.tolist(), strict=False)))
+
+
+def _add_destinations(rows: list[dict[str, Any]], names: list[str]) -> tuple[pa.Table, Execution]:
+    head = pa.Table.from_pylist([*rows, *(rows[0] | {"destinations": [name]} for name in names)], EVENTS)
+    return head, build_execution("", split_replicas(head), [])
+
+
+def _list_used_destinations(vague: list[str], block: Block) -> Iterator[Block]:
+    if "destinations" in block.table.column_names:
+        lists = block.table["destinations"].combine_chunks()
+        names, row = pc.list_flatten(lists), np.asarray(pc.list_parent_indices(lists))
+        is_used = ~np.isin(row, row[np.asarray(pc.is_in(names, pa.array(vague)))])
+        yield build_report(block.partition, names.filter(is_used).unique().to_pylist())

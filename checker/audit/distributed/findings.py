@@ -16,7 +16,7 @@ import pyarrow as pa
 
 from ..execution import Array, dictionary_encode
 from ..handlers.findings import MAX_GROUPS, MAX_KEYS, describe_groups
-from ..handlers.handler_order import Pairs, join_pairs
+from ..handlers.handler_order import OrderCheck, Pairs, join_pairs
 from ..matching.clock_checks import LogProblem
 from ..order.analysis import MAX_LISTED
 from ..order.evidence import CAUSES, find_cause_in
@@ -70,7 +70,9 @@ def check_partition(handlers: PartitionHandlers, per_key: bool, listing: Listing
     if per_key and not handlers.rules.key:
         check = check_likely_key(handlers)
         yield from scatter_ranks("within key", np.concatenate([check.early.event, check.races.other]))
-        yield build_report(partition, {"scope": handlers.scope.as_json(), "counts": count_key_findings(check)})
+        yield build_report(
+            partition, {"scope": handlers.scope.as_json(listing.partitions), "counts": count_key_findings(check)}
+        )
         return
     analysis = PartitionAnalysis(execution=handlers.execution, paired=handlers.paired, handlers=handlers)
     compare_attempts(analysis, handlers, handlers.choose(per_key, handlers.rules.attempt == "last"))
@@ -108,9 +110,16 @@ def check_partition(handlers: PartitionHandlers, per_key: bool, listing: Listing
         "examples": _list_examples(handlers, check.early, listing.examples),
         "fifo_examples": _list_examples(handlers, check.early_fifo, 1),
         "violating": _name_pairs(handlers, violating),
-        "cause": find_cause_in(handlers, check, handlers.causality, False) if has_cause else None,
+        "cause": _find_cause(handlers, check) if has_cause else None,
     }
-    yield build_report(partition, report | {"scope": handlers.scope.as_json()})
+    yield build_report(partition, report | {"scope": handlers.scope.as_json(listing.partitions)})
+
+
+def _find_cause(handlers: PartitionHandlers, check: OrderCheck) -> str:
+    code = find_cause_in(handlers, check, handlers.causality, by_clocks=False)
+    # The clocks give the sends of a batch no order, so they do not show the pairs that it may hide.
+    has_batches = any(handlers.table["is_tied"].take(handlers.paired.send).to_numpy())
+    return "batches" if has_batches and not CAUSES[code].hides_pairs else code
 
 
 def _list_keys(handlers: PartitionHandlers, events: Array) -> pa.Table:

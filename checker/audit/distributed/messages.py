@@ -32,7 +32,16 @@ from ..output.documents import DocumentBuilder
 from ..tables import DELIVER, OTHER, SEND
 from . import partitioning
 from .consensus import PartitionScope, Totals, run_until_agreed
-from .datasets import Block, CannotPartition, Dataset, Streams, build_report, drop_empty_columns, set_columns
+from .datasets import (
+    Block,
+    CannotPartition,
+    Dataset,
+    PartitionsTooLarge,
+    Streams,
+    build_report,
+    drop_empty_columns,
+    set_columns,
+)
 from .directory import Directory
 from .partitioning import choose_sample, hash_numbers, hash_strings, scatter, sort_by_rank
 from .positions import plan_positions
@@ -74,7 +83,10 @@ class Messages:
 def match_messages(
     analysis: Analysis, ranges: Ranges, directory: Directory, rules: OrderRules, mentions: Dataset | None
 ) -> Messages:
-    """Match all messages, and add the problems and notes to `analysis`. Raises CannotPartition."""
+    """Match all messages, and add the problems and notes to `analysis`. `mentions` has that stream of `Ranges`.
+
+    Raises CannotPartition or PartitionsTooLarge.
+    """
     partitions, step = ranges.partitions, max(1, ranges.size // partitioning.SAMPLES_PER_PARTITION)
     loads = Counter(id % partitions for survey in ranges.surveys.values() for id in survey["sampled_ids"])
     if step * max(loads.values(), default=0) > partitioning.MAX_TASK_ROWS:
@@ -88,21 +100,34 @@ def match_messages(
         return scatter("rows", drop_empty_columns(table), hashes % partitions)
 
     rows = ranges.blocks.select("rows").map(divide)
-    rows = rows.union(mentions) if mentions else rows
+    rows = rows.union(mentions.select("mentions").map(partial(_ask_if_sent, partitions))) if mentions else rows
     blocks, reports, totals = run_until_agreed(
-        lambda totals: rows.reduce(partial(_match, directory, rules, ranges.size, totals), partitions)
+        lambda totals: rows.reduce(partial(_match, directory, rules, ranges.size, partitions, totals), partitions)
     )
     if any(report["has_cycle"] for report in reports):
         raise CausalCycle
-    if any(report["has_kindless"] for report in reports):
-        kindless = blocks.select("kindless").reduce(_report_kindless, partitions).collect_reports()
+    if mentions and any(report["has_kindless"] for report in reports):
+        listed = mentions.select("mentions").union(blocks.select("kindless"))
+        kindless = listed.reduce(_report_kindless, partitions).collect_reports()
         merge_problems(analysis, (report for _, report in kindless))
     merge_problems(analysis, (report["problems"] for report in reports))
     facts = MessageFacts(directory, rules, totals, reports[0]["consumers"], add_counts(reports, "unpaired"))
     first = min((report["first_attempt"] for report in reports if report["first_attempt"]), default=None)
-    keys = Counter(key for report in reports for key in report["sampled_keys"] if key >= 0)
-    frequent = np.array([key for key, count in keys.items() if 4 * step * count > ranges.size], np.int64)
+    frequent = _find_frequent_keys([row for report in reports for row in report["sample"]], step, ranges.size, rules)
     return Messages(blocks, partitions, ranges.size, facts, add_counts(reports, "sizes"), first and first[1:], frequent)
+
+
+def _find_frequent_keys(sample: list[dict[str, int]], step: int, size: int, rules: OrderRules) -> Array:
+    """Return their hashes, given one row in `step`. Raises PartitionsTooLarge if their rows crowd into one home.
+
+    That happens if a slice has mostly sends, each with many deliveries.
+    """
+    keys = Counter(row["key_hash"] for row in sample)
+    frequent = {key for key, count in keys.items() if key >= 0 and 4 * step * count > size}
+    homes = Counter(row["home"] for row in sample if not rules.key or row["key_hash"] in frequent)
+    if size > 1 and (most := step * max(homes.values(), default=0)) > partitioning.MAX_TASK_ROWS:
+        raise PartitionsTooLarge(max(1, size * partitioning.MAX_TASK_ROWS // (4 * most)))
+    return np.array(sorted(frequent), np.int64)
 
 
 def add_counts(reports: list[dict[str, Any]], name: str) -> Counter[str]:
@@ -114,7 +139,13 @@ def add_counts(reports: list[dict[str, Any]], name: str) -> Counter[str]:
 
 
 def _match(
-    directory: Directory, rules: OrderRules, size: int, totals: Totals, partition: int, streams: Streams
+    directory: Directory,
+    rules: OrderRules,
+    size: int,
+    partitions: int,
+    totals: Totals,
+    partition: int,
+    streams: Streams,
 ) -> Iterator[Block]:
     if "rows" not in streams:
         return
@@ -139,7 +170,7 @@ def _match(
         yield from scatter("kindless", kindless, kindless["place"].to_numpy())
     sizes = DocumentBuilder(analysis, ()).count_sizes()
     report = {
-        "scope": scope.as_json(),
+        "scope": scope.as_json(partitions),
         "problems": analysis.as_json(),
         "has_cycle": len(handlers.order.events) < execution.events,
         "has_kindless": bool(kindless),
@@ -149,7 +180,7 @@ def _match(
         "first_attempt": [
             int(column[e]) for e in chosen[:1] for column in (scope.rank, execution.file, execution.line)
         ],
-        "sampled_keys": rows["key_hash"].take(choose_sample(rows["rank"].to_numpy(), size)).to_pylist(),
+        "sample": rows.select(["key_hash", "home"]).take(choose_sample(rows["rank"].to_numpy(), size)).to_pylist(),
     }
     yield build_report(partition, report)
 
@@ -218,7 +249,17 @@ def list_destinations(execution: Execution) -> pa.Array:
     return pa.ListArray.from_arrays(pa.array(offsets), names, mask=pa.array(np.diff(offsets) == 0))
 
 
+def _ask_if_sent(partitions: int, block: Block) -> Iterator[Block]:
+    ids = block.table["message"].unique()
+    asked = pa.table({"message": ids, "place": np.full(len(ids), block.partition)})
+    return scatter("mentions", asked, hash_strings(ids) % partitions)
+
+
 def _report_kindless(partition: int, streams: Streams) -> Iterator[Block]:
-    table, analysis = streams["kindless"], PartitionAnalysis()
+    """Report the lines of a range that mention an id which is sent."""
+    if "kindless" not in streams:
+        return
+    table, analysis = streams["mentions"], PartitionAnalysis()
+    table = table.filter(pc.is_in(table["message"], streams["kindless"]["message"]))
     report_rows(analysis, table.take(np.unique(table["row"], return_index=True)[1]), "no-kind", NO_KIND)
     yield build_report(partition, analysis.as_json())

@@ -96,15 +96,16 @@ def plan_positions(ranges: Ranges, directory: Directory) -> Positions:
 
 def _cut_by_time(ranges: Ranges, positions: Positions) -> Array | None:
     """Give slice s as many events of each process as that has in period s. So no wrong time can unbalance them."""
-    if ranges.count_values("sequence") or ranges.count_values("time") < ranges.count:
-        return None
     surveys, slices = ranges.surveys.values(), ranges.partitions
+    if ranges.count_values("sequence") or not all(survey["times"] for survey in surveys):
+        return None
     if all(earlier["times"]["median"] <= later["times"]["median"] for earlier, later in pairwise(surveys)):
         return None
     bounds = choose_bounds(np.array([time for survey in surveys for time in survey["sampled_times"]]), slices)
 
     def count(block: Block) -> Iterator[Block]:
-        cell = positions.find_processes(block) * slices + find_ranges(bounds, block.table["time"].to_numpy())
+        time = pc.fill_null_backward(pc.fill_null_forward(block.table["time"])).to_numpy()
+        cell = positions.find_processes(block) * slices + find_ranges(bounds, time)
         yield Block("cells", 0, pa.table(list(np.unique(cell, return_counts=True)), ["cell", "events"])[:MAX_PERIODS])
 
     cells = ranges.blocks.select("rows").map(count).collect_table("cells")

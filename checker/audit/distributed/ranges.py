@@ -39,7 +39,7 @@ class Ranges:
     """The cached ranges of an execution, of about `size` events each.
 
     The stream "rows" has one block for each, with the `EVENTS` and `identity`, an index into the survey's identities.
-    The streams "mentions" and "batches" are scattered by id over `partitions`.
+    The stream "mentions" has the results of `list_mentions`, and "batches" is scattered by id over `partitions`.
     """
 
     blocks: Dataset
@@ -48,6 +48,7 @@ class Ranges:
     partitions: int
     problems: list[dict[str, Any]]  # the broken lines of each range
     files: set[int]
+    has_mentions: bool
 
     @cached_property
     def count(self) -> int:
@@ -133,7 +134,8 @@ def sort_events(
     reports = dict(blocks.collect_reports())
     surveys = {number: report["survey"] for number, report in reports.items() if report["survey"]}
     files = {file for report in reports.values() for file in report["files"]}
-    return Ranges(blocks, surveys, size, partitions, [report["problems"] for report in reports.values()], files)
+    problems, has_mentions = ([report[name] for report in reports.values()] for name in ("problems", "has_mentions"))
+    return Ranges(blocks, surveys, size, partitions, problems, files, any(has_mentions))
 
 
 def _select_keys(table: pa.Table, keys: tuple[str, ...]) -> list[Array]:
@@ -153,12 +155,10 @@ def _sort_range(
     order = np.argsort(encode_sort_keys(_select_keys(table, keys)), kind="stable")
     table = restore_columns(table.take(order) if (np.diff(order) < 0).any() else table, EVENTS).select(EVENTS.names)
     files, table, survey = table["file"].unique().to_pylist(), remove_broken_lines(analysis, table), None
+    rows, ids = list_mentions(table, words) if words else ((), None)
+    if len(rows):
+        yield Block("mentions", number, set_columns(table.select(["file", "line"]).take(rows), message=ids, row=rows))
     if table.num_rows:
-        if words:
-            rows, ids = list_mentions(table, words)
-            mentions = table.select(["file", "line"]).take(rows)
-            mentions = set_columns(mentions, message=ids, row=rows, place=np.full(len(rows), number))
-            yield from scatter("mentions", mentions, hash_strings(ids) % partitions)
         if (table["kind"].to_numpy() == UNCLEAR).any():
             table = unclear_to_other(table)
         batches = pc.unique(identify_batches(table)).drop_null().to_numpy()
@@ -167,7 +167,9 @@ def _sort_range(
         identity = reduce(combine, (dictionary_encode(table[name])[1] for name in IDENTITY))
         survey = _survey(table, identity, choose_sample((number << 32) + np.arange(table.num_rows), size))
         yield Block("rows", number, set_columns(drop_empty_columns(table), identity=identity.astype(np.int32)))
-    yield build_report(number, {"survey": survey, "files": files, "problems": analysis.as_json()})
+    yield build_report(
+        number, {"survey": survey, "files": files, "has_mentions": len(rows) > 0, "problems": analysis.as_json()}
+    )
 
 
 def identify_batches(table: pa.Table) -> pa.ChunkedArray:

@@ -1,13 +1,14 @@
 """Gather the steps (see `messages`) of each slice, and compare each with the one before it at its process.
 
-Within a slice, its task does that. It also returns its first and last step of each process, and the driver applies the
-same tests to these.
+Within a slice, its task does that. It also passes on its first and last step of each process, and a task for that
+process applies the same tests to these.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -17,12 +18,14 @@ import pyarrow.compute as pc
 from ..execution import Array
 from ..tables import DELIVER, EVENTS, SEND
 from .datasets import Block, Dataset, Streams, build_report, drop_empty_columns, restore_columns, set_columns
-from .partitioning import sort_by_rank
+from .partitioning import count_partitions, scatter, sort_by_rank
 from .synchrony import has_crown
 from .vector_clocks import NOT_CHECKED, SliceFlow, prepare_flow
 
 OPTIONAL_COLUMNS = pa.schema(map(EVENTS.field, ("time", "tick", "call")))
 TESTED_COLUMNS = ("rank", "process", "time", "message", "role", "sender", "is_paired", "file", "line")
+SLICES_PER_GROUP = 100
+"""One task tests as many borders as so many slices have."""
 Columns = dict[str, Array]
 
 
@@ -58,34 +61,34 @@ class Slices:
     count: int
     size: int
     reports: dict[int, dict[str, Any]]
-
-    def find_failures(self, test: str) -> tuple[int, dict[str, Any] | None]:
-        """Return how many steps fail one of the `TESTS`, and the `TESTED_COLUMNS` of the first."""
-        results = [report[test] for report in self.reports.values()]
-        lasts: dict[int, dict[str, Any]] = {}
-        pairs = []
-        for result in results:
-            pairs += [(lasts[row["process"]], row) for row in result["firsts"] if row["process"] in lasts]
-            lasts |= {row["process"]: row for row in result["lasts"]}
-        steps = {name: np.array([row[name] for pair in pairs for row in pair]) for name in TESTED_COLUMNS}
-        before = 2 * np.arange(len(pairs))
-        failed = [pairs[index][1] for index in np.flatnonzero(TESTS[test].fails(steps, before, before + 1))]
-        count = len(failed) + sum(result["count"] for result in results)
-        failed += [row for result in results for row in result["failed"]]
-        return count, min(failed, key=lambda row: row["rank"], default=None)
+    failures: dict[str, tuple[int, dict[str, Any] | None]]
+    """For each of the `TESTS`, how many steps fail it, and the `TESTED_COLUMNS` of the first."""
 
 
 def gather_slices(steps: Dataset, count: int, size: int) -> Slices:
     """Return the slices of the stream "steps"."""
-    blocks = steps.select("steps").reduce(_gather, count).cache()
-    return Slices(blocks, count, size, dict(blocks.collect_reports()))
+    groups = count_partitions(count, SLICES_PER_GROUP)
+    blocks = steps.select("steps").reduce(partial(_gather, groups), count).cache()
+    reports = dict(blocks.collect_reports())
+    borders = [report for _, report in blocks.select(*TESTS).reduce(_test_borders, groups).collect_reports()]
+    failures = {}
+    for name in TESTS:
+        found = [report[name] for report in (*reports.values(), *borders) if report.get(name)]
+        failures[name] = sum(one["count"] for one in found), min(found, key=lambda one: one["rank"], default=None)
+    return Slices(blocks, count, size, reports, failures)
 
 
-def _gather(number: int, streams: Streams) -> Iterator[Block]:
+def _gather(groups: int, number: int, streams: Streams) -> Iterator[Block]:
     table = restore_columns(sort_by_rank(streams.pop("steps")), OPTIONAL_COLUMNS)
     steps = {name: table[name].to_numpy() for name in TESTED_COLUMNS}
     by_process = np.argsort(steps["process"].astype(np.uint16), kind="stable")
-    report: dict[str, Any] = {name: _run_test(test, steps, by_process) for name, test in TESTS.items()}
+    report: dict[str, Any] = {}
+    for name, test in TESTS.items():
+        rows = by_process[test.select(steps)[by_process]]
+        is_border = np.diff(steps["process"][rows], prepend=-1, append=-1) != 0
+        report[name] = _run_test(test, steps, rows[~is_border[1:]], rows[~is_border[:-1]])
+        borders = np.append(rows[is_border[:-1]], rows[is_border[1:]])
+        yield from scatter(name, table.select(TESTED_COLUMNS).take(borders), steps["process"][borders] % groups)
     table = table.filter(np.isin(steps["role"], (SEND, DELIVER)))
     if table.num_rows:
         is_send = table["role"].to_numpy() == SEND
@@ -102,13 +105,19 @@ def _gather(number: int, streams: Streams) -> Iterator[Block]:
     yield build_report(number, report)
 
 
-def _run_test(test: _Test, steps: Columns, by_process: Array) -> dict[str, Any]:
-    def describe(some: Array) -> list[dict[str, Any]]:
-        return [{name: column[step].item() for name, column in steps.items()} for step in some]
+def _test_borders(partition: int, streams: Streams) -> Iterator[Block]:
+    for name, table in streams.items():
+        steps = {column: table[column].to_numpy() for column in TESTED_COLUMNS}
+        rows = np.lexsort((steps["rank"], steps["process"]))  # first and last steps alternate
+        before, own = rows[1:-1:2], rows[2::2]
+        is_same = steps["process"][before] == steps["process"][own]
+        yield build_report(partition, {name: _run_test(TESTS[name], steps, before[is_same], own[is_same])})
 
-    rows = by_process[test.select(steps)[by_process]]
-    is_border = np.diff(steps["process"][rows], prepend=-1, append=-1) != 0
-    before, own = rows[~is_border[1:]], rows[~is_border[:-1]]
-    failed = np.sort(own[test.fails(steps, before, own)])
-    firsts, lasts = describe(rows[is_border[:-1]]), describe(rows[is_border[1:]])
-    return {"count": len(failed), "failed": describe(failed[:1]), "firsts": firsts, "lasts": lasts}
+
+def _run_test(test: _Test, steps: Columns, before: Array, own: Array) -> dict[str, Any] | None:
+    """Return the first step that fails, with the `count` of all; None if none does."""
+    failed = own[test.fails(steps, before, own)]
+    if not len(failed):
+        return None
+    first = failed[steps["rank"][failed].argmin()]
+    return {name: column[first].item() for name, column in steps.items()} | {"count": len(failed)}

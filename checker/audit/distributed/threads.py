@@ -50,7 +50,7 @@ class _Crossing(NamedTuple):
 
 
 def compute_thread_clocks(slices: Slices) -> dict[str, Clocks]:
-    """Return the clocks in each of the `ORDERS`. Raises CannotPartition or ClocksTooWide."""
+    """Return the clocks in each of the `ORDERS`. Raises CannotPartition or PartitionsTooLarge."""
     periods, steps, count = _find_periods(slices), slices.blocks.select("steps"), slices.count
     shared = find_shared(steps.map(partial(_list_requests, periods, count)), "requests", count)
     crossing = _schedule_crossing(shared) if shared else _Crossing()
@@ -91,7 +91,7 @@ def _schedule_crossing(shared: pa.Table) -> _Crossing:
     starts, ends = np.flatnonzero(kind == STARTS), np.flatnonzero(kind == ENDS)[::-1]
     starts = starts[np.argsort(turn[starts])]
     steps = np.sort(np.concatenate([some[np.unique(request[some], return_index=True)[1]] for some in (starts, ends)]))
-    thread = concurrency.MAX_THREADS + assign_threads(kind[steps], process[steps], request[steps])
+    thread = assign_threads(kind[steps], process[steps], request[steps], lowest=concurrency.MAX_THREADS)
     is_start, sends = kind[steps] == STARTS, shared.filter(kind == HAPPENS).to_pylist()
     first_sends = {(row["id"], row["tick"]): row["number"] for row in reversed(sends)}
     return _Crossing(request[steps[is_start]], turn[steps[is_start]], thread[is_start], first_sends)

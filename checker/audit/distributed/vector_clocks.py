@@ -23,10 +23,10 @@ from ..execution import Array, Execution, dictionary_encode
 from ..handlers.ordered_pairs import spread_maxima
 from ..matching.message_pairs import order_by_roles
 from ..tables import DELIVER, OTHER, SEND
-from .datasets import Block, CannotPartition, Dataset, Streams, build_report, pass_on, set_columns
+from .datasets import Block, CannotPartition, Dataset, PartitionsTooLarge, Streams, build_report, pass_on, set_columns
 from .partitioning import find_indices, scatter
 
-MAX_ROUNDS = 64
+MAX_ROUNDS = 200
 MAX_SENDERS = 4096
 MAX_CELLS = 40_000_000
 """The most events of a partition times the entries of a clock."""
@@ -41,19 +41,12 @@ class CausalCycle(CannotPartition):
         super().__init__("some deliveries come before their own sends (if lines are out of order, give --order time)")
 
 
-class ClocksTooWide(Exception):
-    """The clocks fit into memory only with partitions of `size` events."""
-
-    def __init__(self, size: int) -> None:
-        self.size = size
-
-
 def require_room(size: int, senders: int) -> None:
-    """Raise ClocksTooWide or CannotPartition unless partitions of `size` events have room for so many senders."""
+    """Raise PartitionsTooLarge or CannotPartition unless partitions of `size` events have room for so many senders."""
     if senders > MAX_SENDERS:
         raise CannotPartition(f"more than {MAX_SENDERS:,} processes and concurrent requests send messages")
     if size * senders > MAX_CELLS:
-        raise ClocksTooWide(MAX_CELLS // (2 * senders))  # smaller slices need somewhat more threads
+        raise PartitionsTooLarge(MAX_CELLS // (2 * senders))  # smaller slices need somewhat more threads
 
 
 class SliceFlow(NamedTuple):
@@ -109,7 +102,7 @@ def prepare_flow(number: int, flow: SliceFlow) -> Iterator[Block]:
 
 
 def compute_clocks(prepared: Dataset, slices: int, size: int) -> Clocks:
-    """Return the clocks, given the cached results of `prepare_flow`. Raises CannotPartition or ClocksTooWide."""
+    """Return the clocks, given the cached results of `prepare_flow`. Raises CannotPartition or PartitionsTooLarge."""
     listed = prepared.collect_table("senders")
     senders = np.unique(listed["sender"]) if listed else np.zeros(1, np.int64)
     if senders[0] < 0:  # a slice has a cycle within itself

@@ -123,6 +123,8 @@ class Witnesses:
         yield self._build_entries(place, message, self.category, values, tag=tag)
         for some, category in missing:
             yield self._build_entries((chain[some], order.number[some], 0, handlers.ids[some]), some, category)
+        # A failed delivery is not compared, but `evidence` must see whether it hides a pair.
+        message = np.append(message, handlers.execution.message[self.failures])
         keys, key = np.unique(self.lower_key[message], return_inverse=True)
         queries = []
         for sender in order.senders:

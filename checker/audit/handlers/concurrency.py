@@ -31,12 +31,13 @@ from precede.checker.support.native.kernels import kernel
 from ..execution import Array
 from .ordered_pairs import CausalFlow
 
-MAX_THREADS = 64
-"""Further requests share threads, so they count as ordered. The time of a check grows with the number of threads."""
-NUMBERS_PER_PROCESS = 2 * MAX_THREADS + 1
-"""Each process owns this many consecutive numbers: for its threads, for those of the requests that Spark finds in
-several ranges of time, and the last one for its hub."""
-HUB = NUMBERS_PER_PROCESS - 1
+MAX_THREADS = 256
+"""The time of a check grows with the number of threads. Further requests share the thread `OVERFLOW`: in the possible
+order they follow each other, and in the certain order their sends have no order at all. So they cause neither a false
+violation nor a false "holds"."""
+OVERFLOW, HUB, NUMBERS_PER_PROCESS = range(2 * MAX_THREADS, 2 * MAX_THREADS + 3)
+"""Each process owns consecutive numbers: for its threads, for as many more that Spark gives to the requests in several
+ranges of time, for the overflow, and for its hub."""
 STARTS, HAPPENS, SETTLES, ENDS = range(4)
 """The kinds of steps: a request starts, an event happens, the event settles, and the request ends."""
 BEFORE_EVENTS, WITH_EVENTS, AFTER_EVENTS = (phase << 60 for phase in range(3))
@@ -153,25 +154,29 @@ def _sort_causally(steps: Steps, process: Array) -> tuple[Array, Array]:
     return kind[kept], event[kept]
 
 
-def assign_threads(kind: Array, process: Array, request: Array) -> Array:
-    """Return the thread of each of some sorted steps. A request that starts takes the thread that has the fewest."""
+def assign_threads(kind: Array, process: Array, request: Array, lowest: int = 0) -> Array:
+    """Return the thread of each of some sorted steps. A request that starts takes a free one, from the `lowest` on."""
     requests, request = np.unique(request, return_inverse=True)
     thread = np.zeros(len(requests), np.int32)
     load = np.zeros((process.max(initial=0) + 1) * NUMBERS_PER_PROCESS, np.int32)
-    _take_idlest_threads(kind.astype(np.int8), process.astype(np.int32), request.astype(np.int32), thread, load)
+    _take_free_threads(kind.astype(np.int8), process.astype(np.int32), request.astype(np.int32), lowest, thread, load)
     return thread[request]
 
 
 @kernel
-def _take_idlest_threads(kind: Int8s, process: Int32s, request: Int32s, thread: Int32s, load: Int32s) -> None:
+def _take_free_threads(
+    kind: Int8s, process: Int32s, request: Int32s, lowest: int, thread: Int32s, load: Int32s
+) -> None:
     for step in range(len(kind)):
         if kind[step] == STARTS:
-            first = idlest = process[step] * NUMBERS_PER_PROCESS
-            for other in range(first, first + MAX_THREADS):
-                if load[other] < load[idlest]:
-                    idlest = other
-            thread[request[step]] = idlest
-            load[idlest] += 1
+            first = process[step] * NUMBERS_PER_PROCESS
+            taken = first + OVERFLOW
+            for other in range(first + lowest, first + lowest + MAX_THREADS):
+                if load[other] == 0:
+                    taken = other
+                    break
+            thread[request[step]] = taken
+            load[taken] += 1
         elif kind[step] == ENDS:
             load[thread[request[step]]] -= 1
 
@@ -187,12 +192,16 @@ def run_steps(kind: Array, thread: Array, is_send: Array, order: Order) -> Threa
     kind, thread, is_from_hub = kind[step], thread[step], place < 2
     process = np.where((place == 0) | (kind == SETTLES), thread - thread % NUMBERS_PER_PROCESS + HUB, thread)
     sends = np.where(is_from_hub, place == 0, (kind == HAPPENS) & (is_send[step] > 0))
-    return ThreadRows(step, process, sends, is_from_hub)
+    is_kept = sends | (process % NUMBERS_PER_PROCESS != OVERFLOW) | (order == "possible")
+    return ThreadRows(step[is_kept], process[is_kept], sends[is_kept], is_from_hub[is_kept])
 
 
 def tie_simultaneous_sends(thread: Array, tick: Array, number: Array) -> Array:
-    """Give a thread's sends at one tick the number of the first, so that they have no order."""
+    """Give a thread's sends at one tick the number of the first, so that they have no order.
+
+    Those of the overflow get 0, which precedes nothing.
+    """
     order, tied = np.argsort(thread, kind="stable"), number.copy()
     is_first = (np.diff(thread[order], prepend=-1) != 0) | (np.diff(tick[order], prepend=-1) != 0)
     tied[order] = number[order[is_first]][np.cumsum(is_first) - 1]
-    return tied
+    return np.where(thread % NUMBERS_PER_PROCESS == OVERFLOW, 0, tied)

@@ -34,7 +34,7 @@ class CausalOrder(Protocol):
 
     @property
     def number(self) -> Array:
-        """[m]: grows with each send of its sender, from 1; equal within a batch."""
+        """[m]: grows with each send of its sender, from 1; equal within a batch. If 0, its sends precede nothing."""
 
     def find_known(self, sender: int) -> Array:
         """Return for each message the number up to which the sends of `sender` are in its causal past."""
@@ -169,7 +169,8 @@ class OrderingGroups:
         latest, pairs = np.full(len(self.entries), -1, np.int32), 0
         sender = entries.sender[self.runs.begin]
         for first, end in pairwise([*np.flatnonzero(np.diff(sender, prepend=-1)).tolist(), len(sender)]):
-            pairs += _merge_runs(self.runs, first, end, entries, flow.find_known(int(sender[first])), latest)
+            if entries.number[self.runs.begin[first]]:
+                pairs += _merge_runs(self.runs, first, end, entries, flow.find_known(int(sender[first])), latest)
         found[self.entries] = np.where(latest >= 0, self.entries[latest], -1)
         return found, int(pairs)
 

@@ -6,7 +6,8 @@ Spark never looks inside a block, so it spends no time on converting the rows of
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import groupby
 from operator import itemgetter
@@ -120,6 +121,12 @@ class SparkDataset(Dataset):
         """See `Dataset`. Spark Connect frees a checkpoint once nothing refers to it."""
         if self.unpersist:
             self.unpersist()
+
+    @contextmanager
+    def release_derived(self) -> Iterator[Dataset]:
+        """See `Dataset`."""
+        with Caches() as caches:
+            yield replace(self, caches=caches)
 
     def collect(self) -> list[Block]:
         """See `Dataset`."""

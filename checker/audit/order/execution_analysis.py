@@ -204,10 +204,10 @@ def _is_newest_first(times: Array) -> bool:
     return bool(len(times) and times[0] > times[-1] and (np.diff(times) <= 0).all())
 
 
-def _sort_by_time(table: pa.Table) -> pa.Table:
+def _sort_by_time(table: pa.Table, reverses_ties: bool = False) -> pa.Table:
     """Sort the events by time. Ties keep their order, or reverse it if the log lists the newest event first."""
     times = pc.fill_null(pc.fill_null_forward(table["time"]), EARLIEST_TIME).to_numpy()
-    direction = -1 if _is_newest_first(times) else 1
+    direction = -1 if reverses_ties or _is_newest_first(times) else 1
     return table.take(np.lexsort((direction * np.arange(len(times)), times)))
 
 
@@ -244,7 +244,7 @@ def _report_equal_times(analysis: Analysis, execution: Execution, table: pa.Tabl
     analysis.problem_counts["equal-times"] = len(tied)
     if analysis.is_violated:
         other = Analysis(analysis.name, "incomplete")
-        table = table.take(np.lexsort((-np.arange(execution.events), execution.time)))
+        table = _sort_by_time(table, reverses_ties=True)
         _check_order(other, build_execution(analysis.name, table, []), table, rules)
         if not other.is_violated:
             _withdraw_violations(analysis)

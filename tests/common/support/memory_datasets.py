@@ -2,6 +2,7 @@
 
 import random
 from collections import Counter, defaultdict
+from contextlib import nullcontext
 
 from precede.checker.audit.distributed.datasets import Dataset, merge_blocks
 
@@ -50,6 +51,9 @@ class MemoryDataset(Dataset):
 
     def release(self):
         self.blocks = None  # on Spark, a later use would compute everything again
+
+    def release_derived(self):
+        return nullcontext(self)
 
     def collect(self):
         blocks = self._sort()
