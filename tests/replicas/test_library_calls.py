@@ -44,6 +44,10 @@ class Bag:
         return len(self.known)
     def contents(self):
         return list(self.known if self.cache is None else self.cache)
+    def describe(self):
+        return {"items": self.known[-1]}
+    def take(self, description):
+        self.merge(description["items"].encode())
     def save(self):
         return b"" if BUG == "save" else "".join(self.known).encode()
 """,
@@ -149,6 +153,22 @@ def test_the_script_runs_in_a_package_of_es_modules(suffix):
     Path("package.json").write_text('{"type": "module"}')
     name = "bug.py" if suffix == "py" else "bug.js"
     assert run_before_and_after_repair(suffix, export_bug(suffix, "merge", name=name), name) == (1, 0)
+
+
+def test_an_update_may_travel_as_json(suffix):
+    changes = {
+        "from bags": "import json\nfrom bags",
+        "return self.sent[-1]": "return json.dumps(self.bag.describe())",
+        "self.bag.merge(update)": "self.bag.take(json.loads(update))",
+        "return this.sent": "return JSON.stringify(this.sent)",
+        "this.bag.merge(update)": "this.bag.merge(JSON.parse(update))",
+    }
+    replica = CLASSES[suffix]
+    for old, new in changes.items():
+        replica = replica.replace(old, new)
+    test = export_bug(suffix, "merge", replica)
+    assert "class " not in test.text and "items" not in test.text
+    assert run_before_and_after_repair(suffix, test, f"bug.{suffix}") == (1, 0)
 
 
 def test_a_class_that_itself_drops_an_update_stays_in_the_test(suffix):

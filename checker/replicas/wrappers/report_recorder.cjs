@@ -182,7 +182,7 @@ function createProxy(real, name = "", owner = undefined) {
 function copy(update) {
   if (isTracked(update)) {
     const real = reals.get(update);
-    if (["bytes", "string"].includes(nameType(real))) return update;
+    if (["bytes", "string"].includes(nameType(real)) || real.length === 0) return update;
     return perform(add("get", `structuredClone(${write(update)})`, "update"), () => structuredClone(real));
   }
   if (update != null && returned.has(update)) obstacles.push("the class takes the library's updates apart");
@@ -201,6 +201,15 @@ globalThis.recorder = {
     if (isBuiltin(name)) return import(name);
     const module = this.require(load, name);
     return "default" in module ? module : Object.create(module, { default: { value: module } });
+  },
+  // These two replace those of JSON, so that an update in that form keeps its code.
+  stringify(value, ...options) {
+    const text = JSON.stringify(value, ...options), code = options.length || !isTracked(value) ? "" : write(value);
+    return code && phases.at(-1).kind !== "view" ? expose(text, add("get", `JSON.stringify(${code})`, "json")) : text;
+  },
+  parse(text, ...options) {
+    const value = JSON.parse(text, ...options), isUpdate = isTracked(text) && !options.length && phases.at(-1).kind !== "view";
+    return isUpdate ? expose(value, add("get", `JSON.parse(${write(text)})`, "data")) : value;
   },
   begin(replica, kind) {
     phases.push({ replica, kind });

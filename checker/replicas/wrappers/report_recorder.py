@@ -6,6 +6,7 @@ to the results of earlier ones. bug_report/library_calls/recording.py describes 
 
 import builtins
 import copy
+import functools
 import inspect
 import json
 import operator
@@ -157,11 +158,21 @@ class Recorder:
             self.obstacles.append("the class takes the library's updates apart")
         return _map_items(self.copy, update)
 
+    def convert_json(self, name, value, **options):
+        """Replace `json.dumps` or `json.loads`, so that an update in that form keeps its code."""
+        result, known = getattr(json, name)(value, **options), self.find(value)
+        if known is None or options:
+            return result
+        return self.expose(result, self.add("get", f"json.{name}({known.code})", "update"))
+
     def load(self, name, scope=None, local_scope=None, members=(), level=0):
         """Replace `__import__` for the test. Every module outside the standard library is part of the library."""
         module = __import__(name, scope, local_scope, members, level)
         if name == "copy":
             return types.SimpleNamespace(copy=copy.copy, deepcopy=self.copy)
+        if name == "json":
+            tracking = {key: functools.partial(self.convert_json, key) for key in ("dumps", "loads")}
+            return types.SimpleNamespace(**vars(json) | tracking)
         if name.partition(".")[0] in sys.stdlib_module_names:
             return module
         return self.expose(module, self.add("import", f"import {name}", module.__name__))

@@ -113,6 +113,7 @@ def _write_full_body(trace: Trace, source: ClassSource, code: str, detail: Detai
         code = _simplify_wrapper(code, source.path, steps + template, detail is Detail.SHORT)
     if detail is Detail.RECORDED:
         code = re.sub(r"""(?<![\w$.])(require|import)\((?=["'])""", r"recorder.\1(require, ", code)
+        code = re.sub(r"\bJSON\.(?=stringify\(|parse\()", "recorder.", code)
     return fill_template(template, _write_arguments(source) + _enclose(code), steps)
 
 

@@ -70,10 +70,13 @@ def write_library_calls(trace: Trace, source: ClassSource, error: str | None, fo
     text = drop_lines_for_others(source.text, "//" if source.is_javascript else "#", methods)
     writer = _Writer(trace, trace.violation.property, error, folder, runs)
     may_sort = not source.is_shipped and may_sort_view(text)
-    if source.is_wrapper and text != source.text:
-        with suppress(UnsupportedRun):
-            return writer.write(source._replace(text=text), may_sort)
-    return writer.write(source, may_sort)
+    try:
+        return writer.write(source._replace(text=text) if source.is_wrapper else source, may_sort)
+    except UnsupportedRun:
+        if source.is_wrapper and text != source.text:
+            with suppress(UnsupportedRun):
+                return writer.write(source, may_sort)
+        raise
 
 
 class _Writer:
@@ -137,6 +140,7 @@ class _Writer:
         """Return the shortest script with this ending that was found; None if none shows the bug each time."""
         slicer = Slicer(recording, ending)
         slicer.require_receipts()
+        slicer.require_no_encoded_data(test.text)
         summary = _SUMMARIES[self._property]
         if self._property == NO_FAILURE and ending.values:  # the complaint in "Class: complaint: values"
             summary = (self._error or "").split(": ")[1]

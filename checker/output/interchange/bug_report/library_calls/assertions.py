@@ -140,6 +140,8 @@ class Comparisons:
         reads = [one for one in own if one.value is not None and not one.parent and self._describe(one) in usual]
         latest = {self._describe(one): one for one in reads if others and one.id > others[-1].id}
         for _, actual, expected in _list_differences(*_parse_quoted_values(error)):
+            if actual is None and isinstance(expected, list):  # of an empty list, a view reads only the length
+                actual, expected = 0, len(expected)
             for early in reversed(reads) if expected is not None else ():
                 late = latest.get(self._describe(early))
                 if late and json.loads(early.value or "") == expected and is_part(json.loads(late.value or ""), actual):

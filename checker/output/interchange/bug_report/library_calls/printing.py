@@ -108,7 +108,7 @@ class Printer:
         free_from: dict[str, int] = {}
         for one in (one for block in list(self._blocks.values()) for one in block if self._needs_name(one)):
             is_view, me = phases[one.phase].kind == "view", self._get_replica(one)
-            is_document = one.type == "data" and one.id in viewed and not is_view
+            is_document = one.type == "data" and one.id in viewed and not is_view and one.kind != "import"
             word = "doc" if is_document else "shown" if is_view and one.value else self._choose_word(one)
             is_object = one.id in positions and me and (is_document or one.type not in _PLAIN_TYPES)
             if one.kind == "import" and not self._is_javascript:

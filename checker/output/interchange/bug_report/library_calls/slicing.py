@@ -19,6 +19,7 @@ from .recording import REFERENCE, Recording, Statement, UnsupportedRun
 
 MAX_TRIALS = 40
 """Delta debugging runs at most so many scripts, since each starts a process and loads the library."""
+MAX_DIFFERENT_CHARACTERS = 12
 _QUERY = re.compile(
     r"(?:get|is|has|can|to|from|encode|decode|export|save)(?![a-z]).*"
     r"|keys|values|items|entries|length|size|kind|children|roots|parent|snapshot|value|marks|diff|view"
@@ -103,6 +104,17 @@ class Slicer:
         }
         if any(phase.kind == "receive" and index not in served for index, phase in enumerate(phases)):
             raise UnsupportedRun("the class does not pass each update straight to the library")
+
+    def require_no_encoded_data(self, source: str) -> None:
+        """Raise UnsupportedRun if the class, with this source, has encoded the library's data as a string.
+
+        In the script that would be a literal, which stays as the faulty library made it. Encoded data has many
+        different characters, unlike the values of operations.
+        """
+        for one in self._close(self._required):
+            for text in re.findall(r'"((?:[^"\\]|\\.)*)"', one.code) if one.kind != "assert" else ():
+                if len(set(text)) > MAX_DIFFERENT_CHARACTERS and text not in source:
+                    raise UnsupportedRun("the class itself encodes data of the library")
 
     def _close(self, start: Iterable[Statement], narrows_scope: bool = False) -> list[Statement]:
         """Return these statements with all that they need.
