@@ -38,11 +38,15 @@ def save_trace(trace: Trace | TlaTrace | None, path: str | Path | None) -> bool:
 
 
 def save_other_traces(report: JobResult, path: str | Path | None) -> list[Path]:
-    """Write the further counterexamples of a random search of replicas beside the first: t-2.json, t-3.json, ..."""
+    """Write the further counterexamples of a random search of replicas beside the first: t-2.json, t-3.json, ...
+
+    Their variants follow, as t-1.2.json and so on.
+    """
     paths = []
-    for number, trace in enumerate(getattr(report, "other_traces", ()) if path else (), 2):
+    labelled = [*enumerate(getattr(report, "other_traces", ()), 2), *getattr(report, "variants", ())]
+    for label, trace in labelled if path else ():
         first = Path(path or "")
-        paths.append(first.with_stem(f"{first.stem}-{number}"))
+        paths.append(first.with_stem(f"{first.stem}-{label}"))
         save_trace(trace, paths[-1])
     return paths
 

@@ -7,6 +7,7 @@ import pytest
 
 from precede import check, replay
 from precede.checker.cli import run
+from precede.checker.search.replicas.causes import is_same_wrong_view
 from precede.checker.support.errors import PrecedeError, UsageError
 from tests.common.fixtures import toy_replicas as toys
 
@@ -94,5 +95,51 @@ def test_one_cause_with_two_kinds_of_data_is_reported_once(monkeypatch):
     # Here `tag` can stand in for `note`, which is not so for the kinds of data of a library.
     monkeypatch.setattr("precede.checker.search.replicas.shrinking.Shrinker._replace_operations", lambda self: ())
     result = check(replica=TwoCauses, search="random", sends=4, walks=320, trace="t.json")
-    assert sorted(path.name for path in Path().glob("t*.json")) == ["t-2.json", "t.json"]
+    assert sorted(path.name for path in Path().glob("t*.json")) == ["t-1.2.json", "t-2.2.json", "t-2.json", "t.json"]
     assert str(result).count("probably the same bug") == 2
+
+
+class StaleView:
+    """`redraw` has two bugs, which leave the stored data right: it shows tags twice, and notes not at all."""
+
+    operations = ("tag", "note", "redraw")
+    groups = (("tag",), ("note",))
+
+    def __init__(self):
+        self.stored, self.shown = {"tags": [], "notes": []}, None
+
+    def tag(self, value):
+        return self.receive(["tags", value])
+
+    def note(self, value):
+        return self.receive(["notes", value])
+
+    def redraw(self):
+        self.shown = {"tags": self.stored["tags"] * 2, "notes": []}
+        return ["tags"]
+
+    def receive(self, update):
+        self.stored[update[0]] = sorted({*self.stored[update[0]], *update[1:]})
+        self.shown = None
+        return update
+
+    def reload(self):
+        self.shown = None
+
+    def view(self):
+        return self.shown or self.stored
+
+
+def test_two_bugs_of_one_operation_get_two_reports_whichever_property_exposes_them(monkeypatch):
+    monkeypatch.setattr("precede.checker.search.replicas.shrinking.Shrinker._replace_operations", lambda self: ())
+    result = check(replica=StaleView, search="random", sends=3, walks=320, workers=1)
+    assert "note: violation 2" in result and "violation 3" not in result
+
+    def find(operation, name):
+        options = {"operations": f"{operation},redraw", "sends": 2, "writers": 1, "reload": 1, "workers": 1}
+        return check(replica=StaleView, property=name, **options).trace
+
+    reloaded = [(find(operation, "StableReload"), {"redraw", "a reload"}) for operation in ("tag", "note")]
+    diverged = [(find(operation, "Convergence"), {"redraw"}) for operation in ("tag", "note")]
+    guesses = [is_same_wrong_view(*one, *other, {"redraw"}) for one in reloaded for other in diverged]
+    assert guesses == [True, False, False, True]

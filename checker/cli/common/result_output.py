@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from pathlib import Path
 from typing import TypeVar
 
 from precede.checker.api.results import save_other_traces, save_trace
@@ -58,8 +59,9 @@ def report(result: JobResult, trace_target: str | None, json_target: str | None)
     def write_trace() -> None:
         if save_trace(result.trace, trace_target):
             out.print(f"\ntrace written to {trace_target}")
-            for number, path in enumerate(save_other_traces(result, trace_target), 2):
-                out.print(f"trace of violation {number} written to {path}")
+            for path in save_other_traces(result, trace_target):
+                label = path.name.removesuffix(Path(trace_target or "").suffix).rpartition("-")[2]
+                out.print(f"trace of {'variant' if '.' in label else 'violation'} {label} written to {path}")
         else:
             out.print(f"\nno counterexample or other run to record, so nothing was written to {trace_target}")
 

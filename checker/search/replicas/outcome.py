@@ -67,13 +67,15 @@ class ReplicaResult(Result):
 class ReplicaOutcome(JobResult):
     """A result, with the `trace` of its failure or else of its shortest counterexample.
 
-    `other_traces` are the further violations that a random search has found.
+    `other_traces` are the further violations that a random search has found. `variants` are those that probably repeat
+    the cause of another, with labels such as "1.2" for the second run that shows violation 1.
     """
 
     result: ReplicaResult
     trace: Trace | None = None
     verbose: bool = False
     other_traces: tuple[Trace, ...] = ()
+    variants: tuple[tuple[str, Trace], ...] = ()
 
     @property
     def exit_code(self) -> int:

@@ -27,6 +27,7 @@ from precede.checker.replicas.invariants import NO_FAILURE
 from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.stop_reason import Stopped, StopReason, reason_of
+from .causes import WRONG_VIEW, is_same_wrong_view
 from .confirmation import confirm_finding
 from .findings import Finding, Findings
 from .plans import JUMP, VALUES, Swarm, list_features
@@ -145,7 +146,12 @@ class Sampler:
     def _explains(self, simple: Counterexample, other: Counterexample) -> bool:
         """Guess whether two violations are one bug. A bug in undo, say, shows with every kind of data."""
         cause = self._find_cause(simple)
-        if simple.name != other.name or not cause or not self._swarm.grouped:
+        if not cause or not self._swarm.grouped:
+            return False
+        if {simple.name, other.name} <= WRONG_VIEW:
+            operations = set(self.problem.bounds.operations)
+            return is_same_wrong_view(simple.trace, cause, other.trace, self._find_cause(other), operations)
+        if simple.name != other.name:
             return False
         if simple.name != NO_FAILURE or simple.kind == other.kind:
             return cause <= self._find_cause(other)

@@ -168,12 +168,16 @@ def _sample(sampler: Sampler, limits: Limits, show: Show) -> LimitMonitor:
 def _report_sample(sampler: Sampler, stopped: Stopped | None, seconds: float) -> ReplicaOutcome:
     """Return the outcome of a random search, with the first counterexample of each property."""
     problem, found = sampler.problem, sampler.counterexamples
-    runs = {one.name: one.trace for one in reversed(found)}
+    variants = {
+        (number, index): other
+        for number, (_, *others) in enumerate(sampler.clusters, 1)
+        for index, other in enumerate(others, 2)
+    }
+    runs = {one.name: one.trace for one in reversed([*found, *variants.values()])}
     notes = [f"violation {number}: {one.describe()}" for number, one in enumerate(found[1:], 2)]
     notes += [
-        f"probably the same bug as violation {number}: {other.summarize()}"
-        for number, (_, *others) in enumerate(sampler.clusters, 1)
-        for other in others
+        f"variant {number}.{index}, probably the same bug as violation {number}: {other.summarize()}"
+        for (number, index), other in variants.items()
     ]
     notes += [f"{counted(sampler.runs, 'random run')} were tried; a random search never shows that a property holds"]
     notes += [*list_notes(problem, sampler.counts, is_complete=False), *_note_unconfirmed(sampler)]
@@ -184,7 +188,8 @@ def _report_sample(sampler: Sampler, stopped: Stopped | None, seconds: float) ->
         seconds=seconds, peak_memory_bytes=peak_memory(), program=problem.replicas.source.name, notes=tuple(notes),
     )  # fmt: skip
     traces = [one.trace for one in found]
-    return ReplicaOutcome(result, traces[0] if traces else None, other_traces=tuple(traces[1:]))
+    labelled = tuple((f"{number}.{index}", one.trace) for (number, index), one in variants.items())
+    return ReplicaOutcome(result, traces[0] if traces else None, other_traces=tuple(traces[1:]), variants=labelled)
 
 
 def _note_unconfirmed(sampler: Sampler) -> list[str]:
