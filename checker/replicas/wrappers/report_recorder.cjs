@@ -140,6 +140,10 @@ function getMember(real, code, key) {
   if (key === Symbol.iterator && real[key]) return () => perform(add("get", `[...${code}]`), () => [...real]).values();
   if (typeof key === "symbol" || key === "constructor" || key === "then") return real[key];
   const statement = add("get", code + member(key), key), shown = perform(statement, () => real[key]);
+  const items = arrays.has(shown) && phases.at(-1).kind === "view" && reals.get(shown);
+  if (items && items.every((item) => isData(item) || item.toJSON)) { // A list with a counter, say, is comparable only as JSON.
+    add("get", `JSON.parse(JSON.stringify(${refer(statement)}))`).value = format(items);
+  }
   if (typeof shown !== "function") return shown;
   const method = reals.get(shown);
   if (method === Function.prototype[key === "call" || key === "apply" ? key : "bind"]) return method;
