@@ -194,6 +194,7 @@ class Sampler:
             self._finish_shrinking(monitor)
             monitor.reason = monitor.reason or ending
         finally:
+            monitor.finished = True  # so that the time limit does not break off the closing
             self._player.close()
 
     def _end(self, monitor: LimitMonitor) -> Stopped | None:
@@ -314,12 +315,13 @@ class Sampler:
         problem = replace(self.problem, bounds=self._fit_bounds(failure.plan.processes, failure.finding))
         monitor.finished = True  # so that the time limit does not break off the confirmation
         trace = confirm_finding(problem, failure.name, failure.finding)
-        monitor.finished = False
         self._triage_work += CONFIRMATION_WORK
         if trace is None:  # the process is damaged, so its other failures mean nothing either
             self.unconfirmed += 1
             self._player.close()
             self._waiting.clear()
+        monitor.finished = False
+        if trace is None:
             return None
         self._avoid(failure)
         return Counterexample(failure.name, trace, self._list_features(failure), failure)
