@@ -352,9 +352,7 @@ def test_no_operation_of_a_wrapper_raises_an_alarm_on_the_newest_release(install
 
 @pytest.mark.skipif(not shutil.which("npm"), reason="npm is not installed")
 @pytest.mark.parametrize("bug", SEVERAL_EDITS)
-def test_the_search_reports_a_bug_behind_others_without_being_told_its_operations(bug, monkeypatch):
-    if bug == "yjs-297":  # the fuzzer would use up its time
-        monkeypatch.setattr("precede.checker.analyses.library_benchmark.run_fuzzer", lambda *_: None)
+def test_the_search_reports_a_bug_behind_others_without_being_told_its_operations(bug):
     timings = bench(libraries=True, case=bug, time_limit=300).as_json()["timings"]
     fuzzed, sampled, reported = (row["cpu_seconds"][0] for row in timings)
-    assert sampled <= reported and (fuzzed is None) == (bug == "yjs-297")
+    assert sampled <= reported and fuzzed is not None
