@@ -106,7 +106,7 @@ class ArrayRows:
 
     def choose(self, condition: Array, if_true: Any, if_false: Any) -> Array:
         """Return one of two values for each row."""
-        return np.where(condition, if_true, if_false)
+        return np.asarray(np.where(condition, if_true, if_false))
 
     def where(self, condition: Array) -> ArrayRows:
         """Return the rows that satisfy a condition."""

@@ -169,7 +169,8 @@ def _classify(counts: SequenceCounts, related: Sequence[tuple[Comparison, Rows]]
     if not related:
         return
     # A *case* is a number for a comparison and a relation. Earlier comparisons have lower numbers.
-    parts, kinds, guesses = [], {}, {}
+    parts, kinds = [], {}
+    guesses: dict[int, str | None] = {}
     for index, (comparison, rows) in enumerate(related):
         start = index * len(Relation)
         own = {start + relation: kind for relation in Relation if (kind := rules.classify(comparison, relation))}
