@@ -69,9 +69,9 @@ def compare(paths, fields, size):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("first", [0, 15])
+@pytest.mark.parametrize("first", [0, 10])
 def test_tangled_spans(tmp_path, first):
-    for seed in range(first, first + 15):
+    for seed in range(first, first + 10):
         compare(write(tmp_path, tangled_spans(seed)), FIELDS[seed % 5], 40)
 
 

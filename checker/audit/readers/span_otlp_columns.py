@@ -125,7 +125,8 @@ class _AttributeLists:
         rows = np.flatnonzero(span[self.holder] >= 0)
         first = np.full(len(self.names), len(self.code))
         np.minimum.at(first, self.code[rows], rows)
-        return [(span[self.holder[row]], self.names[self.code[row]]) for row in np.sort(first[first < len(self.code)])]
+        first = np.sort(first[first < len(self.code)])
+        return [(int(span[self.holder[row]]), self.names[self.code[row]]) for row in first]
 
 
 def _convert_requests(requests: pa.Table, overrides: Mapping[str, str]) -> tuple[pa.Table, SpanSurvey]:

@@ -123,7 +123,8 @@ def list_spans(table: pa.Table) -> list[Span]:
     found = zip(_to_list(parts["trace"]), _to_list(parts["id"]), _list_maps(parts["attributes"]), strict=True)
     for row, link in zip(rows.tolist(), found, strict=True):
         links[row].append(link)
-    known = {"attributes": attributes, "links": links, "kind": [KINDS[kind] for kind in _to_list(table["kind"])]}
+    kinds = [KINDS[kind] for kind in _to_list(table["kind"])]
+    known: dict[str, list[Any]] = {"attributes": attributes, "links": links, "kind": kinds}
     names = (name for name in Span.__match_args__ if name != "serial")
     return list(map(Span, *(known[name] if name in known else _to_list(table[name]) for name in names)))
 

@@ -312,7 +312,7 @@ class SpanEvents:
     def _add_call(self, word: str, span: Span, step: int, source: tuple[Span, int], target: tuple[Span, int]) -> None:
         """Add the request (step 0) or the reply (step 1) of a called span. Its two ends are a span and a time."""
         sequence = FIRST_CALL + ROWS_PER_CALL * self.graph.address[span] + step
-        columns = {"message": f"{word} {span.number}", "sequence": sequence, "call": True}
+        columns: Record = {"message": f"{word} {span.number}", "sequence": sequence, "call": True}
         self._add_row(*source, SEND, Rank.CALL, name=clean_text(f"{word} `{span.name}` {span.id[-4:]}"), **columns)
         self._add_row(*target, DELIVER, Rank.DELIVERY, **columns)
 

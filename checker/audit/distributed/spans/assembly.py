@@ -108,7 +108,8 @@ def assemble_in_ranges(drafts: Dataset, size: int, execution: str, has_execution
     ranges = len(bounds) + 1
     if "receipts" in found:
         found |= merge_blocks(drafts.select("handlers").collect())
-    handled = np.intersect1d(*(read_integers(found, stream, "subscription") for stream in ("handlers", "receipts")))
+    handlers, receipts = (read_integers(found, stream, "subscription") for stream in ("handlers", "receipts"))
+    handled = np.intersect1d(handlers, receipts)
     errors = zip(*(read_integers(found, "errors", name).tolist() for name in ("process", "error_max")), strict=True)
     earliest = _find_untaken_sends(drafts, found["outside"], ranges) if "outside" in found else {}
     plan = _Plan(execution, has_executions, ranges, handled, dict(sorted(errors)), earliest)

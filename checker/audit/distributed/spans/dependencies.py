@@ -96,13 +96,13 @@ def _list_nesting_edges(relations: SpanRelations) -> Iterator[Edges]:
     is_nested = relations.is_consumer[below] & relations.is_consumer[above]
     below, above, has_id = below[is_nested], above[is_nested], is_valid(relations.ids)
     yield below, MATCHED, above, MATCHED
-    parent, outer = (relations.outlines[name].to_numpy() for name in ("parent", "outer"))
+    parent, outer, is_zipkin = (relations.outlines[name].to_numpy() for name in ("parent", "outer", "is_zipkin"))
     may_have_message = has_id | (relations.link_count > 0) | (parent >= 0)
     inherits = relations.follows_parent[below] & ~has_id[below] & may_have_message[above]
     yield below[inherits], COMPLETE, above[inherits], COMPLETE
     yield above[inherits], MATCHED, below[inherits], MATCHED
-    # One inner span that certainly has a message is enough.
-    may_be_outside = ((relations.operation == PROCESSES) & ~has_id & (parent == outer))[above]
+    # One inner span that certainly has a message is enough. In Zipkin, a span without a parent id may have a parent.
+    may_be_outside = ((relations.operation == PROCESSES) & ~has_id & ((parent == outer) | is_zipkin))[above]
     is_sent = relations.has_one_message(relations.target) & (relations.operation[relations.target] == SENDS)
     is_certain = np.isin(below, relations.consumer[is_sent & (relations.link >= 0)])
     chosen = np.append(np.flatnonzero(may_be_outside & ~is_certain), _pick(above, may_be_outside & is_certain))
