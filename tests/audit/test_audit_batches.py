@@ -24,7 +24,7 @@ def without_spark(monkeypatch):
         blocks = (block for log in logs for block in reading.gather_blocks(parser.parse_whole(log), log.number))
         return MemoryDataset(blocks).map(finish)
 
-    monkeypatch.setattr(job, "_open_context", lambda _, *given: nullcontext(reading.Context(None, None, *given)))
+    monkeypatch.setattr(job, "_open_context", lambda _, *given, **how: nullcontext(reading.Context(None, None, *given)))
     monkeypatch.setattr(job, "parse_blocks", parse)
     monkeypatch.setattr(reading, "BLOCK_ROWS", 50)
     monkeypatch.setattr(partitioning, "PARTITION_EVENTS", 100)

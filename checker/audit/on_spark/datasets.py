@@ -19,16 +19,18 @@ from precede.checker.spark.connect import is_connect
 from precede.checker.spark.internals import checkpoint_over_connect, persist_as_rdd
 from precede.checker.spark.session import JobTag, collect_as_arrow
 from ..distributed.datasets import Block, Dataset, Mapper, Reducer, merge_blocks, restore_columns
+from ..distributed.partitioning import count_partitions
 from .frames import Caches, create_frame, map_tables
 
 if TYPE_CHECKING:
-    from pyspark.sql import DataFrame
+    from pyspark.sql import DataFrame, SparkSession
 
 BLOCKS = pa.schema([("stream", pa.string()), ("partition", pa.int32()), ("source", pa.int32()), ("data", pa.binary())])
 """`source` is the partition that has produced the block."""
 BATCH_BYTES = 4 * 2**20
 MIN_COMPRESSED_ROWS = 200
 """Each column is compressed apart, which does not pay for fewer rows."""
+DEFAULT_TASKS = 200
 PARTITIONS_PER_TASK = 4
 """Starting a task in Python takes as long as the work on a partition often does. A task holds one at a time."""
 
@@ -59,6 +61,14 @@ def _decode(row: tuple[str, int, bytes]) -> Block:
     stream, partition, data = row
     reader = pa.ipc.open_stream(data, options=pa.ipc.IpcReadOptions(use_threads=False))
     return Block(stream, partition, reader.read_all())
+
+
+def _count_cores(spark: SparkSession) -> int:
+    """Return how many tasks should run at once. A cluster may grow on demand, so there its setting decides."""
+    if not is_connect(spark) and spark.sparkContext.master.startswith("local"):
+        return spark.sparkContext.defaultParallelism
+    configured = str(spark.conf.get("spark.sql.shuffle.partitions"))
+    return int(configured) if configured.isdecimal() else DEFAULT_TASKS
 
 
 @dataclass(frozen=True)
@@ -100,8 +110,8 @@ class SparkDataset(Dataset):
             for partition, rows in groupby(_list_rows(batches), itemgetter(1)):
                 yield from encode_blocks(function(partition, merge_blocks(map(_decode, rows))), partition)
 
-        configured = str(self.frame.sparkSession.conf.get("spark.sql.shuffle.partitions"))
-        tasks = max(partitions // PARTITIONS_PER_TASK, int(configured)) if configured.isdecimal() else partitions
+        cores = _count_cores(self.frame.sparkSession)
+        tasks = cores * count_partitions(partitions, cores * PARTITIONS_PER_TASK)
         # Spark 4.0 can only hash the numbers, which loads the tasks less evenly.
         has_ids = not self.frame.sparkSession.version.startswith("4.0") and hasattr(self.frame, "repartitionById")
         shuffle = self.frame.repartitionById if has_ids else self.frame.repartition

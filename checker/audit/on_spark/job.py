@@ -48,10 +48,21 @@ SPARK_SETTINGS = {
 }
 LOCAL_SETTINGS = {"spark.sql.shuffle.partitions": "16"}
 """Settings for a local master. A cluster keeps its own."""
+BLOCK_SETTINGS = {
+    # A task that runs again gives the same rows. To verify that, Spark would spend half of its time on hashing blocks.
+    "spark.sql.shuffle.orderIndependentChecksum.enabled": "false",
+    "spark.sql.shuffle.orderIndependentChecksum.enableFullRetryOnMismatch": "false",
+    # The plans have fixed partitions and few rows, so replanning and compiling them gains nothing.
+    "spark.sql.adaptive.enabled": "false",
+    "spark.sql.codegen.wholeStage": "false",
+}
+"""Settings for the check of causal order, in which Spark only moves blocks (see `datasets`)."""
 
 
 @contextmanager
-def _open_context(cluster: Cluster, options: ReadOptions, progress: Callable[[str], None]) -> Iterator[Context]:
+def _open_context(
+    cluster: Cluster, options: ReadOptions, progress: Callable[[str], None], *, moves_blocks: bool = False
+) -> Iterator[Context]:
     """Provide a session with its caches. Raises EnvironmentProblem or UsageError in place of Spark's errors."""
     from py4j.protocol import Py4JError  # type: ignore[import-untyped]
     from pyspark.errors import PySparkException
@@ -61,6 +72,7 @@ def _open_context(cluster: Cluster, options: ReadOptions, progress: Callable[[st
         spark = cluster.session
         if cluster.frame is None or not is_connect(spark):
             settings = SPARK_SETTINGS | (LOCAL_SETTINGS if cluster.address.startswith("local") else {})
+            settings |= BLOCK_SETTINGS if moves_blocks else {}
             own = caches.enter_context(dataframe_session("audit", cluster.master, cluster.memory, settings, spark))
             spark = own if cluster.frame is None else spark
         assert spark is not None
@@ -85,7 +97,7 @@ def audit_on_spark(
 
     Raises EnvironmentProblem or UsageError.
     """
-    with _open_context(cluster, survey.options, progress) as context:
+    with _open_context(cluster, survey.options, progress, moves_blocks=True) as context:
         events, reports = _parse(context, survey)
         options = options._replace(partly_read=survey.adopt(sum_statistics(survey.logs, reports)))
         yield from audit_executions(events, sum_executions(reports, survey.joined), options, done, progress)
