@@ -23,8 +23,10 @@ BYTES_PER_ROW = 450
 """For the columns and arrays that every event has, however short its line."""
 BYTES_PER_SPAN = 5000
 TEXT_COPIES = 2
-OBJECT_FACTORS = {SPANS: 6, JSON: 12, TRACE: 12, SHIVIZ: 12, CLOCKS: 12}
-"""The bytes of memory for each byte of text, in the formats whose whole content becomes Python objects."""
+OBJECT_FACTORS = {SPANS: 4, JSON: 12, TRACE: 12, SHIVIZ: 12, CLOCKS: 12}
+"""The bytes of memory for each byte of text, in the formats whose lines do not tell the number of events.
+
+Spans need about 1.5 in OTLP, and 3.6 in Zipkin's shorter format."""
 LIST_FACTOR = 8
 """The same for lines with lists of records, whose number is not known."""
 
