@@ -19,6 +19,9 @@ OTHERS = [
     '"clock":"{a=2}"',
     '"peer":{"clock":{"b":7}}',
     '"peer":{"clock":{"b":7}},"c\\u006Cock":{"a":2}',
+    '"log":"{\\"host\\":\\"b\\",\\"clock\\":{\\"b\\":1}}"',
+    '"log": "op=send id=1"',
+    '"log":"op\\u003dsend id\\u003d1"',
 ]
 
 

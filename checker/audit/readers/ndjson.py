@@ -36,6 +36,8 @@ ANY_OBJECT = pa.struct([])
 """The type of a vector clock that is an object. Arrow only notes that it is there, since its keys are not known."""
 PLAIN_CLOCK = r'^: ?\{("[^"\\,: ][^"\\, ]*": ?(0|[1-9][0-9]{0,17})(, ?)?)*$'
 """Matches an object of counts, from the colon before it and without its last brace, if its names need no care."""
+RECORD_IN_STRING = r'"\s*:\s*"([^"\\]|\\.)*([{=]|\\u00(?i:7b|3d))'
+"""Matches a field whose string may hold a record of its own."""
 
 
 def parse_block(block: str, first_line: int, layout: FieldLayout, file: int, default: str) -> pa.Table:
@@ -65,7 +67,9 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
     if any(texts is None for texts in clocks.values()):
         return None
     columns |= clocks
-    # A line without its position or verb may be an envelope around a record, which only the other parser opens.
+    # A line without its clock, position or verb may be an envelope around a record, which only the other parser opens.
+    if any(columns[name].null_count for name in clocks) and _has_match(data, RECORD_IN_STRING):
+        return None
     main = layout.sampled_fields("sequence" if layout.has_sequence else "kind")
     if any("." in name for name in paths) and all(columns[name].null_count for name in main):
         return None
@@ -151,7 +155,11 @@ def _has_other_spelling(data: bytes, paths: Collection[list[str]]) -> bool:
     signs = {rf'{re.escape(part)}\.[^"]*' for path in paths for part in path[:-1]}
     signs |= {re.escape(name[: dot.start()]) for name, *_ in paths for dot in re.finditer(r"\.", name)}
     pattern = rf'"(?:{"|".join(signs)})"\s*:'
-    return bool(signs and pc.match_substring_regex(pa.scalar(data, pa.string()), pattern).as_py())
+    return bool(signs) and _has_match(data, pattern)
+
+
+def _has_match(data: bytes, pattern: str) -> bool:
+    return bool(pc.match_substring_regex(pa.scalar(data, pa.string()), pattern).as_py())
 
 
 def _find_paths(layout: FieldLayout) -> dict[str, list[str]] | None:
