@@ -119,6 +119,7 @@ class Sampler:
         """For each property or class of errors: the sets of features with which it has failed."""
         self._waiting: dict[_Signature, Failure] = {}
         """The failures that have not been looked at."""
+        self._first_failure: Failure | None = None
         self._triage_work = 0
         self._last_news = 0
         """The number of runs at the last new kind of violation."""
@@ -197,6 +198,11 @@ class Sampler:
             monitor.finished = True  # so that the time limit does not break off the closing
             self._player.close()
 
+    def confirm_first_failure(self, monitor: LimitMonitor) -> None:
+        """Keep the first failing run as it was drawn, if a limit has ended the search before it confirmed any."""
+        if self._first_failure and not self._found and (found := self._confirm(self._first_failure, monitor)):
+            self._keep(found)
+
     def _end(self, monitor: LimitMonitor) -> Stopped | None:
         """Return why the search is over, apart from the limits of the monitor; None if it goes on."""
         limit, patience = self._options.runs, PATIENCE * len(self.problem.bounds.operations) ** 2
@@ -217,6 +223,7 @@ class Sampler:
         for run in runs:
             if failure := find_failure(self.problem, run, self.counts):
                 self._options.on_failure(failure)
+                self._first_failure = self._first_failure or failure
                 self._waiting.setdefault(self._sign(failure), failure)
 
     def _sign(self, failure: Failure) -> _Signature:
@@ -320,6 +327,7 @@ class Sampler:
             self.unconfirmed += 1
             self._player.close()
             self._waiting.clear()
+            self._first_failure = None
         monitor.finished = False
         if trace is None:
             return None

@@ -14,6 +14,7 @@ of progress.
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -161,6 +162,9 @@ def _sample(sampler: Sampler, limits: Limits, show: Show) -> LimitMonitor:
             sampler.run(monitor)
         except Aborted as aborted:
             monitor.record(aborted)
+        if not is_interrupt(monitor.reason):
+            with suppress(Aborted):  # by Ctrl-C
+                sampler.confirm_first_failure(monitor)
         monitor.finished = True
     return monitor
 

@@ -7,6 +7,7 @@ import pytest
 
 from precede import check, read_trace
 from precede.checker.api.replica_check import ReplicaOptions
+from precede.checker.core.limits import Aborted, time_is_up
 from precede.checker.search.replicas.plans import Swarm, list_features, remove_feature, restrict_to_channel
 from precede.checker.search.replicas.players import BatchPlayer, StepPlayer
 from tests.common.fixtures import toy_replicas as toys
@@ -225,3 +226,14 @@ def test_a_verdict_says_that_there_were_refusals():
 def test_sends_auto_without_a_completed_bound_names_the_bound_that_it_tried():
     result = check(replica=toys.Log, sends="auto", time_limit=0.001)
     assert (result.exit_code, result.bounds["sends"]) == (3, 1) and "time limit of" not in result
+
+
+@slow
+def test_a_failure_is_reported_although_the_time_limit_breaks_off_its_shrinking(monkeypatch):
+    def run_out_of_time(sampler, failure, monitor):
+        monitor.reason = time_is_up(60)
+        raise Aborted
+
+    monkeypatch.setattr("precede.checker.search.replicas.sampling.Sampler._investigate", run_out_of_time)
+    result = check(replica=toys.SendsAscii, sends="auto", processes=2, sends_per_process=1, workers=1)
+    assert result.exit_code == 12
