@@ -143,3 +143,22 @@ def test_two_bugs_of_one_operation_get_two_reports_whichever_property_exposes_th
     diverged = [(find(operation, "Convergence"), {"redraw"}) for operation in ("tag", "note")]
     guesses = [is_same_wrong_view(*one, *other, {"redraw"}) for one in reloaded for other in diverged]
     assert guesses == [True, False, False, True]
+
+
+class CrashBesideLoss(StaleView):
+    """Two unrelated bugs: a reload loses the tags, and `redraw` raises if there is a tag."""
+
+    def reload(self):
+        self.stored["tags"] = []
+
+    def redraw(self):
+        if self.stored["tags"]:
+            raise ValueError("no room")
+        return False
+
+
+def test_a_failure_that_is_put_down_to_an_earlier_wrong_view_is_still_mentioned():
+    options = {"replica": CrashBesideLoss, "search": "random", "sends": 3, "walks": 64, "workers": 1}
+    result = check(**options)
+    assert "no room" in result and "--property NoFailure" in result
+    assert check(**options, property="NoFailure").exit_code == 75

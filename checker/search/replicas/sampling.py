@@ -15,12 +15,13 @@ belong to no group are *general*.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from math import inf
 from typing import NamedTuple
 
 from precede.checker.core.bounds import ReplicaBounds
+from precede.checker.core.external import excerpt
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.trace import Trace
 from precede.checker.replicas.invariants import NO_FAILURE
@@ -113,6 +114,8 @@ class Sampler:
         self.runs = 0
         self.unconfirmed = 0
         """The number of violations that a new process did not repeat."""
+        self._symptoms: dict[str, Failure] = {}
+        """By their kind, the failures that were put down to a view that had been wrong before."""
         self._found: dict[object, Counterexample] = {}
         """The shortest counterexample of each kind (`_identify`)."""
         self._needs: dict[str, set[frozenset[str]]] = {}
@@ -139,6 +142,17 @@ class Sampler:
     def counterexamples(self) -> list[Counterexample]:
         """One violation for each probable cause."""
         return [cluster[0] for cluster in self.clusters]
+
+    def describe_symptoms(self) -> Iterator[str]:
+        """Yield a note for each kind of failure that has no report, since a wrong view may have caused it."""
+        reported = {one.kind for one in self._found.values()}
+        for kind, failure in self._symptoms.items():
+            if kind not in reported:
+                error = f" ({excerpt(failure.error, 80)})" if failure.error else ""
+                yield (
+                    f"a run also violated {failure.name}{error}, perhaps only because a view was wrong before; "
+                    f"--property {failure.name} searches for that alone"
+                )
 
     def _find_cause(self, counterexample: Counterexample) -> frozenset[str]:
         """Return the general features, without pauses and unusual values, which mostly just prepare the data."""
@@ -287,6 +301,7 @@ class Sampler:
         may_be_symptom = self._swarm.grouped and not _is_panic(failure.error or "")
         if may_be_symptom and (damage := find_earlier_damage(self.problem, self._player, failure)):
             self._avoid(failure)
+            self._symptoms.setdefault(self._sign(failure).kind, failure)
             self._investigate(damage, monitor)
         elif found := self._confirm(failure, monitor):
             if suspects and monitor.is_interrupted():

@@ -183,6 +183,7 @@ def _report_sample(sampler: Sampler, stopped: Stopped | None, seconds: float) ->
         f"variant {number}.{index}, probably the same bug as violation {number}: {other.summarize()}"
         for (number, index), other in variants.items()
     ]
+    notes += sampler.describe_symptoms()
     notes += [f"{counted(sampler.runs, 'random run')} were tried; a random search never shows that a property holds"]
     notes += [*list_notes(problem, sampler.counts, is_complete=False), *_note_unconfirmed(sampler)]
     result = ReplicaResult(
