@@ -175,3 +175,10 @@ def test_a_class_that_itself_drops_an_update_stays_in_the_test(suffix):
     test = export_bug(suffix, "none", CLASSES[suffix].replace("bag.merge(update)", "bag.flush()"))
     assert "includes the replica class, since the class does not pass each update" in test.message
     assert "class Replica" in test.text
+
+
+@pytest.mark.parametrize("name", ["save_pending", "bump_version"])
+def test_a_command_that_is_named_like_a_query_stays(suffix, name, monkeypatch):
+    monkeypatch.setitem(LIBRARIES, suffix, LIBRARIES[suffix].replace("flush(", f"{name}("))
+    test = export_bug(suffix, "merge", CLASSES[suffix].replace("flush(", f"{name}("))
+    assert run_before_and_after_repair(suffix, test, f"bug.{suffix}") == (1, 0)

@@ -26,6 +26,13 @@ _QUERY = re.compile(
     r"|\w*(?:[vV]ersion|[fF]rontiers)"
 )
 """Usual names of methods that change nothing. A name that is missing here only makes a script longer."""
+_COMMAND = re.compile(
+    r"(?:set|bump|next|new|add|create|commit|advance|increment|update|apply|merge|load|checkout|revert|restore|reset"
+    r"|flush|sync|get_?[aA]nd)(?![a-z])"
+)
+"""Starts of names that are no queries, whatever follows and whatever they return, as in `set_version`."""
+_CONVERSION = re.compile(r"(?:from|encode|decode|export|save)(?![a-z])")
+"""Such a method is a query only if it returns data. A number or a Boolean is the status of something that it did."""
 _LIST_OF_REFERENCES = re.compile(r"\[\x00\d+\x00(?:, \x00\d+\x00)+\]")
 
 
@@ -57,6 +64,8 @@ class Slicer:
     def is_query(self, statement: Statement) -> bool:
         """Return whether a statement presumably changes nothing."""
         if statement.kind == "call" and statement.name:
+            if _COMMAND.match(statement.name) or (_CONVERSION.match(statement.name) and statement.type == "number"):
+                return False
             is_named_so = _QUERY.fullmatch(statement.name) and (statement.type or statement.name in ("get", "children"))
             return statement.name in self._queries or bool(is_named_so)
         return statement.kind in ("get", "item")
