@@ -182,3 +182,11 @@ def test_a_command_that_is_named_like_a_query_stays(suffix, name, monkeypatch):
     monkeypatch.setitem(LIBRARIES, suffix, LIBRARIES[suffix].replace("flush(", f"{name}("))
     test = export_bug(suffix, "merge", CLASSES[suffix].replace("flush(", f"{name}("))
     assert run_before_and_after_repair(suffix, test, f"bug.{suffix}") == (1, 0)
+
+
+def test_a_view_in_an_order_of_its_own_is_not_compared_with_a_plainly_sorted_list(suffix, monkeypatch):
+    library = LIBRARIES[suffix].replace('!= "add"', '!= "add" or not self.known')
+    monkeypatch.setitem(LIBRARIES, suffix, library.replace('!== "add"', '!== "add" || !this.#known.length'))
+    replica = CLASSES[suffix].replace(".sort()", ".sort().reverse()")
+    replica = replica.replace("value])}", "value])[::-1]}").replace("contents())}", "contents())[::-1]}")
+    assert run_before_and_after_repair(suffix, export_bug(suffix, "add", replica), f"bug.{suffix}") == (1, 0)

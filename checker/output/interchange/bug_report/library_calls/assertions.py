@@ -51,6 +51,14 @@ def may_sort_view(source: str) -> bool:
     return False
 
 
+def _is_sorted_plainly(items: list[Any], is_javascript: bool) -> bool:
+    """Return whether a script, which sorts without a key, would bring these items into this order."""
+    types = set(map(type, items))
+    if not (types <= {str} or types <= {int, float}):
+        return False
+    return items == (sorted(items, key=str) if is_javascript else sorted(items))
+
+
 def _get_part(view: Any, keys: Keys) -> Any:
     with suppress(LookupError, TypeError):
         for key in keys:
@@ -118,6 +126,8 @@ class Comparisons:
             if wanted is None and not isinstance(actual, list):
                 continue
             wanted = [] if wanted is None else wanted
+            if self._is_sorted(keys) and not _is_sorted_plainly(wanted, is_javascript):
+                continue
             literal = json.dumps(wanted, ensure_ascii=False) if is_javascript else repr(wanted)
             for form in self._list_forms(keys):
                 if side := self._write_read(reads, form, keys):
@@ -171,6 +181,9 @@ class Comparisons:
         if any(self._is_sorted(keys[:length]) for length in range(len(keys))):
             return
         is_sorted = self._is_sorted(keys)
+        items = (item for reads in self._views for item in _get_part(reads.view, keys) or ())
+        if is_sorted and any(isinstance(item, dict) for item in items):  # sorting these takes a key
+            return
 
         def agrees(reads: _Reads, form: str) -> bool:
             part = _get_part(reads.view, keys)
