@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from precede import read_tla_trace
+from precede import read_tla_trace, tlc
 from precede.checker.tlc.traces.messages import explain_no_diagram, find_messages
 from precede.checker.tlc.traces.tla_trace import MessageHints, StepDetails
-from tests.common.support.tla_cases import find_counterexample
+from tests.common.support.tla_cases import CASES, find_counterexample
 from tests.common.support.tla_runs import needs_java
 from tests.common.support.tla_traces import describe_steps, make_trace
 
@@ -54,6 +54,11 @@ class TestWithTlc:
     def test_a_batch_from_a_queue_is_received_only_as_far_as_the_step_needs_it(self):
         steps = describe_steps(find_counterexample("explained/Batch"))
         assert steps[1] == "news to b is gone; b receives ask; b sends yes to a"
+
+    def test_a_crash_does_not_receive_the_only_message_of_a_queue(self, tmp_path):
+        result = tlc(CASES / "explained/Outage.tla", invariant="Inv", deadlock=False, workers=1)
+        result.trace.write(tmp_path / "t.json")
+        assert describe_steps(read_tla_trace(tmp_path / "t.json"))[1::2] == ["b receives ask", "ask to b is gone"]
 
     def test_a_tuple_of_two_processes_needs_its_direction(self):
         trace = find_counterexample("explained/Tup")

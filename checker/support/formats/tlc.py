@@ -245,6 +245,10 @@ TLA_TRACE = Format(
             str | None,
             "a TLA+ sequence of <<variable, indices, message>>: what the step is impossible without; null if unknown",
         ),
+        "steps[].details.cleared": (
+            NotRequired[str],
+            "in the same form: the only members of sequences that the step empties without needing them",
+        ),
     },
 )
 

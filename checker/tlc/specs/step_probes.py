@@ -19,7 +19,7 @@ Nothing here affects the verdict: a step that TLC cannot repeat just has no deta
 from __future__ import annotations
 
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -27,7 +27,7 @@ from typing import NamedTuple
 
 from precede.checker.support.errors import EnvironmentProblem
 from ..common.values import TlaParseError, Value, format_value, parse_value
-from ..traces.action_names import GENERIC_NAME
+from ..traces.action_names import GENERIC_NAME, Effect, list_effects
 from ..traces.message_containers import EACH, Container, find_containers
 from ..traces.messages import NO_MESSAGES
 from ..traces.tla_trace import Action, Locate, Member, StepDetails, TlaTrace
@@ -111,16 +111,16 @@ def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, lo
     if action is None or not (containers or len(action.definitions) > 1):
         return trace
     # A queue shows by itself who takes a message. The candidates of a step are the members of the other containers,
-    # and those of a batch that it takes out of a queue, of which it may throw some away.
+    # and those that it may throw away: a batch that it takes out of a queue, or a queue's only member.
     sets = [one for one in containers if not one.is_queue and (one.is_named or one.has_compound_members)]
     # If the size of a container numbers its messages, the trials say nothing about the steps that add to it.
     counted = {one.variable for one in sets if search.workspace.mentions(AS_COUNTER.format(one.variable))}
     owners = {difference.member: one for one in containers for difference in one.differences}
-    probes = []
+    probes, sole = [], _find_sole_members(containers, trace)
     for number, members in enumerate(_iter_members(sets, len(trace.actions)), 1):
         name = trace.actions[number - 1].name.partition("(")[0]
         batches = [member for one in containers for member in one.batches.get(number, ())]
-        candidates = [*members, *batches][-MAX_CANDIDATES:]
+        candidates = [*members, *batches, *sole[number]][-MAX_CANDIDATES:]
         probes.append(StepProbe(number, name if name in action.definitions else "", candidates))
     answers = _run_probes(tools, ProbeWriter(search, trace, action, owners), probes)
     # A path is the chain of calls from Next to the action that names the step; there is one for each way.
@@ -130,9 +130,23 @@ def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, lo
         if answer and answer.ways:
             paths = [_follow_choices(way, probe.name, action.definitions) for way in answer.ways]
             needed = None if _sends_to_any(sets, counted, probe.number) else _list_needed(probe, answer)
-            details[probe.number] = _build_details(paths, action.definitions, needed)
+            tried = [member for member in sole[probe.number] if member in probe.candidates]
+            cleared = () if needed is None else tuple(member for member in tried if member not in needed)
+            details[probe.number] = _build_details(paths, action.definitions, needed)._replace(cleared=cleared)
             actions[probe.number - 1] = _name_step(actions[probe.number - 1], paths, action.definitions, locate)
     return replace(trace, actions=tuple(actions), details=details)
+
+
+def _find_sole_members(containers: Sequence[Container], trace: TlaTrace) -> dict[int, list[Member]]:
+    """Return, by step, the members whose removal empties a queue, unless the step is named like a receipt."""
+    sole = defaultdict(list)
+    for queue in (one for one in containers if one.is_queue):
+        for removal in (one for one in queue.differences if one.change < 0 and one.step not in queue.batches):
+            step, member = removal.step, removal.member
+            left = sum(one.change for one in queue.differences if one.step <= step and one.member.keys == member.keys)
+            if not left and list_effects(trace, step) != {Effect.RECEIPT}:
+                sole[step].append(member)
+    return sole
 
 
 def _may_hold_messages(container: Container, trace: TlaTrace) -> bool:

@@ -164,6 +164,9 @@ class Transit:
     def _may_be_cleared(self, posted: _Posted, step: int, removals: int, needed: list[_Posted] | None) -> bool:
         """Return whether a step that removes so many messages may remove this one unread, as a crash does."""
         container, effects = posted.channel.container, list_effects(self.trace, step)
+        details = self.trace.details.get(step)
+        if details and any(posted.envelope in posted.channel.envelopes.get(one, ()) for one in details.cleared):
+            return effects != {Effect.RECEIPT}
         if needed is not None and (not container.is_queue or step in container.batches):
             was_tried = container.is_named or (container.has_compound_members and not container.is_store)
             # Even a step that handles one message may clear others away.

@@ -63,12 +63,14 @@ class StepDetails(NamedTuple):
 
     `actions` has an entry for each action that can have taken it: the definitions that lead to it, the outermost first.
     `arguments` are the parameters and their values. `needed` are the messages without which the step is impossible,
-    or None if that is unknown.
+    or None if that is unknown. `cleared` are those that it takes out of a sequence as its only member, without needing
+    them.
     """
 
     actions: tuple[tuple[str, ...], ...] = ()
     arguments: tuple[tuple[str, Value], ...] = ()
     needed: tuple[Member, ...] | None = None
+    cleared: tuple[Member, ...] = ()
 
     def as_json(self) -> dict[str, Any]:
         """Return the fields of a step in the trace file."""
@@ -76,6 +78,7 @@ class StepDetails(NamedTuple):
             "actions": [" ".join(names) for names in self.actions],
             "arguments": format_value(self.arguments),
             "needed": None if self.needed is None else format_value(self.needed),
+            **({"cleared": format_value(self.cleared)} if self.cleared else {}),
         }
 
 
@@ -337,11 +340,14 @@ def _parse_details(fields: JsonFields) -> StepDetails:
     actions, arguments = fields.value("actions"), parse_value(fields.string("arguments"))
     is_known = fields.value("needed") is not None
     needed = parse_value(fields.string("needed")) if is_known else ()
+    cleared = parse_value(fields.string("cleared")) if "cleared" in fields.names() else ()
+    has_members = all(_has_rows(rows, (str, tuple, object)) for rows in (needed, cleared))
     has_actions = isinstance(actions, list) and all(isinstance(names, str) for names in actions)
-    if not has_actions or not _has_rows(arguments, (str, object)) or not _has_rows(needed, (str, tuple, object)):
+    if not has_actions or not _has_rows(arguments, (str, object)) or not has_members:
         raise TraceFormatError(f"{fields.where}: must have a list of actions, and tuples of arguments and messages")
     members = tuple(Member(*row) for row in needed) if is_known else None
-    return StepDetails(tuple(tuple(names.split()) for names in actions), arguments, members)
+    paths = tuple(tuple(names.split()) for names in actions)
+    return StepDetails(paths, arguments, members, tuple(Member(*row) for row in cleared))
 
 
 def _has_rows(value: Value, types: tuple[type, ...]) -> bool:
