@@ -147,3 +147,10 @@ def test_a_guessed_direction_is_said_to_be_one_until_the_user_gives_it():
     assert "in chan is a guess: --sender and --receiver" in find_messages(make_trace(*states)).notes[-1]
     corrected = make_trace(*states, sender="index2", receiver="index1")
     assert list_arrows(corrected) == [("b", 1, "a", 2)] and not find_messages(corrected).guess
+
+
+def test_ends_that_take_no_step_of_their_own_are_said_to_be_a_guess():
+    start = f"queue = <<>>; {table('balance', 1, 1)}", "queue = <<[from |-> a, to |-> b, amount |-> 1]>>"
+    payment, receipt = (f"queue = <<>>; {table('balance', left, 2)}" for left in (0, 1))
+    assert "in queue are processes" in find_messages(make_trace(*start, payment, actions="Submit Handle")).guess
+    assert not find_messages(make_trace(*start, receipt, actions="Submit Handle")).guess

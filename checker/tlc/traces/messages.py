@@ -225,15 +225,27 @@ def _list_processes(transit: Transit) -> list[str]:
 
 
 def _describe_guess(transit: Transit, messages: Messages) -> str:
-    """Return a warning for the channels whose messages do not name both their ends, with the options that help."""
+    """Return a warning if the ends of the messages are guessed, with the options that help."""
     hints, drawn = transit.trace.hints, {copy.channel for copy in messages.copies}
     guessed = [one.container for one in transit.channels if not one.has_fields and not one.has_parties]
     guessed = [container for container in guessed if container.name in drawn]
+    if not guessed and not any(hints) and _may_be_data(transit, messages):
+        return (
+            f"it is a guess that the ends of the messages in {join_with_and(sorted(drawn))} are processes: "
+            "--sender and --receiver name other fields, and --messages none draws no diagram"
+        )
     if not guessed or (hints.sender and hints.receiver):
         return ""
     form = "a field, a position, index1 or index2" if any(one.indices for one in guessed) else "a field or a position"
     names = join_with_and([container.name for container in guessed])
     return f"the direction of the messages in {names} is a guess: --sender and --receiver ({form}) correct it"
+
+
+def _may_be_data(transit: Transit, messages: Messages) -> bool:
+    """Return whether only the names of fields suggest the processes: `from` and `to` may as well be accounts."""
+    if any(one.has_parties or one.container.indices for one in transit.channels):
+        return False
+    return set(messages.processes).isdisjoint(map(transit.actors.by_state, range(1, len(transit.trace.states))))
 
 
 def _list_notes(transit: Transit, messages: Messages) -> list[str]:
