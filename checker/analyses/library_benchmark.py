@@ -129,7 +129,7 @@ def run_fuzzer(problem: ReplicaProblem, seed: int, trial: Trial) -> None:
     random, failures = Random(seed), list[Failure]()
     with closing(BatchPlayer(problem)) as player:
         while not trial.note(FUZZED, failures):
-            runs = player.play_all([draw_uniform_plan(problem, random) for _ in range(FUZZER_BATCH)])
+            runs = list(player.play_all([draw_uniform_plan(problem, random) for _ in range(FUZZER_BATCH)]))
             failures = [failure for run in runs if (failure := find_failure(problem, run, Findings(())))]
 
 

@@ -213,10 +213,10 @@ class BatchPlayer:
 
     def play(self, plan: Plan) -> Run:
         """Return the run of a plan."""
-        return self.play_all([plan])[0]
+        return next(self.play_all([plan]))
 
-    def play_all(self, plans: Sequence[Plan]) -> list[Run]:
-        """Return the run of each plan."""
+    def play_all(self, plans: Sequence[Plan]) -> Iterator[Run]:
+        """Yield the run of each plan. Take them all before the next call."""
         if self._steps > MAX_STEPS_PER_START * len(self._children) or self._failures > MAX_FAILURES_PER_START:
             self.close()
         count, replicas = min(len(plans), MAX_CHILDREN, portable.worker_count()), self._problem.replicas
@@ -226,21 +226,21 @@ class BatchPlayer:
         children = self._children[:count]
         for number, plan in enumerate(plans):
             children[number % count].write(_encode_plan(plan))
-        runs: list[Run] = []
         for number, plan in enumerate(plans):
             try:
                 run = _decode_run(plan, json.loads(_await_line(children[number % count], children)))
             except (ProtocolViolation, ValueError, LookupError, TypeError):
                 # The process has ended, hangs, or has printed something else. Single inputs show which was the cause.
                 self.close()
-                rest = plans[number + 1 :]
-                return [*runs, self._fallback.play(plan), *(self.play_all(rest) if rest else ())]
+                yield self._fallback.play(plan)
+                if rest := plans[number + 1 :]:
+                    yield from self.play_all(rest)
+                return
             self._steps += len(run.steps)
             self.work += plan.processes + len(run.steps)
             if run.steps and run.steps[-1].error is not None:
                 self._failures += 1
-            runs.append(run)
-        return runs
+            yield run
 
 
 def _await_line(child: ChildProcess, children: list[ChildProcess]) -> bytes:

@@ -231,10 +231,10 @@ class Sampler:
         return None
 
     def _play_batch(self, size: int) -> None:
-        runs = self._player.play_all([self._swarm.draw(self.runs + number) for number in range(size)])
-        self.runs += size
-        self.counts.steps += sum(len(run.steps) for run in runs)
-        for run in runs:
+        # Each run is checked at once: if the replica hangs in several, the time limit comes before the last.
+        for run in self._player.play_all([self._swarm.draw(self.runs + number) for number in range(size)]):
+            self.runs += 1
+            self.counts.steps += len(run.steps)
             if failure := find_failure(self.problem, run, self.counts):
                 self._options.on_failure(failure)
                 self._first_failure = self._first_failure or failure

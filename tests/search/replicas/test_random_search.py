@@ -8,6 +8,7 @@ import pytest
 from precede import check, read_trace
 from precede.checker.api.replica_check import ReplicaOptions
 from precede.checker.core.limits import Aborted, time_is_up
+from precede.checker.search.replicas import players
 from precede.checker.search.replicas.plans import Swarm, list_features, remove_feature, restrict_to_channel
 from precede.checker.search.replicas.players import BatchPlayer, StepPlayer
 from tests.common.fixtures import toy_replicas as toys
@@ -237,3 +238,18 @@ def test_a_failure_is_reported_although_the_time_limit_breaks_off_its_shrinking(
     monkeypatch.setattr("precede.checker.search.replicas.sampling.Sampler._investigate", run_out_of_time)
     result = check(replica=toys.SendsAscii, sends="auto", processes=2, sends_per_process=1, workers=1)
     assert result.exit_code == 12
+
+
+@slow
+def test_a_failure_is_reported_although_the_time_limit_breaks_off_its_batch(monkeypatch):
+    runs, decode = [], players._decode_run
+
+    def decode_until_failure(plan, reply):
+        if any(step.error for run in runs for step in run.steps):
+            raise Aborted
+        runs.append(decode(plan, reply))
+        return runs[-1]
+
+    monkeypatch.setattr(players, "_decode_run", decode_until_failure)
+    monkeypatch.setattr("precede.checker.core.limits.INTERRUPTED", time_is_up(60))
+    assert sample(toys.RaisesOnOverlap, walks=500).exit_code == 75
