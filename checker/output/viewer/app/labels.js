@@ -25,17 +25,17 @@ export function placeNames(run, layout) {
   const { ring } = run.violation ?? {};
   if (ring) near.add("bars", [layout.x(ring[0]) - 14, layout.y(ring[1]) - 14, layout.x(ring[0]) + 14, layout.y(ring[1]) + 14]);
   // Captions, and the question marks of messages that are gone, have fixed places, which the names avoid.
+  const gone = run.packets.filter(({ lost, inferred }) => lost && inferred).map((packet) => layout.landing(packet));
   const captions = run.happenings.map(({ caption, text, step, process }) => {
     if (!caption || !shown(process) || layout.column < NARROWEST) return null;
-    const [short, x, y] = [shorten(caption, layout.column - CAPTION_GAP), layout.x(step), layout.y(process) - (text ? 32 : 17)];
+    const [short, x, above] = [shorten(caption, layout.column - CAPTION_GAP), layout.x(step), layout.y(process) - (text ? 32 : 17)];
     const half = widthOf(short, SMALL, 400) / 2;
+    const isCovered = !text && gone.some(([gx, gy]) => Math.abs(gx + 4 - x) < half + 4 && Math.abs(gy + 4 - above) < 16);
+    const y = isCovered ? layout.y(process) + 25 : above;
     if (!text) near.add("names", [x - half, y - SMALL, x + half, y + 3]);
     return { text: short, x, y };
   });
-  for (const packet of run.packets.filter(({ lost, inferred }) => lost && inferred)) {
-    const [x, y] = layout.landing(packet);
-    near.add("names", [x, y - 7, x + 8, y + 7]);
-  }
+  for (const [x, y] of gone) near.add("names", [x, y - 7, x + 8, y + 7]);
   const place = (happening) => {
     if (!happening.text || !shown(happening.process)) return null;
     const away = ring && ring[0] === happening.step && ring[1] === happening.process ? 15 : 7;
