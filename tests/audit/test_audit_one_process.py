@@ -117,3 +117,15 @@ def test_passing_over_blocks_hides_no_late_field(tmp_path, monkeypatch, late, co
     assert precede.audit(log, sequence="offset", allow_repeats=True).exit_code == code
     [detected] = detect_logs([log], ReadOptions(fields={"sequence": "offset"}))
     assert len(list(sources.iterate_entries(detected, lambda fields: False))) < 3500
+
+
+@pytest.mark.slow
+def test_a_wrapped_event_far_behind_the_first_lines_is_read(tmp_path):
+    def event(process, kind, number):
+        return json.dumps({"process": process, "kind": kind, "message": f"m{number}"})
+
+    lines = [event(process, kind, n) for n in range(40_000) for process, kind in (("a", "send"), ("b", "deliver"))]
+    lines.insert(50_003, json.dumps({"log": lines.pop(50_001)}))
+    (tmp_path / "log.ndjson").write_text("\n".join(lines))
+    [found] = precede.audit(tmp_path / "log.ndjson").details.documents
+    assert [(row["early"], row["late"]) for row in found["violations"]] == [("m25001", "m25000")]

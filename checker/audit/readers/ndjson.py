@@ -73,7 +73,14 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
     main = layout.sampled_fields("sequence" if layout.has_sequence else "kind")
     if any("." in name for name in paths) and all(columns[name].null_count for name in main):
         return None
+    if any(columns[name].null_count and _has_match(data, _name_in_string(name)) for name in main):
+        return None
     return pa.table(columns), first_line + lines
+
+
+def _name_in_string(name: str) -> str:
+    """Return a pattern for the name of a field inside a string: in escaped JSON, or before an equals sign."""
+    return rf'{re.escape(name)}(\\"|=|\\u003[dD])'
 
 
 def _cut_out_clocks(data: bytes, key: str, objects: pa.ChunkedArray) -> pa.Array | None:
