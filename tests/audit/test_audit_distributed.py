@@ -18,7 +18,7 @@ from precede.checker.audit.on_spark import reading, splits
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from tests.common.fixtures.random_logs import random_spans, with_wrong_clocks
 from tests.common.oracles.keyed_reference import check_keys, random_keyed_run, to_ndjson, to_otlp
-from tests.common.support.audit_comparison import assert_same
+from tests.common.support.audit_comparison import assert_same, assert_same_in_partitions
 from tests.common.support.sampling import choose_seeds
 
 pytestmark = pytest.mark.external
@@ -74,6 +74,16 @@ def test_random_runs_have_the_keys_of_the_oracle(spark, tmp_path):
         found = set(document["keys"]["early"]), set(document["keys"]["race"]), document["ordered_pairs"]
         assert found == (keys["early"], keys["race"], pairs), document["execution"]
     assert {bool(document["keys"]["early"]) for document in documents} == {False, True}
+
+
+@pytest.mark.parametrize(("seed", "write"), [(0, to_ndjson), (5, to_ndjson), (9, to_otlp)])
+def test_a_random_run_in_tiny_partitions_has_the_findings_of_the_oracle(spark, tmp_path, monkeypatch, seed, write):
+    monkeypatch.setattr(partitioning, "PARTITION_EVENTS", 12)
+    (log := tmp_path / "log.json").write_text(write(run := random_keyed_run(seed, 30)))
+    document = assert_same_in_partitions(log, spark, key="key", skew=4.5)
+    keys, pairs, unordered = check_keys(run, skew=4.5)
+    assert all(set(document["keys"][kind]) == keys[kind] for kind in ("early", "race"))
+    assert (document["ordered_pairs"], document["not_compared"]["unordered"]) == (pairs, unordered)
 
 
 @pytest.mark.parametrize(("name", "key"), [("reversed.csv", "message_id"), ("key-differs.csv", "customer")])

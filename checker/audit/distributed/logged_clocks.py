@@ -72,14 +72,13 @@ class LoggedClocks(NamedTuple):
     event_count: int  # the lines of the log that are events of the execution
 
 
-def read_logged_clocks(events: Dataset, partitions: int, has_ids: bool, words: Vocabulary) -> LoggedClocks:
+def read_logged_clocks(ranges: Dataset, partitions: int, has_ids: bool, words: Vocabulary) -> LoggedClocks:
     """Check the clocks of an execution, and infer its messages unless it has ids.
 
-    `events` has a block of "rows" for each of the `partitions` ranges of the sorted execution: `EVENTS`, and the row
+    `ranges` has a block of "rows" for each of the `partitions` ranges of the sorted execution: `EVENTS`, and the row
     number `rank`. It is read several times, and some row must have a clock. Raises CannotPartition beyond the limits of
     `clock_placement`.
     """
-    ranges = events.select("rows")
     survey = survey_clocks(ranges)
     assert survey is not None
     placement, text_words = survey.placement, None if has_ids else words

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from functools import reduce
+from functools import partial, reduce
 from itertools import groupby
 from operator import itemgetter
 from typing import TYPE_CHECKING
@@ -63,6 +63,10 @@ def _decode(row: tuple[str, int, bytes]) -> Block:
     return Block(stream, partition, reader.read_all())
 
 
+def _compose(first: Mapper, second: Mapper, block: Block) -> Iterator[Block]:
+    return (result for between in first(block) for result in second(between))
+
+
 def _count_cores(spark: SparkSession) -> int:
     """Return how many tasks should run at once. A cluster may grow on demand, so there its setting decides."""
     if not is_connect(spark) and spark.sparkContext.master.startswith("local"):
@@ -78,6 +82,8 @@ class SparkDataset(Dataset):
     frame: DataFrame
     caches: Caches
     unpersist: Callable[[], None] | None = None
+    mapped: tuple[DataFrame, Mapper] | None = None
+    """If this is a result of `map`, its arguments. A second `map` then runs in the same pass."""
 
     def create(self, blocks: Iterable[Block]) -> Dataset:
         """See `Dataset`."""
@@ -96,12 +102,16 @@ class SparkDataset(Dataset):
 
     def map(self, function: Mapper) -> Dataset:
         """See `Dataset`."""
+        frame = self.frame
+        if self.mapped:
+            frame, first = self.mapped
+            function = partial(_compose, first, function)
 
         def run(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
             for block in map(_decode, _list_rows(batches)):
                 yield from encode_blocks(function(block), block.partition)
 
-        return SparkDataset(map_tables(self.frame, run, BLOCKS), self.caches)
+        return SparkDataset(map_tables(frame, run, BLOCKS), self.caches, mapped=(frame, function))
 
     def reduce(self, function: Reducer, partitions: int) -> Dataset:
         """See `Dataset`."""
