@@ -191,3 +191,20 @@ def test_the_order_of_unknown_parts_is_not_guessed(tmp_path):
 )
 def test_compound_positions(text, position):
     assert parse_position(text) == position
+
+
+def test_the_times_of_a_change_stream_are_not_the_consumers(tmp_path):
+    def change(second):
+        date = {"$date": f"2026-09-21T14:13:2{second}Z"}
+        times = {"clusterTime": {"$timestamp": {"t": second, "i": 1}}, "wallTime": date, "fullDocument": {"time": date}}
+        return json.dumps({"operationType": "insert", **times}) + "\n"
+
+    assert precede.audit(write_log(tmp_path, "".join(map(change, (1, 3, 2)))), sequence="clusterTime").exit_code == 12
+
+
+def test_the_numbers_of_a_message_group_count_through_its_senders(tmp_path):
+    messages = [
+        {"Attributes": {"SequenceNumber": n, "MessageGroupId": "7", "SenderId": f"S{n % 2}"}} for n in (1, 3, 2)
+    ]
+    log = write_log(tmp_path, json.dumps({"Messages": messages}))
+    assert precede.audit(log, sequence="SequenceNumber", key="MessageGroupId").exit_code == 12

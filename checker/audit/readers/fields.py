@@ -53,8 +53,8 @@ from .sequence_fields import (
     find_consumer_times,
     find_epoch,
     find_subposition,
-    is_log_position,
     is_offset,
+    is_set_by_broker,
     split_compound,
 )
 from .times import parse_times
@@ -479,7 +479,7 @@ class _SequenceSample(_Sample):
         self._assign("channel", drop_subjects(name, self._candidates("channel"), self.values) or self._list_tables())
         has_partitions = counts_within_partition(name, bool(self.key))
         self._assign("partition", (self._candidates("partition") or self._list_shards()) if has_partitions else [])
-        self._assign("sender", [] if is_log_position(name) else self._candidates("sender"))
+        self._assign("sender", [] if is_set_by_broker(name, self.values) else self._candidates("sender"))
         self._assign("time", self._list_times(self.values.get(name, {})))
         for meaning in ("execution", "group", "instance", "namespace", "service"):
             self._assign(meaning, self._candidates(meaning))

@@ -34,6 +34,8 @@ _SOURCE_TIMES = (
     ("time", {"subject", "seq", "data"}),
 )
 """The time of the commit in wal2json's two formats, and that of storing in NATS, with the fields that stand beside."""
+_CHANGE_EVENT_PART = re.compile(r"(.*?)(?:wallTime|clusterTime|fullDocument|updateDescription)")
+"""Matches the fields of a change event of MongoDB in which every time is the server's or the writer's."""
 _DEBEZIUM_CONSTANTS = ("source.version", "source.sequence", "schema.version")
 """The release of the connector, a pair of positions in a string, and the version of the schema."""
 
@@ -85,6 +87,12 @@ def counts_within_partition(name: str, has_key: bool) -> bool:
 def is_log_position(name: str) -> bool:
     """Return whether a field counts within a partition or a database's log, and not for each key as a version does."""
     return bool(_LOG_POSITION.fullmatch(_last_word(name)))
+
+
+def is_set_by_broker(name: str, names: Iterable[str]) -> bool:
+    """Return whether a position counts through all senders: that of a log, a NATS stream, or a message group of SQS."""
+    has_group = _last_word(name) == "sequencenumber" and "messagegroupid" in map(_last_word, names)
+    return has_group or is_log_position(name) or is_stream_sequence(name)
 
 
 def is_counter(name: str) -> bool:
@@ -150,7 +158,7 @@ def find_consumer_times(names: Iterable[str]) -> list[str]:
     return sorted(steps, key=steps.__getitem__)
 
 
-def is_record_timestamp(name: str, names: Iterable[str]) -> bool:
+def is_record_timestamp(name: str, names: Collection[str]) -> bool:
     """Return whether a time field is Kafka's timestamp, which the producer or the broker has set and not the consumer.
 
     Other fields beside it show that: the type of the timestamp, or all the other fields of a Kafka record, whose
@@ -161,6 +169,8 @@ def is_record_timestamp(name: str, names: Iterable[str]) -> bool:
     beside = {_last_word(other) for other in names if other.rpartition(".")[0] == outer and other[:1] != "("}
     if name.startswith("("):  # the time before a line
         return False
+    if (part := _CHANGE_EVENT_PART.match(name)) and f"{part[1]}operationType" in names:
+        return True
     if word in ("ts", "timestamp") and f"{word}type" in beside:
         return True
     others = {"offset", "key", "value"} if outer else {"topic", "partition", "offset", "value"}
