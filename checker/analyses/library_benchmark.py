@@ -161,9 +161,18 @@ def read_children_time() -> float:
     return float(seconds)
 
 
-def read_total_time() -> float:
-    """Return the processor seconds of this process and its children."""
-    return time.process_time() + read_children_time()
+class TotalClock:
+    """The processor time of this process and its children, without the milliseconds that each reading takes."""
+
+    def __init__(self) -> None:
+        self._overhead = 0.0
+
+    def read(self) -> float:
+        """Return the seconds so far."""
+        own = time.process_time() - self._overhead
+        children = read_children_time()
+        self._overhead = time.process_time() - own
+        return own + children
 
 
 @dataclass(repr=False)
@@ -197,7 +206,7 @@ class LibraryBenchmark(BenchReport):
         for seed in range(self.rounds):
             show(f"{name} with seed {seed}")
             found: dict[str, float] = {}
-            for search, clock in ((run_sampler, read_total_time), (run_fuzzer, read_children_time)):
+            for search, clock in ((run_sampler, TotalClock().read), (run_fuzzer, read_children_time)):
                 with closing(Trial(BUGS[name], fixed, self.limit, clock)) as trial:
                     search(faulty, seed, trial)
                 found |= trial.seconds
