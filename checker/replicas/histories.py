@@ -184,6 +184,29 @@ class Replicas:
             self.close()  # pending replies would be mistaken for replies to later inputs
             raise
 
+    def answer_failing(self, history: History) -> None:
+        """Get the replies of the roots, and of a history whose last input is expected to raise, with one process.
+
+        `answer` needs two: one that meets the error, and a new one that repeats it. Here the history comes first,
+        while the process is new. If anything else happens, nothing is stored, and `answer` will find out why.
+        """
+        *before, _ = history.prefixes()
+        later = [*before, *self.roots, *self.roots]  # each input is repeated, to see that its reply stays the same
+        child, lines = self._start_child(), dict[History, bytes]()
+        try:
+            for one in (*before, history, *later):
+                reply = self._parse(line := child.request(one.line))
+                is_expected = (reply.error is not None) == (one is history) and not reply.skip
+                if not is_expected or not is_same_json(lines.setdefault(one, line), line):
+                    return
+        except ProtocolViolation:
+            return
+        finally:
+            child.close()
+        history.reply, self.has_failed = self._parse(lines.pop(history)), True
+        for one, line in lines.items():
+            self._store(one, line)
+
     def recheck_isolation(self) -> None:
         """Repeat a sample of the histories of the last replica in a process that has never run another replica.
 

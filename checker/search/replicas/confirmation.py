@@ -29,6 +29,7 @@ from precede.checker.replicas.invariants import (
     describe_difference,
 )
 from precede.checker.replicas.problem import ReplicaProblem
+from precede.checker.replicas.protocol import RELOAD_LINE, operation_line_with
 from .findings import Finding
 
 MAX_SHOWN_VIEW = 600
@@ -38,6 +39,8 @@ MAX_SHOWN_VIEW = 600
 def confirm_finding(problem: ReplicaProblem, name: str, finding: Finding) -> Trace | None:
     """Return the trace of a finding; None if it does not violate the property `name` again. Raises ProgramError."""
     with Replicas(problem.replicas.source, problem.bounds.processes) as replicas:
+        if name == NO_FAILURE and (history := _predict_history(replicas, finding)):
+            replicas.answer_failing(history)
         run = Execution(replicas, problem.bounds)
         try:
             for move in finding.moves:
@@ -54,6 +57,19 @@ def confirm_finding(problem: ReplicaProblem, name: str, finding: Finding) -> Tra
     last = run.steps[-1].process if run.steps else None
     violation = replace(violation, explanation=explanation, process=last if last in finding.replicas else None)
     return run.build_trace(violation, finding.replicas if name == CONVERGENCE else ())
+
+
+def _predict_history(replicas: Replicas, finding: Finding) -> History | None:
+    """Return the history of a random run in which one replica acts alone, so that no input depends on a reply."""
+    moves = finding.moves
+    is_local = all(move.kind == "reload" or (move.kind == "operation" and move.value is not None) for move in moves)
+    if not is_local or len({move.replica for move in moves}) != 1:
+        return None
+    history = replicas.roots[moves[0].replica - 1]
+    for move in moves:
+        line = operation_line_with(str(move.what), move.value or "", move.choices)
+        history = history.after(RELOAD_LINE if move.kind == "reload" else line, move.jump)
+    return history
 
 
 def _explain(problem: ReplicaProblem, name: str, finding: Finding, ends: list[History]) -> Violation | None:

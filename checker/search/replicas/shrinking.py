@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterable, Iterator
 from itertools import combinations, permutations
 
 from precede.checker.programs.protocol import JUMP_NAMES
+from precede.checker.replicas.invariants import LOCAL_EFFECT, NO_FAILURE, STABLE_RELOAD
 from precede.checker.replicas.problem import ReplicaProblem
 from .findings import Findings
 from .plans import SUFFIXES, Plan, Step, deliver_rest, plain_value, restrict_to_channel
@@ -39,6 +40,19 @@ def classify(name: str, error: str | None) -> str:
     Numbers after a colon or after "line" are usually lines of the source, and stay.
     """
     return name if error is None else _DATA.sub("?", error)
+
+
+def complete_plan(problem: ReplicaProblem, plan: Plan, wanted: Failure | None = None) -> Plan:
+    """Return a plan that the channels allow, and that delivers all packets at its end.
+
+    Those receipts are most of the steps. They are left out if the `wanted` failure is one of an operation or a reload.
+    """
+    if problem.interface.sync:
+        return Plan(plan.processes, (*plan.steps, Step("drain", 1)))
+    plan = restrict_to_channel(plan, problem.bounds.channel)
+    if wanted and wanted.name in (NO_FAILURE, LOCAL_EFFECT, STABLE_RELOAD) and wanted.plan.steps[-1].kind != "receive":
+        return plan
+    return deliver_rest(plan)
 
 
 class Shrinker:
@@ -74,12 +88,9 @@ class Shrinker:
                     self._try(plan)
 
     def _try(self, plan: Plan) -> None:
-        """Play a plan, with all packets delivered at its end, and keep it if it fails alike and is smaller."""
+        """Complete and play a plan, and keep it if it fails alike and is smaller."""
         problem = self._problem
-        if problem.interface.sync:
-            plan = Plan(plan.processes, (*plan.steps, Step("drain", 1)))
-        else:
-            plan = deliver_rest(restrict_to_channel(plan, problem.bounds.channel))
+        plan = complete_plan(problem, plan, self.best)
         if plan in self._tried or not self._is_within_bounds(plan):
             return
         self._tried.add(plan)

@@ -11,10 +11,10 @@ from collections.abc import Set
 from precede.checker.replicas.invariants import CONVERGENCE, STABLE_RELOAD
 from precede.checker.replicas.problem import ReplicaProblem
 from .findings import Findings
-from .plans import Plan, Step, deliver_rest, list_features, remove_feature, restrict_to_channel
+from .plans import Plan, Step, list_features, remove_feature
 from .players import Player
 from .run_monitor import Failure, find_failure
-from .shrinking import classify
+from .shrinking import classify, complete_plan
 
 
 def isolate_features(problem: ReplicaProblem, player: Player, failure: Failure, suspects: Set[str]) -> Failure:
@@ -22,7 +22,7 @@ def isolate_features(problem: ReplicaProblem, player: Player, failure: Failure, 
     kind, is_sync = classify(failure.name, failure.error), problem.interface.sync
     for feature in sorted(list_features(failure.plan, is_sync), key=lambda feature: (feature not in suspects, feature)):
         if (plan := remove_feature(failure.plan, feature)) != failure.plan:
-            other = find_failure(problem, player.play(_complete(problem, plan)), Findings(()))
+            other = find_failure(problem, player.play(complete_plan(problem, plan, failure)), Findings(()))
             if other and classify(other.name, other.error) == kind:
                 failure = other
     return failure
@@ -38,15 +38,8 @@ def find_earlier_damage(problem: ReplicaProblem, player: Player, failure: Failur
     *steps, last = failure.plan.steps
     may_reload = sum(step.kind == "reload" for step in steps) < problem.bounds.reloads and last.kind != "reload"
     for ending in ([], [Step("reload", last.replica)]) if may_reload else ([],):
-        plan = _complete(problem, Plan(failure.plan.processes, (*steps, *ending)))
+        plan = complete_plan(problem, Plan(failure.plan.processes, (*steps, *ending)))
         other = find_failure(problem, player.play(plan), Findings(()))
         if other and other.name in (CONVERGENCE, STABLE_RELOAD):
             return other
     return None
-
-
-def _complete(problem: ReplicaProblem, plan: Plan) -> Plan:
-    """Return a plan that the channels allow, and that delivers all packets at its end."""
-    if problem.interface.sync:
-        return Plan(plan.processes, (*plan.steps, Step("drain", 1)))
-    return deliver_rest(restrict_to_channel(plan, problem.bounds.channel))
