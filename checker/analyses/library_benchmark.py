@@ -83,6 +83,7 @@ class Trial:
         self._bug, self._fixed, self._limit, self._clock = bug, fixed, limit, clock
         self._player = BatchPlayer(fixed)
         self._verdicts: dict[plans.Plan, bool] = {}
+        self._noted: list[tuple[str, float, Failure]] = []
         self._start = clock()
         self.seconds: dict[str, float] = {}
         """When the bug first showed in each of the `STAGES`."""
@@ -91,17 +92,26 @@ class Trial:
         """Terminate the process of the fixed release."""
         self._player.close()
 
-    def note(self, stage: str, failures: Sequence[Failure]) -> bool:
-        """Take the failures of a stage; return whether that has shown the bug by now, or the time is up."""
+    def note(self, stage: str, failures: Sequence[Failure]) -> None:
+        """Keep the failures of a stage with the current time, for `judge`."""
         spent = self._clock() - self._start
-        for failure in failures:
-            if spent <= self._limit and stage not in self.seconds:
+        self._noted += ((stage, spent, failure) for failure in failures)
+
+    def judge(self, last_stage: str) -> bool:
+        """Test the noted failures; return whether `last_stage` has shown the bug by now, or the time is up.
+
+        The clock stands still meanwhile, so call it only between batches, when the search's process is idle.
+        """
+        spent = self._clock() - self._start
+        for stage, seconds, failure in self._noted:
+            if seconds <= self._limit and stage not in self.seconds:
                 if failure.plan not in self._verdicts:
                     self._verdicts[failure.plan] = self._shows_bug(failure)
                 if self._verdicts[failure.plan]:
-                    self.seconds[stage] = spent
+                    self.seconds[stage] = seconds
+        self._noted.clear()
         self._start = self._clock() - spent
-        return stage in self.seconds or spent > self._limit
+        return last_stage in self.seconds or spent > self._limit
 
     def _shows_bug(self, failure: Failure) -> bool:
         if not re.search(self._bug.symptom, f"{failure.name} {failure.error}"):
@@ -115,22 +125,25 @@ def run_sampler(problem: ReplicaProblem, seed: int, trial: Trial) -> None:
     sampler = Sampler(problem, SamplingOptions(seed, on_failure=lambda failure: trial.note(SAMPLED, [failure])))
 
     def on_progress(_: object) -> None:
-        if monitor.reason is None and trial.note(REPORTED, [one.failure for one in sampler.counterexamples]):
+        trial.note(REPORTED, [one.failure for one in sampler.counterexamples])
+        if monitor.reason is None and trial.judge(REPORTED):
             monitor.reason = Stopped("the trial is over")
 
     with LimitMonitor(Limits(), on_progress) as monitor:
         sampler.run(monitor)
     if is_interrupt(monitor.reason):
         raise KeyboardInterrupt
+    trial.judge(REPORTED)
 
 
 def run_fuzzer(problem: ReplicaProblem, seed: int, trial: Trial) -> None:
     """Play uniformly random runs until the trial is over."""
-    random, failures = Random(seed), list[Failure]()
+    random = Random(seed)
     with closing(BatchPlayer(problem)) as player:
-        while not trial.note(FUZZED, failures):
-            runs = list(player.play_all([draw_uniform_plan(problem, random) for _ in range(FUZZER_BATCH)]))
-            failures = [failure for run in runs if (failure := find_failure(problem, run, Findings(())))]
+        while not trial.judge(FUZZED):
+            for run in player.play_all([draw_uniform_plan(problem, random) for _ in range(FUZZER_BATCH)]):
+                if failure := find_failure(problem, run, Findings(())):
+                    trial.note(FUZZED, [failure])
 
 
 def draw_uniform_plan(problem: ReplicaProblem, random: Random) -> plans.Plan:
