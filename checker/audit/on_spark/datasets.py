@@ -69,7 +69,7 @@ def _compose(first: Mapper, second: Mapper, block: Block) -> Iterator[Block]:
 
 def _count_cores(spark: SparkSession) -> int:
     """Return how many tasks should run at once. A cluster may grow on demand, so there its setting decides."""
-    if not is_connect(spark) and spark.sparkContext.master.startswith("local"):
+    if not is_connect(spark) and str(spark.sparkContext.master).startswith("local"):
         return spark.sparkContext.defaultParallelism
     configured = str(spark.conf.get("spark.sql.shuffle.partitions"))
     return int(configured) if configured.isdecimal() else DEFAULT_TASKS
