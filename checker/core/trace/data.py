@@ -23,7 +23,7 @@ from ..external import NO_FAILURE, Recording
 from ..result import Event, FaultEvent, JointEvent, Schedule
 from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind, format_message_id
 from . import legacy_text
-from .values import Value, diff_values, diff_views, stored_classes
+from .values import Value, diff_values, diff_views, format_value, stored_classes
 
 __all__ = [
     "MAX_STEPS",
@@ -407,6 +407,8 @@ class Trace:
     def list_changes(self, number: int, new: TraceState) -> list[tuple[str, str]]:
         """Return (field, description) for each change by which step `number` (from 0) leads to the state `new`."""
         old = self.state_before(number, new.process)
+        if self.is_of_replicas and new.state == {"error": self.replica_error}:  # a failed step has no view
+            return [("error", format_value(self.replica_error))]
         return diff_views(old, new.state) if self.is_of_replicas else diff_values(old, new.state, self.first_index)
 
     def state_before(self, number: int, process: int) -> Value:

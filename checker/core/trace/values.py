@@ -181,7 +181,7 @@ def format_value(value: Value) -> str:
         return f"({_join_values(list(value.values()))})" if tagged is None else tagged
     if value is None:
         return "-"
-    return (printable(value) or '""') if isinstance(value, str) else str(value)
+    return (printable(value.replace("\n", r"\n")) or '""') if isinstance(value, str) else str(value)
 
 
 def format_record(value: Value) -> str:

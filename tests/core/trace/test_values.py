@@ -87,3 +87,7 @@ def test_one_and_true_are_different_values():
 
 def test_text_for_a_terminal_has_no_control_characters():
     assert printable("a\x1b[31m\nb‮c\ud800") == "a�[31m�b�c�"
+
+
+def test_a_newline_in_a_value_is_shown_as_its_escape():
+    assert format_value("a\nb") == r"a\nb"
