@@ -331,7 +331,7 @@ SEVERAL_EDITS = {
 def test_random_runs_find_a_bug_that_needs_several_edits_in_one_update(install, wrapper, faulty, fixed, operations):
     command, fixed_command = install(faulty, wrapper), install(fixed, wrapper)
     # A batch must overtake the updates in it, which few runs try.
-    size = {"walks": 640, "sends": 4, "writers": 1} if "batch" in operations else {"walks": 64, "sends": 10}
+    size = {"walks": 640, "sends": 4, "writers": 1} if "batch" in operations else {"walks": 256, "sends": 10}
     found = check(program=command, search="random", reload=0, operations=operations, answer_limit=60, **size)
     assert (run_script(found, command), run_script(found, fixed_command)) == (1, 0)
 
@@ -344,10 +344,32 @@ def test_the_edits_of_a_wrapper_have_their_stated_effects(install, wrapper):
     assert result.trace is None and result.properties["LocalEffect"].evaluated > 100, result
 
 
-@pytest.mark.parametrize("wrapper", ["yjs", "loro"])
+OPEN_BUGS = {"yjs": "an undo does not restore the document, in map", "loro": "apply the op on a deleted container"}
+"""The errors of the bugs that the results page lists for these releases."""
+
+
+@pytest.mark.parametrize("wrapper", OPEN_BUGS)
 def test_no_operation_of_a_wrapper_raises_an_alarm_on_the_newest_release(install, wrapper):
     result = check(program=install(NEWEST[wrapper], wrapper), search="random", walks=256, answer_limit=60)
-    assert result.exit_code == 3 and "did not recur" not in result, result
+    assert result.exit_code == 3 or OPEN_BUGS[wrapper] in result.trace.replica_error, result
+    assert "did not recur" not in result and "violation 2" not in result, result
+
+
+CHECKED_RUNS = {
+    "yjs-500": ("yjs@13.5.51", "yjs@13.5.52", "1~overwrite 1~remove " * 3 + "1~overwrite 1.rewind", "an undo"),
+    "loro-1013": ("loro-crdt@1.13.2", NEWEST["loro"], "1.append 1.append 1.join:2", "a new peer's undo"),
+    "loro-1029": ("loro-crdt@1.13.2", NEWEST["loro"], "1.mergeable 1.rewind 1.mergeable", "non-mergeable"),
+    "automerge-conflict": (
+        "@automerge/automerge@3.2.6", AUTOMERGE, "1.scalar 2.counter:0:2 2<0 2.increment 2.copy", "in conflicts",
+    ),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("bug", CHECKED_RUNS)
+def test_a_check_of_a_wrapper_fails_only_in_the_faulty_release(install, bug):
+    *releases, steps, error = CHECKED_RUNS[bug]
+    faulty, fixed = (play_run(install(one, bug.partition("-")[0]), steps, "NoFailure").violation for one in releases)
+    assert error in faulty.replica_error and fixed.replica_error is None
 
 
 @pytest.mark.skipif(not shutil.which("npm"), reason="npm is not installed")

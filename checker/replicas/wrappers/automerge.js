@@ -7,9 +7,10 @@ class AutomergeReplica {
   static operations = ["set", "overwrite", "remove", "insert", "append", "delete", "snapshot", "batch"];
   static groups = [
     ["set", "overwrite", "remove", "map_edits", "nest", "nested_put", "nested_nest", "nested_remove", "nested_edits"],
-    ["overwrite", "remove", "counter", "increment", "scalar", "special", "nested_write"],
+    ["overwrite", "remove", "scalar", "special", "nested_write"],
+    ["counter", "increment", "overwrite", "scalar", "remove"],
     ["insert", "append", "delete", "text_edits", "replace", "rewrite", "cursor"],
-    ["insert", "append", "delete", "text_edits", "mark", "unmark", "rich_edits", "replace", "embed"],
+    ["insert", "append", "delete", "text_edits", "mark", "unmark", "rich_edits", "replace", "embed", "block_edit", "rewrite_spans"],
     ["list_insert", "list_set", "list_delete", "list_edits", "list_push", "list_cut", "list_fill", "list_counter"],
     ["list_insert", "list_nest", "list_set", "list_delete", "nested_put", "nested_nest", "nested_remove", "nested_edits", "nested_write"],
   ];
@@ -115,8 +116,14 @@ class AutomergeReplica {
     const [string, ...path] = pick(texts);
     return this.edit((doc) => spliceText(string, value, pick, (...edit) => A.splice(doc, [...path], ...edit)));
   }
-  counter(_, pick) { return !(this.doc.count instanceof A.Counter) && this.edit((doc) => { doc.count = new A.Counter(pick(10)); }); }
-  increment(_, pick) { return this.doc.count instanceof A.Counter && this.edit((doc) => doc.count.increment(pick([1, 2, -1]))); }
+  counter(_, pick) { // At the key x, it meets values of other types. Before version 2, nothing may overwrite a counter.
+    const start = pick(10), key = A.loadIncremental ? pick(["count", "x", "x"]) : "count";
+    return !(this.doc[key] instanceof A.Counter) && this.edit((doc) => { doc[key] = new A.Counter(start); });
+  }
+  increment(_, pick) {
+    const amount = pick([1, 2, -1]), keys = ["count", "x"].filter((key) => this.doc[key] instanceof A.Counter);
+    return keys.length > 0 && this.edit((doc) => doc[pick(keys)].increment(amount));
+  }
   insert(value, pick) { return (value !== "" || !A.Text) && this.edit((doc) => this.write(doc, value, pick)); }
   append(value) {
     const { length } = this.doc.text;
@@ -132,6 +139,18 @@ class AutomergeReplica {
     return this.edit((doc) => A.updateText(doc, ["text"], spliceText(this.doc.text, value, pick, () => {})));
   }
   embed(_, pick) { return !A.Text && "splitBlock" in A && this.edit((doc) => A.splitBlock(doc, ["text"], pickPosition(this.doc.text, pick), { level: 1 })); }
+  block_edit(_, pick) {
+    const blocks = A.Text ? [] : [...this.doc.text.matchAll(/\ufffc/g)].map(({ index }) => index);
+    return blocks.length > 0 && this.edit((doc) => (pick(2) ? A.updateBlock(doc, ["text"], pick(blocks), { level: 2 }) : A.joinBlock(doc, ["text"], pick(blocks))));
+  }
+  rewrite_spans(value, pick) { // Gives the whole new text, with its blocks.
+    if (A.Text || !A.updateSpans) return false;
+    const text = spliceText(this.doc.text, value, pick, () => {}), parts = text.split(/(\ufffc)/).filter(Boolean);
+    const spans = parts.map((part) => (part === "\ufffc" ? { type: "block", value: { level: 1 } } : { type: "text", value: part }));
+    const update = this.edit((doc) => A.updateSpans(doc, ["text"], spans));
+    requireSame("updateSpans gives another text", { text }, { text: this.doc.text });
+    return update;
+  }
   mark(value, pick) { return !A.Text && this.doc.text !== "" && this.edit((doc) => this.format(doc, pickMark(this.doc.text, value, pick))); }
   unmark(_, pick) { return this.mark(null, pick); }
   rich_edits(value, pick) {
@@ -167,6 +186,7 @@ class AutomergeReplica {
     const copy = A.clone(this.doc, this.actor);
     this.close();
     this.doc = copy;
+    this.isClone = true; // only for copy
   }
   revisit(_, pick) { // Looks at an earlier version.
     if (!this.versions.length) return false;
@@ -181,15 +201,22 @@ class AutomergeReplica {
   copy(_, pick) { // Brings the state of the last call up to date, in one of the other ways.
     if (!A.loadIncremental || A.getMissingDeps(this.doc, []).length) return false;
     let copy = this.copied ? A.load(this.copied) : A.init();
-    const way = pick(["merge", "sync", "decoded changes", ...(A.saveSince ? ["saveSince"] : [])]);
+    const way = pick(["merge", "sync", "decoded changes", ...(A.saveSince ? ["saveSince"] : []), ...(A.saveBundle ? ["bundle"] : [])]);
     if (way === "merge") copy = A.merge(copy, this.doc);
     else if (way === "sync") copy = this.synchronize(copy);
     else if (way === "saveSince") copy = A.loadIncremental(copy, A.saveSince(this.doc, A.getHeads(copy)));
+    else if (way === "bundle") copy = A.loadIncremental(copy, A.saveBundle(this.doc, A.topoHistoryTraversal(this.doc)));
     else [copy] = A.applyChanges(copy, A.getAllChanges(this.doc).filter((change) => A.decodeChange(change).hash));
-    const describe = (doc) => ({ heads: [...A.getHeads(doc)].sort(), conflicts: this.keys().map((key) => A.getConflicts(doc, key)) });
+    const describe = (doc) => ({ heads: [...A.getHeads(doc)].sort(), conflicts: this.listConflicts(doc) });
     requireSame("a copy differs", describe(this.doc), describe(copy));
     this.compare("a copy differs", this.view(), copy);
     this.copied = A.save(this.doc);
+  }
+  listConflicts(doc) { // of all maps and lists. A lookup is slow, so only the start of a long list is read.
+    // The nested objects of a clone still belong to its original, which is freed.
+    const objects = this.isClone ? [doc] : this.paths(doc, []).map((path) => path.reduce((object, key) => object[key], doc));
+    const listKeys = (object) => (Array.isArray(object) ? [...object.keys()].slice(0, 10) : Object.keys(object).sort());
+    return objects.flatMap((object) => listKeys(object).map((key) => [key, A.getConflicts(object, key)])).filter(([, values]) => values);
   }
   synchronize(copy) {
     let [mine, theirs, question, answer] = [A.initSyncState(), A.initSyncState()];

@@ -176,11 +176,15 @@ function usedFields(fields) {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value?.length ?? value));
 }
 
+// Returns data as JSON with sorted keys.
+function writeSorted(data) {
+  return JSON.stringify(data, (_, value) => (value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value));
+}
+
 // Throws with this complaint unless each field of `actual` is that of `expected`.
 function requireSame(complaint, expected, actual) {
-  const sorted = (_, value) => (value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value);
   for (const field of Object.keys({ ...expected, ...actual })) {
-    const [right, wrong] = [expected, actual].map((fields) => JSON.stringify({ [field]: fields[field] }, sorted));
+    const [right, wrong] = [expected, actual].map((fields) => writeSorted({ [field]: fields[field] }));
     if (right === wrong) continue;
     const start = Math.max(1, right.split("").findIndex((letter, index) => letter !== wrong[index]) - 40);
     const shorten = (json) => (json.length <= 90 ? json : `{...${json.slice(start, start + 80).replace(/\p{Surrogate}/gu, "")}...}`);

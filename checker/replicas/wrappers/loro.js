@@ -6,13 +6,14 @@ class LoroReplica {
   static operations = ["set", "overwrite", "remove", "insert", "append", "delete", "snapshot", "batch"];
   static groups = [
     ["set", "overwrite", "remove", "map_edits", "nest", "nested_put", "nested_nest", "nested_remove", "increment", "scalar", "clear"],
+    ["mergeable", "remove", "nest", "nested_put", "nested_nest", "nested_remove"],
     ["insert", "append", "delete", "text_edits", "replace", "rewrite", "cursor"],
     ["insert", "append", "delete", "text_edits", "mark", "unmark", "rich_edits", "replace", "cursor"],
     ["list_insert", "list_nest", "list_delete", "list_edits", "nested_put", "nested_nest", "nested_remove", "list_push", "list_cut", "list_fill"],
     ["movable_insert", "movable_nest", "movable_delete", "movable_set", "movable_move", "movable_edits", "nested_put", "nested_remove", "movable_cut"],
-    ["tree_create", "tree_move", "tree_edit", "tree_delete", "tree_fill"],
+    ["tree_create", "tree_move", "tree_edit", "tree_delete", "tree_fill", "tree_write"],
   ];
-  static moreOperations = [...this.groups.flat(), "undo", "redo", "difference", "fork", "revisit", "revert", "trim", "rewind", "copy", "diff", "observe", "read"];
+  static moreOperations = [...this.groups.flat(), "undo", "redo", "difference", "fork", "revisit", "revert", "trim", "rewind", "copy", "join", "diff", "observe", "read"];
   static snapshots = ["snapshot"];
   static batches = ["batch"];
   static differences = ["difference"];
@@ -32,7 +33,7 @@ class LoroReplica {
     this.edits = 0; // only for batch
     this.received = []; // only for reload, fork, trim
     this.log = []; // only for copy
-    this.versions = []; // only for revert, revisit, diff, trim
+    this.versions = []; // only for revert, revisit, diff, trim, join
     this.open(new Doc());
   }
   open(doc) {
@@ -45,7 +46,7 @@ class LoroReplica {
     [this.map, this.text, this.roots] = [doc.getMap("map"), doc.getText("text"), {}];
     // Replica 2 does without an undo manager.
     this.history = L.UndoManager && this.peer !== "2" ? new L.UndoManager(doc, {}) : undefined; // only for undo, redo, rewind
-    this.start = doc.frontiers().length ? null : { map: {}, text: "" }; // only for rewind
+    this.start = doc.frontiers().length ? undefined : { map: {}, text: "" }; // only for rewind
     this.mirror = null; // only for observe
   }
   // These are opened only when an operation needs them. Once they are open, a snapshot is imported in another way.
@@ -68,7 +69,8 @@ class LoroReplica {
   }
   edit(change) {
     const before = this.doc.export ? null : this.doc.version(); // before 1.0, there are no ranges
-    this.remember(); // only for revert, revisit, diff, trim
+    this.remember(); // only for revert, revisit, diff, trim, join
+    if (this.start === undefined) this.start = this.withoutIds(this.showOwn()); // only for rewind
     change();
     this.doc.commit();
     this.edits += 1; // only for batch
@@ -100,7 +102,9 @@ class LoroReplica {
   }
   putContainer(parent, pick) {
     const child = new (pick([L.LoroMap, L.LoroText, L.LoroList, L.LoroMovableList]))();
+    if (pick(2)) this.put(child, "new", pick); // before it is attached
     if (parent.kind() === "Map") parent.setContainer(pick(["x", "y"]), child);
+    else if (parent.kind() === "MovableList" && parent.length && pick(2)) parent.setContainer(pick(parent.length), child);
     else if (parent.kind() !== "Text") parent.insertContainer(pick(parent.length + 1), child);
   }
   drop(container, pick) {
@@ -132,6 +136,11 @@ class LoroReplica {
   nested_put(value, pick) { return this.editNested(pick, (container) => this.put(container, value, pick)); }
   nested_nest(_, pick) { return this.editNested(pick, (container) => this.putContainer(container, pick)); }
   nested_remove(_, pick) { return this.editNested(pick, (container) => this.drop(container, pick)); }
+  mergeable(value, pick) { // Edits a child that all replicas share. Its key never holds another value, which Loro would refuse.
+    if (!("ensureMergeableMap" in this.map)) return false;
+    const kind = pick(["Map", "Text", "List", "MovableList"]), maps = this.descend(this.map).filter((one) => one.kind() === "Map");
+    return this.edit(() => this.put(pick([this.map, ...maps])[`ensureMergeable${kind}`](`shared${kind}`), value, pick));
+  }
   increment(_, pick) { return Boolean(this.count()) && this.edit(() => this.count().increment(pick([1, 2, -1]))); }
   insert(value, pick) { return this.edit(() => this.text.insert(pickPosition(this.text.toString(), pick), value)); }
   append(value) { return this.edit(() => this.text.insert(this.text.length, value)); }
@@ -197,6 +206,7 @@ class LoroReplica {
     });
   }
   tree_edit(value, pick) { return this.editNode(pick, (node) => node.data.set("x", value)); }
+  tree_write(value, pick) { return this.editNode(pick, (node) => this.put(node.data.getOrCreateContainer("title", new L.LoroText()), value, pick)); }
   tree_delete(_, pick) { return this.editNode(pick, (node) => this.tree().delete(node.id)); }
   undo() { return Boolean(this.history?.canUndo()) && this.edit(() => this.history.undo()); }
   redo() { return Boolean(this.history?.canRedo()) && this.edit(() => this.history.redo()); }
@@ -260,9 +270,17 @@ class LoroReplica {
     if (!this.start) this.history.clear();
     this.start ??= end;
     return this.edit(() => {
-      while (this.history.canUndo()) this.history.undo();
-      requireSame("undoing all edits does not restore the document", this.start, this.withoutIds(this.showOwn()));
-      while (this.history.canRedo()) this.history.redo();
+      const views = [end];
+      while (this.history.canUndo()) {
+        this.history.undo();
+        views.push(this.withoutIds(this.showOwn()));
+      }
+      requireSame("undoing all edits does not restore the document", this.start, views.at(-1));
+      while (this.history.canRedo()) {
+        this.history.redo();
+        const view = writeSorted(this.withoutIds(this.showOwn()));
+        if (!views.map(writeSorted).includes(view)) throw new Error(`a redo gives a document that no undo has left: ${view}`);
+      }
       requireSame("redoing all edits does not restore the document", end, this.withoutIds(this.showOwn()));
     });
   }
@@ -275,6 +293,23 @@ class LoroReplica {
     else if (way === "json") copy.importJsonUpdates(JSON.stringify(this.doc.exportJsonUpdates(copy.oplogVersion())));
     else this.importDetached(copy, this.log.slice(early));
     this.compare(`a copy by ${way} import differs`, this.showOwn(), copy);
+  }
+  join(value, pick) { // A new peer starts from an export, edits, and undoes that. Its undo manager exists before the import.
+    const frontiers = pick([this.doc.frontiers(), ...this.versions.map(({ version }) => version)]);
+    if (this.isTrimmed || !frontiers.length || !("export" in this.doc)) return false;
+    const guest = new Doc(), view = this.showOwn();
+    guest.setPeerId("99");
+    const history = new L.UndoManager(guest, {});
+    guest.import(this.doc.export(pick([{ mode: "shallow-snapshot", frontiers }, { mode: "snapshot" }, { mode: "update" }])));
+    this.start = null; // only for rewind
+    if (pick(2)) requireSame("a new peer gets another document", view, this.show(guest));
+    const [getter, name] = pick([["getText", "text"], ["getMap", "map"], ["getList", "list"], ["getMovableList", "movable"]]);
+    this.put(guest[getter](name), value, pick);
+    guest.commit();
+    history.undo();
+    history.free();
+    requireSame("a new peer's undo does not restore the document", { view }, { view: this.show(guest) });
+    guest.free();
   }
   importDetached(doc, updates) {
     doc.detach();
@@ -296,10 +331,14 @@ class LoroReplica {
     if (length && "slice" in this.text) same("slice", text.slice(start, end), this.text.slice(start, end));
     if (length && "charAt" in this.text) same("charAt", [...text.slice(start)][0], this.text.charAt(start));
     if (length && "sliceDelta" in this.text) same("sliceDelta", showText(readLetters(view).slice(start, end)), showText(this.text.sliceDelta(start, end)));
+    if ("convertPos" in this.text) same("convertPos", Buffer.byteLength(text.slice(0, end)), this.text.convertPos(end, "utf16", "utf8"));
     same("entries", map, Object.fromEntries(this.map.entries().map(([key, item]) => [key, plain(item)])));
     same("keys", [Object.keys(map).sort(), Object.keys(map).length], [this.map.keys().sort(), this.map.size]);
     for (const [items = [], list] of [[view.list, this.list()], [view.movable, this.movable()]]) same("get", items, Array.from({ length: list.length }, (_, i) => plain(list.get(i))));
     if (L.LoroDoc) same("children", view.tree ?? [], this.readNodes(this.tree().roots()));
+    for (const parent of L.LoroDoc ? [undefined, ...this.nodes()] : []) {
+      this.children(parent).forEach((node, index) => same("place", [parent?.id, index], [node.parent()?.id, node.index()]));
+    }
     for (const { id } of "getPathToContainer" in this.doc ? [this.map, this.list(), this.movable()].flatMap((root) => this.descend(root)) : []) {
       same("getByPath", id, this.doc.getByPath(this.doc.getPathToContainer(id).join("/"))?.id);
     }
@@ -333,7 +372,7 @@ class LoroReplica {
   }
 
   receive(update) {
-    this.remember(); // only for revert, revisit, diff, trim
+    this.remember(); // only for revert, revisit, diff, trim, join
     this.start = null; // only for rewind
     this.doc.import(update);
     this.received.push(update); // only for reload, fork, trim
@@ -354,7 +393,7 @@ class LoroReplica {
   showOwn() { return this.show(this.doc, this.map, this.text); }
   view() {
     const view = this.showOwn();
-    this.shown = view; // only for revert, revisit, diff, trim
+    this.shown = view; // only for revert, revisit, diff, trim, join
     if (this.mirror) return this.checkMirror(view); // only for observe
     return view;
   }

@@ -153,13 +153,16 @@ class PycrdtReplica:
 
     def open(self, *updates, **options):
         self.doc = pycrdt.Doc(client_id=self.me, **options)
+        early = self.me % 2  # a type that is opened after its content has come is set up in another way
+        for update in updates[:early]:
+            self.doc.apply_update(update)
         self.roots = self.attach(self.doc)
         self.map, self.text, self.list = self.roots[:3]
         self.tree = self.roots[3] if len(self.roots) > 3 else None
-        for update in updates:
+        for update in updates[early:]:
             self.doc.apply_update(update)
         self.history = self.start_history()  # only for undo, redo, rewind
-        self.start = None if updates else {"map": {}, "text": ""}  # only for rewind
+        self.start = self.show(*self.roots[:3]) if updates else {"map": {}, "text": ""}  # only for rewind
         self.mirror = None  # only for observe
 
     def attach(self, doc):
@@ -409,11 +412,15 @@ class PycrdtReplica:
     def rewind(self):
         # Undoes all edits since `start`, and redoes them. No update of another replica has come in between.
         def change():
+            views = [end]
             while self.history.can_undo():
                 self.history.undo()
-            require_same("undoing all edits does not restore the document", self.start, self.show(*self.roots[:3]))
+                views.append(self.show(*self.roots[:3]))
+            require_same("undoing all edits does not restore the document", self.start, views[-1])
             while self.history.can_redo():
                 self.history.redo()
+                if (view := self.show(*self.roots[:3])) not in views:
+                    raise AssertionError(f"a redo gives a document that no undo has left: {view}")
             require_same("redoing all edits does not restore the document", end, self.show(*self.roots[:3]))
 
         if self.history is None or self.history.can_redo():

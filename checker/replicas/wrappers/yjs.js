@@ -7,6 +7,7 @@ class YjsReplica {
   static groups = [
     ["set", "overwrite", "remove", "map_edits", "nest", "nested_put", "nested_nest", "nested_remove", "nested_edits", "scalar", "clear"],
     ["insert", "append", "delete", "text_edits", "cursor"],
+    ["rich_edits", "mark", "unmark", "insert"],
     ["insert", "append", "delete", "text_edits", "mark", "unmark", "rich_edits", "embed"],
     ["list_insert", "list_delete", "list_edits", "list_push", "list_cut", "list_fill"],
     ["list_insert", "list_nest", "list_delete", "list_edits", "nested_put", "nested_nest", "nested_remove", "nested_edits"],
@@ -31,13 +32,14 @@ class YjsReplica {
   }
   open(me, saved) {
     const doc = (this.doc = new Y.Doc({ guid: "doc" })); // drawing a guid is slow
-    [this.map, this.text, this.list, this.tree] = [doc.getMap("map"), doc.getText("text"), doc.getArray("list"), doc.getXmlFragment("tree")];
     this.keepMarks(doc); // only for mark, unmark, rich_edits
-    if (saved) this.receive(saved);
+    if (saved && me % 2 === 1) this.receive(saved); // a type that is opened after its content has come is set up in another way
+    [this.map, this.text, this.list, this.tree] = [doc.getMap("map"), doc.getText("text"), doc.getArray("list"), doc.getXmlFragment("tree")];
+    if (saved && me % 2 === 0) this.receive(saved);
     doc.clientID = me;
     // An undo manager keeps deleted content from the garbage collector, so replica 2 has none.
     this.history = me !== 2 && new Y.UndoManager([this.map, this.text, this.list, this.tree]); // only for undo, redo, rewind
-    this.start = saved ? null : { map: {}, text: "" }; // only for rewind
+    this.stops = []; // only for rewind
     this.seen = []; // only for revisit
     this.mirror = null; // only for observe
   }
@@ -64,9 +66,11 @@ class YjsReplica {
   capture(action) {
     const updates = [], keep = (update) => updates.push(update);
     if (this.seen.length) this.remember(); // only for revisit
+    this.noteStop(this.shown); // only for rewind
     this.doc.on("update", keep);
     action();
     this.doc.off("update", keep);
+    this.shown = null; // only for rewind
     this.own.push(...updates); // only for batch
     this.log.push(...updates); // only for compact
     return updates.length > 1 ? updates : updates[0];
@@ -197,16 +201,27 @@ class YjsReplica {
     this.remember();
   }
   remember() { this.seen.push({ version: Y.snapshot(this.doc), view: this.view() }); }
-  rewind() { // Undoes all edits since `start`, and redoes them. No update of another replica has come in between.
+  // `stops` has the view for each height of the undo stack. It is null after an update of another replica.
+  noteStop(view) { if (this.history && this.stops) this.stops[this.history.undoStack.length] = view ?? this.view(); }
+  undoToStop() {
+    const height = this.history.undoStack.length;
+    this.history.undo();
+    const [reached, ...skipped] = this.stops.slice(this.history.undoStack.length, height);
+    for (const view of skipped) requireSame("an undo skips an edit", view, this.stops[height]);
+    requireSame("an undo does not restore the document", reached, this.view());
+  }
+  rewind() { // Undoes the edits one by one, and redoes them.
     if (!this.history) return false;
     const end = this.view();
-    if (!this.start) this.history.clear();
-    this.start ??= end;
+    if (!this.stops) this.history.clear();
+    this.stops ??= [];
     return this.capture(() => {
       const depth = this.history.redoStack.length;
-      while (this.history.undoStack.length) this.history.undo();
-      requireSame("undoing all edits does not restore the document", this.start, this.view());
-      while (this.history.redoStack.length > depth) this.history.redo();
+      while (this.history.undoStack.length) this.undoToStop();
+      while (this.history.redoStack.length > depth) {
+        this.history.redo();
+        this.noteStop();
+      }
       if (!depth) requireSame("redoing all edits does not restore the document", end, this.view());
     });
   }
@@ -248,6 +263,11 @@ class YjsReplica {
     const [start, length] = list.length ? pickSlice(list.length, pick) : [0, 0];
     if (length) same("get", list[start], plain(this.list.get(start)));
     if ("slice" in this.list) same("slice", list.slice(start, start + length), this.list.slice(start, start + length).map(plain));
+    for (const children of this.elements().map((node) => node.toArray()).filter(([first]) => first && "nextSibling" in first)) {
+      const neighbours = children.map((child) => [child.prevSibling, child.nextSibling].map((one) => children.indexOf(one)));
+      same("siblings", children.map((_, i) => [i - 1, i + 1 < children.length ? i + 1 : -1]), neighbours);
+    }
+    if (pick(2)) same("createTreeWalker", this.elements().slice(1).map(String), [...this.tree.createTreeWalker((node) => node instanceof Y.XmlElement)].map(String));
     if ("clone" in this.map) {
       const roots = [this.map, this.text, this.list, this.tree], clones = new Y.Doc().getArray("clones");
       clones.push(roots.map((root) => root.clone()));
@@ -274,7 +294,7 @@ class YjsReplica {
   receive(update) {
     for (const one of [update].flat()) Y.applyUpdate(this.doc, one, "remote");
     this.log.push(...[update].flat()); // only for compact
-    this.start = null; // only for rewind
+    this.stops = null; // only for rewind
   }
   reload() {
     // Before 13.5, a saved state omits the updates that wait for others, and nothing promises otherwise.
@@ -290,6 +310,7 @@ class YjsReplica {
   }
   view() {
     const view = this.show(this.doc);
+    this.shown = view; // only for rewind
     if (this.mirror) this.checkMirror(view, this.mirror); // only for observe
     return view;
   }

@@ -33,6 +33,13 @@ UNRESTRICTED_EVERY = 8
 """One in so many plans avoids nothing, since a bug of another kind may need all the features of a known one."""
 BROAD_RUNS = 64
 """Of the first so many plans, half use all operations, which shows the easy bugs soonest. Later only a few do."""
+NARROW_SHARE = 0.55
+"""The share of the other plans that repeat only two to four operations of one group, and at most two general ones."""
+CLOSING_SHARE = 0.7
+"""The share of the plans that end with several general operations, once each. Many of those check the document, and at
+the end they see all the damage without coming between the edits."""
+OPERATIONS_PER_CLOSING = 5
+"""At most one in so many operations of the bound is such a closing one."""
 SOLO_SHARE = 0.25
 """The share of the plans without receipts, if operations have stated effects. Receipts take most of the time, and a
 wrong effect seldom needs one."""
@@ -206,22 +213,38 @@ class Swarm:
         is_broad = self._groups and random.random() < (0.5 if number < BROAD_RUNS else 0.05)
         features = list(self._problem.bounds.operations) if is_broad else self._draw_operations(random)
         features += [feature for feature, share in self._shares.items() if random.random() < share]
+        closing = self._draw_closing(random)
         # If the same general features have failed with several kinds of data, they will fail with the others too.
         frequent = [
             causes for causes, count in self._causes.items() if count > 2 and random.random() < 1 - 1 / count**2
         ]
         # Remove one feature of each known violation that this plan could repeat.
         for avoided in (*self._avoided, *frequent) if number % UNRESTRICTED_EVERY else ():
-            if avoided and avoided.issubset(features):
-                features.remove(random.choice(sorted(avoided)))
+            if avoided and avoided.issubset(features + closing):
+                removed = random.choice(sorted(avoided.difference(features) or avoided))
+                features, closing = ([name for name in names if name != removed] for names in (features, closing))
         if random.random() < 0.5:  # general operations need data, so the others come twice as often
             features += [name for name in features if name in self.grouped]
-        return _PlanWriter(self._problem, random, features).write()
+        return _PlanWriter(self._problem, random, features).write(closing)
+
+    def _draw_closing(self, random: Random) -> list[str]:
+        """Draw the general operations with which a plan ends."""
+        if not self._groups or random.random() >= CLOSING_SHARE:
+            return []
+        interface = self._problem.interface
+        transfers = {*interface.snapshots, *interface.batches, *interface.differences}  # they would carry nothing new
+        names = [name for name in self._general if name not in transfers]
+        return random.sample(names, min(len(names), self._problem.bounds.sends // OPERATIONS_PER_CLOSING))
 
     def _draw_operations(self, random: Random) -> list[str]:
-        """Draw most operations of one or two groups, and a few general ones."""
+        """Draw some operations of one or two groups, and a few general ones."""
         if not self._groups:
             return _draw_subset(random, self._general, random.choice((0.3, 0.5, 0.8, 1)))
+        if random.random() < NARROW_SHARE:
+            first, *others = random.choice(self._groups)
+            names = random.sample(others, min(len(others), random.choice((1, 2, 2, 3))))
+            names += [first] if len(names) < 2 or random.random() < 0.6 else []
+            return names + random.sample(self._general, min(len(self._general), random.choice((0, 1, 1, 2))))
         groups = random.sample(self._groups, min(len(self._groups), random.choice((1, 1, 1, 2))))
         names = [name for group in groups for name in _draw_subset(random, group, random.choice((0.4, 0.6, 0.9)))]
         names += [group[0] for group in groups if random.random() < 0.6]  # the first usually makes the data
@@ -261,28 +284,36 @@ class _PlanWriter:
         self._usual_share = random.choice((0, 0, 0.2, 0.5, 0.8, 0.95))
         self._habits: dict[str, tuple[int, ...]] | None = {} if random.random() < 0.2 else None
         self._steps: list[Step] = []
+        self._made: Counter[int] = Counter()  # the operations of each replica
         self._received: list[Step] = []  # the receipts so far, one of which a duplicate repeats
 
-    def write(self) -> Plan:
-        """Return the plan: operations with random receipts between them, and then all other receipts."""
+    def write(self, closing: Sequence[str]) -> Plan:
+        """Return the plan: operations with random receipts between them, all other receipts, and the `closing` ones."""
         random, bounds = self._random, self._bounds
         writers = list(range(1, random.choice((1, *(2, self._processes) * 3)) + 1))[: bounds.writers]
         writers = [self._soloist] if self._soloist else writers
-        length = random.randint(min(4, bounds.sends), bounds.sends) if self._names else 0
+        # Some checks, such as a listener for events, cover only what follows their first call.
+        opening = closing if closing and random.random() < 0.35 else ()
+        room = bounds.sends - len(opening) - len(closing)
+        length = random.randint(min(4, room), room) if self._names else 0
         receipt_rate, catch_up_rate = random.choice((0, 0.3, 0.6)), random.choice((0.05, 0.2, 0.4))
-        made, me = Counter[int](), random.choice(writers)
+        me = first_writer = random.choice(writers)
         stay_rate = random.choice((0.2, 0.5, 0.8))  # the probability that the same replica makes the next operation
-        for label, name in enumerate(islice(self._draw_names(), length)):
+        for label, name in enumerate(opening):
+            self._operate(first_writer, label, name)
+        for label, name in enumerate(islice(self._draw_names(), length), len(opening)):
             me = me if random.random() < stay_rate else random.choice(writers)
-            if made[me] < bounds.per_process:
-                made[me] += 1
-                self._operate(me, label, name)
+            self._operate(me, label, name)
             while random.random() < receipt_rate:
                 self._receive(self._draw_replica())
             if random.random() < catch_up_rate:
                 self._catch_up()
             self._reload_perhaps()
         self._catch_up()
+        for label, name in enumerate(closing, len(opening) + length):
+            self._operate(first_writer, label, name)
+        if closing:
+            self._catch_up()
         self._reload_perhaps()
         return Plan(self._processes, tuple(self._steps))
 
@@ -309,6 +340,9 @@ class _PlanWriter:
         return self._random.choice(list(JUMP_NAMES)) if self._spend(JUMP) else 0
 
     def _operate(self, me: int, label: int, name: str) -> None:
+        if self._made[me] >= self._bounds.per_process:
+            return
+        self._made[me] += 1
         random, value = self._random, plain_value(label)
         if self._may_be_empty and random.random() < 0.2:
             value, self._may_be_empty = "", False  # once only, since no value occurs twice

@@ -40,6 +40,8 @@ MAX_STEPS_PER_START = 100_000
 """After this many steps a process is replaced, since libraries in WebAssembly leak memory."""
 MAX_FAILURES_PER_START = 200
 """After this many failures a process is replaced, since each panic may leave damage."""
+RESTART_WORK = 500
+"""Replacing a process that has crashed takes about as long as this many inputs."""
 
 
 class Played(NamedTuple):
@@ -203,6 +205,8 @@ class BatchPlayer:
         self._children: list[ChildProcess] = []
         self._steps = self._failures = 0  # since the processes were started
         self.work = 0  # as in `StepPlayer`
+        self.locates_crashes = True
+        """Whether a plan that ends or hangs the process is played again, to find the step. If not, its run is empty."""
 
     def close(self) -> None:
         """Terminate the processes; the next plan starts new ones."""
@@ -232,7 +236,11 @@ class BatchPlayer:
             except (ProtocolViolation, ValueError, LookupError, TypeError):
                 # The process has ended, hangs, or has printed something else. Single inputs show which was the cause.
                 self.close()
-                yield self._fallback.play(plan)
+                if self.locates_crashes:
+                    yield self._fallback.play(plan)
+                else:
+                    self.work += RESTART_WORK
+                    yield Run([], [])
                 if rest := plans[number + 1 :]:
                     yield from self.play_all(rest)
                 return

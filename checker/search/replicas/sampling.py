@@ -239,6 +239,8 @@ class Sampler:
                 self._options.on_failure(failure)
                 self._first_failure = self._first_failure or failure
                 self._waiting.setdefault(self._sign(failure), failure)
+                if self._swarm.grouped and _is_crash(failure):
+                    self._locate_crashes(False)  # see `_postpone_crash`
 
     def _sign(self, failure: Failure) -> _Signature:
         return _Signature(classify(failure.name, failure.error), self._list_features(failure))
@@ -287,6 +289,9 @@ class Sampler:
 
     def _investigate(self, failure: Failure, monitor: LimitMonitor) -> None:
         """Shrink a failure roughly, and keep it if it is new and a new process repeats it."""
+        if self._swarm.grouped and _is_crash(failure):
+            self._postpone_crash(failure, monitor)
+            return
         suspects = set[str]().union(*self._needs.get(classify(failure.name, failure.error), ()))
         failure = isolate_features(self.problem, self._player, failure, suspects)
         if self._is_repetition(failure):
@@ -311,11 +316,30 @@ class Sampler:
                 self._options.log(f"found a violation of {found.describe()}")
             self._keep(found._replace(is_rough=is_rough))
 
+    def _postpone_crash(self, failure: Failure, monitor: LimitMonitor) -> None:
+        """Keep the first crash as it was drawn, and pass over later ones.
+
+        Each attempt to shrink it starts several processes. With many operations, that would leave no time to search.
+        """
+        if any(_is_crash(one.failure) for one in self._found.values()):
+            return
+        if found := self._confirm(failure, monitor):
+            self._last_news = self.runs
+            self._options.log(f"found a violation of {found.describe()}")
+            self._keep(found._replace(is_rough=True))
+
+    def _locate_crashes(self, is_wanted: bool) -> None:
+        if isinstance(self._player, BatchPlayer):
+            self._player.locates_crashes = is_wanted
+
     def _finish_shrinking(self, monitor: LimitMonitor) -> None:
         """Shrink the violations that will be reported. Each gets an equal part of the time that is left."""
         while (rough := [one for one in self.counterexamples if one.is_rough]) and not monitor.is_interrupted():
             end = monitor.seconds + ((monitor.limits.seconds or inf) - monitor.seconds) / len(rough)
-            self._replace_rough(rough[0], end, monitor)
+            first = min(rough, key=lambda one: _is_crash(one.failure))  # a crash gets the time that the others leave
+            if _is_crash(first.failure):
+                self._locate_crashes(True)
+            self._replace_rough(first, end, monitor)
 
     def _replace_rough(self, old: Counterexample, end: float, monitor: LimitMonitor) -> None:
         failure = self._shrink(old.failure, lambda: monitor.seconds > end or monitor.is_interrupted())
@@ -343,6 +367,7 @@ class Sampler:
             self._player.close()
             self._waiting.clear()
             self._first_failure = None
+            self._locate_crashes(True)
         monitor.finished = False
         if trace is None:
             return None
@@ -366,6 +391,11 @@ class Sampler:
             reloads=kinds.count("reload"), duplicates=kinds.count("duplicate"), losses=kinds.count("lose"),
             jumps=len([move for move in finding.moves if move.jump]),
         )  # fmt: skip
+
+
+def _is_crash(failure: Failure) -> bool:
+    """Return whether the replica's process has ended or hung, as opposed to raising an exception."""
+    return (failure.error or "").startswith(("the program ended", "the program gave no answer"))
 
 
 def _is_panic(error: str) -> bool:

@@ -115,6 +115,17 @@ def test_a_crash_of_the_process_is_shrunk_too():
 
 
 @slow
+def test_with_groups_the_search_goes_on_before_a_crash_is_shrunk(monkeypatch):
+    events, draw, play = [], Swarm.draw, StepPlayer.play
+    monkeypatch.setattr(Swarm, "draw", lambda *arguments: events.append("draw") or draw(*arguments))
+    monkeypatch.setattr(StepPlayer, "play", lambda *arguments: events.append("locate") or play(*arguments))
+    result = sample(toys.GroupedSegfaults, walks=33, operations="add", sends=4, reload=0)
+    assert events[:34] == [*["draw"] * 32, "locate", "draw"]
+    assert (result.exit_code, len(result.trace.steps)) == (75, 3)
+    assert "error: the program ended" in str(result) and "gone" not in str(result)
+
+
+@slow
 @pytest.mark.parametrize("replica", [toys.Log, toys.Expires, toys.RefusesEarly])
 def test_both_players_see_the_same_runs(replica):
     def summarise(run):
