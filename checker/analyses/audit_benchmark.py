@@ -14,6 +14,7 @@ One Spark session serves all sizes, after a small run that warms it up.
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import tempfile
 import time
@@ -113,6 +114,7 @@ def measure_audits(
             for number, size in enumerate([min(WARM_UP_SIZE, *sizes), *sizes]):
                 progress(f"writing a log of size {size:,}")
                 planted = _write_log(case, log := Path(folder, f"log-{number}"), size, save)
+                _flush(log)
                 for tool, search in searches.items():
                     progress(f"{tool} on size {size:,}")
                     with _measure(timing := AuditTiming(tool, size)):
@@ -123,6 +125,13 @@ def measure_audits(
                 log.unlink(missing_ok=True)
         _add_task_metrics(timings, events)
     return timings[len(searches) :]  # without the warm-up
+
+
+def _flush(log: Path) -> None:
+    """Wait until a log is on disk, so that the first tool does not compete with its writing."""
+    for path in log.iterdir() if log.is_dir() else [log]:
+        with path.open("r+b") as file:
+            os.fsync(file.fileno())
 
 
 def _write_log(case: str, path: Path, size: int, save: Saver) -> set[str]:

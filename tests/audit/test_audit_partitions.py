@@ -198,3 +198,18 @@ def test_many_subscribers_get_smaller_partitions(tmp_path, monkeypatch):
     events = [(f"node{p}", "deliver" if p else "send", f"m{n}") for p in range(5) for n in range(300)]
     _, largest, refusals = assert_same_in_partitions(write_events(tmp_path, events), 500)
     assert not refusals and largest["_check"] < 1200
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("size", [1, 2, 9])
+@pytest.mark.parametrize(("second_start", "verdict"), [(13, "none"), (12, "none"), (11, "incomplete")])
+def test_threads_are_computed_only_if_requests_may_overlap(tmp_path, size, second_start, verdict):
+    spans = [
+        ("web", "a1", "Server", 10, 12, ""), ("web", "b1", "Producer", 11, 12, "a1"),
+        ("web", "a2", "Server", second_start, 16, ""), ("web", "b2", "Producer", 14, 15, "a2"),
+        ("mail", "c2", "Consumer", 20, 21, "b2"), ("mail", "c1", "Consumer", 22, 23, "b1"),
+    ]  # fmt: skip
+    names = ("ServiceName", "SpanId", "SpanKind", "StartTime", "EndTime", "ParentSpanId")
+    rows = (dict(zip(names, span, strict=True)) | {"TraceId": span[1][1]} for span in spans)
+    result, largest, _ = assert_same_in_partitions(write_log(tmp_path, to_ndjson(rows)), size)
+    assert (result.details.documents[0]["verdict"], "_run_slice" in largest) == (verdict, second_start < 13)

@@ -25,7 +25,7 @@ from .partition_handlers import SEQUENTIAL, PartitionHandlers
 from .partitioning import find_indices, hash_numbers, scatter
 from .prefix_search import offer_rows, search_prefixes
 from .slices import Slices
-from .threads import compute_thread_clocks
+from .threads import compute_thread_clocks, has_concurrency
 from .vector_clocks import compute_clocks
 from .witnesses import Witnesses
 
@@ -45,6 +45,7 @@ class _Plan:
     per_key: bool
     frequent_keys: Array
     senders: dict[str, Array]  # for each causal order
+    is_concurrent: bool  # whether the orders may differ
     all_pairs: tuple[int, int] = (0, 0)  # a partition that counts all pairs of frequent keys, and their number
 
     def divide(self, stream: str, block: Block) -> Iterator[Block]:
@@ -67,7 +68,7 @@ class _Plan:
         for name in list(streams):
             streams[name.removeprefix(FREQUENT)] = streams.pop(name)
         home = partition if partition < self.partitions else None
-        return PartitionHandlers(self.facts, streams, self.senders, totals, home)
+        return PartitionHandlers(self.facts, streams, self.senders, totals, home, self.is_concurrent)
 
 
 class Checker:
@@ -76,6 +77,7 @@ class Checker:
     def __init__(self, messages: Messages, slices: Slices) -> None:
         self.messages, self.slices = messages, slices
         self.clocks = {SEQUENTIAL: compute_clocks(slices.blocks, slices.count, slices.size)}
+        self.is_concurrent = any("ticks" in report for report in slices.reports.values()) and has_concurrency(slices)
 
     def check(self, per_key: bool, listing: Listing) -> Agreed:
         """Return the results of `check_partition`."""
@@ -92,7 +94,15 @@ class Checker:
 
     def _divide(self, per_key: bool) -> tuple[_Plan, Dataset]:
         messages, senders = self.messages, {name: clocks.senders for name, clocks in self.clocks.items()}
-        plan = _Plan(messages.facts, messages.partitions, messages.size, per_key, messages.frequent_keys, senders)
+        plan = _Plan(
+            messages.facts,
+            messages.partitions,
+            messages.size,
+            per_key,
+            messages.frequent_keys,
+            senders,
+            self.is_concurrent,
+        )
         rows = messages.blocks.select("rows").map(partial(plan.divide, "rows"))
         rows = rows.union(*(clocks.blocks.map(partial(plan.divide, name)) for name, clocks in self.clocks.items()))
         return (plan, rows) if per_key and not len(plan.frequent_keys) else _add_witnesses(plan, rows.cache())

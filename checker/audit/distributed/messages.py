@@ -52,7 +52,7 @@ from .vector_clocks import CausalCycle
 UNUSED_COLUMNS = ["execution", "clock", "unusable", "batch", "earliest_tick", "earliest_time", "latest_end"]
 COMMON_COLUMNS = ["rank", "position", "tied_position", "time", "tick", "call", "file", "line"]
 ROW_COLUMNS = [*COMMON_COLUMNS, "is_tied", "end", "key", "channel", "word", "trace", "text"]
-STEP_COLUMNS = [*COMMON_COLUMNS, "request", "request_start", "settled"]
+STEP_COLUMNS = [*COMMON_COLUMNS, "request", "request_start", "settled", "shows_start"]
 
 
 @dataclass(frozen=True)
@@ -94,7 +94,12 @@ def match_messages(
     positions = plan_positions(ranges, directory)
 
     def divide(block: Block) -> Iterator[Block]:
-        table = positions.number(block).drop_columns(UNUSED_COLUMNS)
+        table = positions.number(block)
+        # Inside a send span, `request_start` is only the event's own tick. `batch` is the number of the event's span.
+        shows_start = pc.or_kleene(
+            pc.less(table["request_start"], table["tick"]), pc.equal(table["request"], table["batch"])
+        )
+        table = set_columns(table.drop_columns(UNUSED_COLUMNS), shows_start=pc.fill_null(shows_start, False))
         hashes = hash_strings(table["message"])
         hashes = np.where(hashes < 0, hash_numbers(table["rank"].to_numpy()), hashes)
         return scatter("rows", drop_empty_columns(table), hashes % partitions)

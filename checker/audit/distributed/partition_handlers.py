@@ -60,8 +60,9 @@ class PartitionHandlers(Handlers):
         senders: Mapping[str, Array],
         totals: Totals,
         home: int | None = None,
+        is_concurrent: bool = True,
     ) -> None:
-        self.facts, self.home = facts, home
+        self.facts, self.home, self.is_concurrent = facts, home, is_concurrent
         table = _add_directory(facts, sort_by_rank(streams.pop("rows")))
         self.rank = read_numbers(table, "rank")
         self.scope = PartitionScope(totals, facts.totals, self.rank)
@@ -122,6 +123,8 @@ class PartitionHandlers(Handlers):
         return Weights(self.is_own[events], weight)
 
     def _has_early(self, check: OrderCheck, name: str) -> bool:
+        if not self.is_concurrent:
+            return False
         has_early, has_threads = super()._has_early(check, name), len(self.orders) > 1
         self.scope.must_repeat |= has_early and not has_threads  # their clocks are computed only when needed
         return has_early and has_threads

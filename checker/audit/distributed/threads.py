@@ -6,18 +6,19 @@ the requests that lie within it. The few that *cross* from one slice into anothe
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import pairwise
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from ..execution import Array
 from ..handlers import concurrency
 from ..handlers.concurrency import ENDS, HAPPENS, STARTS, Order, RequestEvents, assign_threads, list_steps, run_steps
-from .datasets import Block, CannotPartition, Streams, set_columns
+from .datasets import Block, CannotPartition, Streams, build_report, set_columns
 from .partitioning import encode_sort_keys, find_indices, find_ranges, find_shared, hash_numbers, scatter
 from .slices import Slices
 from .vector_clocks import NOT_CHECKED, Clocks, SliceFlow, compute_clocks, prepare_flow
@@ -47,6 +48,38 @@ class _Crossing(NamedTuple):
     thread: Array = np.zeros(0, np.int64)
     first_sends: dict[tuple[int, int], int] = {}  # noqa: RUF012
     """By request and tick, the number of its first send at the last tick of a slice."""
+
+
+def has_concurrency(slices: Slices) -> bool:
+    """Return whether some process may serve two requests at once. If not, all orders of its events are the same."""
+    latest: dict[int, dict[str, int]] = {}
+    for _, report in slices.blocks.select("steps").map(_survey_concurrency).collect_reports():
+        if report is None:
+            return True
+        for first, last in report:
+            if first["process"] in latest and not _follows(latest[first["process"]], first):
+                return True
+            latest[first["process"]] = last
+    return False
+
+
+def _follows(before: Mapping[str, Any], own: Mapping[str, Any]) -> Any:
+    """Return whether events, or arrays of them, certainly follow all that the previous events of their processes do."""
+    goes_on = (own["request"] == before["request"]) & (own["settled"] >= before["settled"])
+    starts_afterwards = (own["request_start"] > before["settled"]) & (own["tick"] > before["settled"])
+    return (own["tick"] > before["tick"]) & (goes_on | starts_afterwards)
+
+
+def _survey_concurrency(block: Block) -> Iterator[Block]:
+    """Report the first and last event of each process, or None if the slice itself shows concurrency."""
+    events = block.table.select(["process", "request", "request_start", "tick", "settled"]).sort_by("process")
+    before, own = ({name: part[name].to_numpy() for name in part.column_names} for part in (events[:-1], events[1:]))
+    is_border = np.diff(events["process"].to_numpy(), prepend=-1, append=-1) != 0
+    if (is_border[1:-1] | _follows(before, own)).all() and pc.all(block.table["shows_start"]).as_py():
+        firsts, lasts = (events.filter(mask).to_pylist() for mask in (is_border[:-1], is_border[1:]))
+        yield build_report(block.partition, list(zip(firsts, lasts, strict=True)))
+    else:
+        yield build_report(block.partition, None)
 
 
 def compute_thread_clocks(slices: Slices) -> dict[str, Clocks]:
