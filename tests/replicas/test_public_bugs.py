@@ -378,3 +378,12 @@ def test_the_search_reports_a_bug_behind_others_without_being_told_its_operation
     timings = bench(libraries=True, case=bug, time_limit=300).as_json()["timings"]
     fuzzed, sampled, reported = (row["cpu_seconds"][0] for row in timings)
     assert sampled <= reported and fuzzed is not None
+
+
+def test_observing_yjs_makes_no_update_that_is_not_sent(install):
+    # Both make a letter bold, so one mark is redundant. Replica 2 must not delete it when it reads the event.
+    command, snapshots = install(NEWEST["yjs"], "yjs"), []
+    for first in "read", "observe":
+        trace = play_run(command, f"2.{first} 1.append 2<0 1.mark 2.mark 2<1 2.snapshot")
+        snapshots.append(trace.program.exchanges[-1].answer)
+    assert "bold" in snapshots[0] and snapshots[0] == snapshots[1]

@@ -289,7 +289,10 @@ class AutomergeReplica {
       if (A.spans) same("spans", showText(letters), showText(A.spans(this.doc, ["text"]).map((span) => ({ insert: span.value, attributes: span.marks }))));
       if (A.marksAt) same("marksAt", listRuns([letters[index]]), listRuns([{ ...letters[index], attributes: A.marksAt(this.doc, ["text"], index) }]));
     }
-    const { list } = this.doc, index = pick(list.length + 1), item = typeof list[index] === "object" ? "none" : list[index] ?? "none";
+    const { list } = this.doc, index = pick(list.length + 1);
+    // Automerge does not say whether a search for a number finds a counter with that value.
+    const isAmbiguous = list.some((one) => one instanceof A.Counter && one.value === list[index]);
+    const item = isAmbiguous || typeof list[index] === "object" ? "none" : list[index] ?? "none";
     const use = pick([(items) => [...items], (items) => items.slice(index), (items) => items.indexOf(item), (items) => items.includes(item), (items) => [...items.entries()]]);
     this.doc = A.change(this.doc, (doc) => same("the list inside a change", JSON.parse(JSON.stringify(use(list))), JSON.parse(JSON.stringify(use(doc.list)))));
   }

@@ -32,7 +32,7 @@ class YjsReplica {
   }
   open(me, saved) {
     const doc = (this.doc = new Y.Doc({ guid: "doc" })); // drawing a guid is slow
-    this.keepMarks(doc); // only for mark, unmark, rich_edits
+    this.keepMarks(doc); // only for mark, unmark, rich_edits, embed
     if (saved && me % 2 === 1) this.receive(saved); // a type that is opened after its content has come is set up in another way
     [this.map, this.text, this.list, this.tree] = [doc.getMap("map"), doc.getText("text"), doc.getArray("list"), doc.getXmlFragment("tree")];
     if (saved && me % 2 === 0) this.receive(saved);
@@ -52,6 +52,17 @@ class YjsReplica {
       transaction.local = true;
     });
     doc.on("afterTransaction", (transaction) => Object.assign(transaction, { local: transaction.origin !== "remote", _needFormattingCleanup: false }));
+  }
+  // Computing the delta of an event also deletes redundant marks. This computes it without that; the event caches it.
+  cacheDelta(event) {
+    if (event.transaction.origin !== "remote") return null; // an operation sends all its updates
+    const original = Y.Item.prototype.delete;
+    Y.Item.prototype.delete = () => {};
+    try {
+      return event.delta;
+    } finally {
+      Y.Item.prototype.delete = original;
+    }
   }
   isWaiting() {
     const { pendingStructs, pendingDs, pendingStack, pendingDeleteReaders, pendingClientsStructRefs } = this.doc.store;
@@ -277,6 +288,7 @@ class YjsReplica {
   observe() { // From now on, a mirror follows the events, as an editor does.
     if (this.mirror) return false;
     const mirror = (this.mirror = { map: this.map.toJSON(), list: this.list.toJSON(), letters: listLetters(this.flatten(this.text.toDelta())) });
+    this.text.observe((event) => this.cacheDelta(event)); // only for mark, unmark, rich_edits, embed
     this.text.observe((event) => patchArray(mirror.letters, this.flatten(event.delta)));
     for (const name of ["map", "list"]) {
       this[name].observeDeep((events) => [...events].sort((a, b) => a.path.length - b.path.length).forEach((event) => this.follow([name, ...event.path], event)));
