@@ -39,6 +39,8 @@ class ProgramError(PrecedeError):
     """Whether the program used a message that no packet has brought it, unless packets are batches."""
     is_guessed = False
     """Whether the inputs came from a guess of the program's states, so that perhaps no run has them."""
+    is_nondeterministic = False
+    """Whether a replica gave two different replies to the same inputs."""
 
 
 class NondeterministicReply(ProtocolViolation):

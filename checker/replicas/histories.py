@@ -330,7 +330,9 @@ class Replicas:
         advice = violation.advice
         if isinstance(violation, NondeterministicReply):
             advice = f"{advice}; {OWN_ID_ADVICE}"
-        return ProgramError(f"{subject} {violation.what}; {advice} (after: {history.describe()})")
+        error = ProgramError(f"{subject} {violation.what}; {advice} (after: {history.describe()})")
+        error.is_nondeterministic = isinstance(violation, NondeterministicReply)
+        return error
 
 
 class LiveReplicas(Replicas):

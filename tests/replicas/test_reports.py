@@ -13,6 +13,7 @@ from tests.common.fixtures import toy_replicas as toys
 
 pytestmark = pytest.mark.slow
 CASES = Path(__file__).parents[1] / "cases" / "replicas"
+VARYING = f"{CASES}/varying_bytes.py:Varying"
 
 
 def test_a_replay_for_ci_fails_until_the_repair():
@@ -162,3 +163,21 @@ def test_a_failure_that_is_put_down_to_an_earlier_wrong_view_is_still_mentioned(
     result = check(**options)
     assert "no room" in result and "--property NoFailure" in result
     assert check(**options, property="NoFailure").exit_code == 75
+
+
+def test_varying_updates_do_not_lose_the_confirmed_violations():
+    result = check(replica=VARYING, search="random", walks=64, trace="bug.json")
+    assert result.exit_code == 12 and replay("bug.json", model=VARYING).exit_code == 0
+    assert result.properties["NoFailure"].verdict == "incomplete"
+    assert any("too many tags" in note and "could not be confirmed" in note for note in result.notes), result
+
+
+def test_varying_updates_are_an_error_if_no_violation_is_confirmed():
+    with pytest.raises(PrecedeError, match="answered differently to the same inputs") as raised:
+        check(replica=VARYING, operations="tag", sends="auto", time_limit=20)
+    assert raised.value.exit_code == 75
+
+
+def test_sends_auto_does_not_hold_after_an_unconfirmed_violation():
+    result = check(replica=f"{CASES}/varying_bytes.py:WearsOut", sends="auto", sends_per_process=1, walks=64, workers=1)
+    assert result.exit_code == 3 and "a violation in a random run could not be confirmed" in result, result

@@ -24,6 +24,7 @@ from precede.checker.core.bounds import ReplicaBounds
 from precede.checker.core.external import excerpt
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.trace import Trace
+from precede.checker.programs import ProgramError
 from precede.checker.replicas.invariants import NO_FAILURE
 from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.support.progress import counted, join_with_and
@@ -79,9 +80,7 @@ class Counterexample(NamedTuple):
 
     def summarize(self) -> str:
         """Say what is violated, and what that takes."""
-        features = sorted(self.features, key=lambda feature: (" " in feature, feature))  # the operations first
-        needs = f", with {join_with_and(features)}" if features else ""
-        return f"{self.name} in {counted(len(self.trace.steps), 'step')}{needs}"
+        return f"{self.name} in {counted(len(self.trace.steps), 'step')}{_describe_features(self.features)}"
 
     def describe(self) -> str:
         """Return the summary with the explanation, in one line."""
@@ -114,6 +113,8 @@ class Sampler:
         self.runs = 0
         self.unconfirmed = 0
         """The number of violations that a new process did not repeat."""
+        self._nondeterministic: dict[object, Failure] = {}
+        """By their kind (`_identify`), the failures whose confirmation got different replies to the same inputs."""
         self._symptoms: dict[str, Failure] = {}
         """By their kind, the failures that were put down to a view that had been wrong before."""
         self._found: dict[object, Counterexample] = {}
@@ -152,6 +153,16 @@ class Sampler:
                 yield (
                     f"a run also violated {failure.name}{error}, perhaps only because a view was wrong before; "
                     f"--property {failure.name} searches for that alone"
+                )
+
+    def describe_nondeterministic(self) -> Iterator[str]:
+        """Yield a note for each kind of violation that has no report, since the replies of its run vary."""
+        for key, failure in self._nondeterministic.items():
+            if key not in self._found:
+                error = f" ({excerpt(failure.error, 80)})" if failure.error else ""
+                yield (
+                    f"a violation of {failure.name}{error}{_describe_features(self._list_features(failure))}, "
+                    "could not be confirmed, and has no trace: the replica answered differently to the same inputs"
                 )
 
     def _find_cause(self, counterexample: Counterexample) -> frozenset[str]:
@@ -357,11 +368,22 @@ class Sampler:
         return Shrinker(problem, self._player, failure, is_over).shrink()
 
     def _confirm(self, failure: Failure, monitor: LimitMonitor) -> Counterexample | None:
-        """Repeat a failure in a new process; return None if it does not recur."""
+        """Repeat a failure in a new process; return None if it does not recur, or if the replies vary.
+
+        Varying replies raise ProgramError as long as no violation is confirmed: perhaps no run can be repeated.
+        """
         problem = replace(self.problem, bounds=self._fit_bounds(failure.plan.processes, failure.finding))
         monitor.finished = True  # so that the time limit does not break off the confirmation
-        trace = confirm_finding(problem, failure.name, failure.finding)
         self._triage_work += CONFIRMATION_WORK
+        try:
+            trace = confirm_finding(problem, failure.name, failure.finding)
+        except ProgramError as error:
+            if not (error.is_nondeterministic and self._found):
+                raise
+            self._nondeterministic.setdefault(self._identify(failure.name, *self._sign(failure)), failure)
+            self._avoid(failure)
+            monitor.finished = False
+            return None
         if trace is None:  # the process is damaged, so its other failures mean nothing either
             self.unconfirmed += 1
             self._player.close()
@@ -391,6 +413,12 @@ class Sampler:
             reloads=kinds.count("reload"), duplicates=kinds.count("duplicate"), losses=kinds.count("lose"),
             jumps=len([move for move in finding.moves if move.jump]),
         )  # fmt: skip
+
+
+def _describe_features(features: frozenset[str]) -> str:
+    """Return a clause such as ", with undo and a duplicate"; "" if there are no features."""
+    names = sorted(features, key=lambda feature: (" " in feature, feature))  # the operations first
+    return f", with {join_with_and(names)}" if names else ""
 
 
 def _is_crash(failure: Failure) -> bool:

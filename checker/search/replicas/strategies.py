@@ -25,6 +25,7 @@ from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.support.portable import current_memory, free_memory, peak_memory
 from precede.checker.support.progress import Progress, counted, format_progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt, reason_of
+from precede.checker.support.verdicts import Verdict
 from ..deepening import AUTO_MEMORY_SHARE
 from .growth import Growth, grow_bounds
 from .outcome import (
@@ -66,7 +67,8 @@ def check_within_limits(
     """Try random runs, which find most bugs sooner. If they show none, complete the bounds that are cheap.
 
     `exhaustive` and `sampled` are the same problem, with the bounds for each search. Without a violation, the verdict
-    is that of the largest completed bound. Raises ProgramError or PropertyError.
+    is that of the largest completed bound; after an unconfirmed one, it is "incomplete".
+    Raises ProgramError or PropertyError.
     """
     if limits.seconds is None and limits.states is None:
         limits = replace(limits, seconds=AUTO_SECONDS)
@@ -85,7 +87,10 @@ def check_within_limits(
     seconds = first.seconds  # the time since the first search began, so it covers both
     if is_interrupt(second.reason) and (growth.stopped or growth.violation):
         return _with_result(_report_growth(exhaustive, growth), auto_stopped=second.reason, seconds=seconds)
-    outcome = build_outcome(_select_stage(growth))
+    stage = _select_stage(growth)
+    outcome = build_outcome(stage)  # this raises if it finds that the replicas share state
+    if sampler.unconfirmed and outcome.result.verdict == Verdict.HOLDS:
+        outcome = build_outcome(replace(stage, stopped=Stopped("a violation in a random run could not be confirmed")))
     runs = f"{counted(sampler.runs, 'random run')} of up to {sampled.bounds.sends} operations"
     if sampled.bounds.operations != exhaustive.bounds.operations:
         runs += f" of {len(sampler.counts.operations)} kinds"
@@ -184,6 +189,7 @@ def _report_sample(sampler: Sampler, stopped: Stopped | None, seconds: float) ->
         for (number, index), other in variants.items()
     ]
     notes += sampler.describe_symptoms()
+    notes += sampler.describe_nondeterministic()
     notes += [f"{counted(sampler.runs, 'random run')} were tried; a random search never shows that a property holds"]
     notes += [*list_notes(problem, sampler.counts, is_complete=False), *_note_unconfirmed(sampler)]
     result = ReplicaResult(
