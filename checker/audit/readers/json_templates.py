@@ -26,10 +26,13 @@ MAX_TEMPLATES = 16
 """Each line tries one template after the other, so with more of them a parser is quicker."""
 MAX_PARTS = 200
 MAX_NUMBER_LENGTH = 40
-STRING, NUMBER, END = range(3)
-"""What follows a fixed part of a template."""
+STRING, NUMBER, COUNTS, END = range(4)
+"""What follows a fixed part of a template. `COUNTS` is an object of numbers under any keys: a vector clock."""
+ANY_OBJECT = pa.struct([])
+"""The type of a field that holds such an object. Its column has the objects as the lines spell them."""
 NO_MATCH = NO_COLUMN = -1
 LINE_FEED, SPACE, QUOTE, BACKSLASH, MINUS, POINT, ZERO, NINE = b'\n "\\-.09'
+OPEN_BRACE, CLOSE_BRACE, COLON, COMMA = b"{}:,"
 SHORT_ESCAPES = tuple(b'"\\/bfnrt')
 _TOKEN = re.compile(rb'"(?P<string>(?:[^"\\]|\\.)*+)"(?P<colon>\s*+:)?|(?P<number>-?\d[\d.eE+-]*+)')
 _VALUE_OF_TYPE = {pa.string(): STRING, pa.int64(): NUMBER, pa.float64(): NUMBER}
@@ -76,9 +79,10 @@ def read_columns(data: bytes, fields: Sequence[Field]) -> list[pa.Array] | None:
             templates.append(template)
             at, row = _match_lines(codes, at, row, _pack(templates), bounds)
         found = {part.column for template in templates for part in template}
+        kinds = [pa.string() if kind == ANY_OBJECT else kind for _, kind in fields]
         return [
             _cut_out(codes, bounds[column]).cast(kind) if column in found else pa.nulls(row, kind)
-            for column, (_, kind) in enumerate(fields)
+            for column, kind in enumerate(kinds)
         ]
     except (ValueError, RecursionError):
         return None
@@ -100,12 +104,30 @@ def _derive_template(line: bytes, fields: Sequence[Field]) -> list[_Part]:
     if not numbered.startswith(b"{") or re.search(rb"\\|NaN|Infinity", numbered):
         raise ValueError("parsers may disagree on this line")
     record = json.loads(numbered, object_pairs_hook=_build_object)
+    parts.append(_Part(line[part_start:], END))
+    inside: set[int] = set()
     for column, (path, kind) in enumerate(fields):
-        if (found := _follow(record, path)) is not None:
+        found = _follow(record, path)
+        if kind == ANY_OBJECT and isinstance(found, dict):
+            inside.update(_join_counts(parts, list(found.values()), column))
+        elif found is not None:
             if type(found) is not int or parts[found].value != _VALUE_OF_TYPE.get(kind):
                 raise ValueError("a value of another type")
             parts[found] = parts[found]._replace(column=column)
-    return [*parts, _Part(line[part_start:], END)]
+    return [part for index, part in enumerate(parts) if index not in inside]
+
+
+def _join_counts(parts: list[_Part], indices: list[Any], column: int) -> list[int]:
+    """Make an object, whose values follow these parts, the value of the first. Return the parts that lie inside it."""
+    if not (indices and all(type(index) is int for index in indices)):
+        raise ValueError("no object of counts")
+    first, after = indices[0], indices[-1] + 1
+    opening = re.search(rb'\{"[^"]*": ?\Z', parts[first].text)
+    if not (opening and parts[after].text.startswith(b"}")):
+        raise ValueError("unusual spaces")
+    parts[first] = _Part(parts[first].text[: opening.start()], COUNTS, column)
+    parts[after] = parts[after]._replace(text=parts[after].text[1:])
+    return indices[1:]
 
 
 def _build_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -189,7 +211,12 @@ def _match_line(data: Bytes, at: int, row: int, templates: _Templates, part: int
         if templates.value[part] == END:
             break
         start, column = at, templates.column[part]
-        at = _skip_string(data, at, column == NO_COLUMN) if templates.value[part] == STRING else _skip_number(data, at)
+        if templates.value[part] == STRING:
+            at = _skip_string(data, at, column == NO_COLUMN)
+        elif templates.value[part] == NUMBER:
+            at = _skip_number(data, at)
+        else:
+            at = _skip_counts(data, at)
         if column != NO_COLUMN:
             bounds[column, 2 * row] = start
             bounds[column, 2 * row + 1] = at
@@ -209,6 +236,26 @@ def _skip_string(data: Bytes, at: int, allows_escapes: bool) -> int:
                 return NO_MATCH
         at += 1
     return at
+
+
+@inlined
+def _skip_counts(data: Bytes, at: int) -> int:
+    """Return the index after an object of numbers, with at most one space after each sign, or `NO_MATCH`."""
+    before = OPEN_BRACE
+    while data[at] == before:
+        at += 2 if data[at + 1] == SPACE else 1
+        if data[at] != QUOTE:
+            return NO_MATCH
+        at = _skip_string(data, at + 1, False)
+        if at == NO_MATCH or data[at + 1] != COLON:
+            return NO_MATCH
+        at = _skip_number(data, at + (3 if data[at + 2] == SPACE else 2))
+        if at == NO_MATCH:
+            return NO_MATCH
+        if data[at] == CLOSE_BRACE:
+            return at + 1
+        before = COMMA
+    return NO_MATCH
 
 
 @inlined

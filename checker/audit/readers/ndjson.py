@@ -22,7 +22,7 @@ from pyarrow import json as arrow_json
 from precede.checker.support.native.kernels import runs_natively
 from .encodings import split_block
 from .fields import FieldLayout
-from .json_templates import Field, read_columns
+from .json_templates import ANY_OBJECT, Field, read_columns
 from .line_formats import parse_json_line, read_entries
 from .nested_lists import open_lists
 from .records import MAX_DEPTH, build_events_table, normalise_table
@@ -32,8 +32,6 @@ MIN_TEMPLATE_BYTES = 2**20
 SCHEMA_BYTES = 2**15
 MAX_BRACKETS = 900
 """The most opening brackets in a line passed to Arrow, whose parser is recursive."""
-ANY_OBJECT = pa.struct([])
-"""The type of a vector clock that is an object. Arrow only notes that it is there, since its keys are not known."""
 PLAIN_CLOCK = r'^: ?\{("[^"\\,: ][^"\\, ]*": ?(0|[1-9][0-9]{0,17})(, ?)?)*$'
 """Matches an object of counts, from the colon before it and without its last brace, if its names need no care."""
 RECORD_IN_STRING = r'"\s*:\s*"([^"\\]|\\.)*([{=]|\\u00(?i:7b|3d))'
@@ -61,6 +59,7 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
         return None
     values, lines = found
     columns = dict(zip(paths, values, strict=True))
+    # Arrow only notes that an object is there, since its keys are not known.
     clocks = {
         name: _cut_out_clocks(data, paths[name][-1], one) for name, one in columns.items() if one.type == ANY_OBJECT
     }
@@ -68,7 +67,8 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
         return None
     columns |= clocks
     # A line without its clock, position or verb may be an envelope around a record, which only the other parser opens.
-    if any(columns[name].null_count for name in clocks) and _has_match(data, RECORD_IN_STRING):
+    objects = (name for name, (_, kind) in zip(paths, fields, strict=True) if kind == ANY_OBJECT)
+    if any(columns[name].null_count for name in objects) and _has_match(data, RECORD_IN_STRING):
         return None
     main = layout.sampled_fields("sequence" if layout.has_sequence else "kind")
     if any("." in name for name in paths) and all(columns[name].null_count for name in main):
