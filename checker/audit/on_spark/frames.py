@@ -9,7 +9,7 @@ from __future__ import annotations
 import gc
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
@@ -17,6 +17,7 @@ import pyarrow as pa
 
 from precede.checker.spark.cluster_diagnostics import check_version
 from precede.checker.spark.session import collect_as_arrow
+from precede.checker.support.portable import reuse_freed_memory
 from precede.checker.support.version import TOOL
 from ..readers.garbage_collection import collect_garbage_rarely
 
@@ -89,7 +90,7 @@ def map_tables(frame: DataFrame, function: TableFunction, schema: pa.Schema) -> 
 
     def run(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
         check_version(tool)
-        with collect_garbage_rarely():
+        with collect_garbage_rarely(), _share_one_heap():
             for table in function(batches):
                 for start in range(0, table.num_rows, BATCH_ROWS):
                     part = table.slice(start, BATCH_ROWS).select(schema.names)
@@ -97,6 +98,18 @@ def map_tables(frame: DataFrame, function: TableFunction, schema: pa.Schema) -> 
         _freeze_modules(len(sys.modules))
 
     return frame.mapInArrow(run, format_schema(schema))  # type: ignore[arg-type]
+
+
+@contextmanager
+def _share_one_heap() -> Iterator[None]:
+    """Let Arrow and NumPy reuse what the other has freed. Fresh pages from the system cost a third of a task's time."""
+    pool = pa.default_memory_pool()
+    reuse_freed_memory()
+    pa.set_memory_pool(pa.system_memory_pool())
+    try:
+        yield
+    finally:
+        pa.set_memory_pool(pool)
 
 
 @lru_cache(1)
