@@ -23,6 +23,11 @@ def write_events(folder, events):
     return write_log(folder, to_ndjson(records))
 
 
+def require_division(audited):
+    """A log that is audited whole agrees trivially. Only a causal cycle may cause that here."""
+    assert all("before their own sends" in reason for reason in audited.refusals), audited.refusals
+
+
 def audit_divided(log, size, **options):
     result, _, refusals = assert_same_in_partitions(log, size, **options)
     assert not refusals
@@ -76,14 +81,14 @@ def test_lines_with_all_oddities(tmp_path):
 def test_spans_with_batches_polls_and_concurrent_requests(tmp_path, generate, key):
     for seed in choose_seeds(12):
         log = write_log(tmp_path, "".join(generate(seed)), f"{seed}.json")
-        assert_same_in_partitions(log, (35, 20, 12)[seed % 3], key=key if seed % 4 else None)
+        require_division(assert_same_in_partitions(log, (35, 20, 12)[seed % 3], key=key if seed % 4 else None))
 
 
 @pytest.mark.fuzz
 def test_spans_with_wrong_clocks(tmp_path):
     for seed in choose_seeds(9):
         log = write_log(tmp_path, to_otlp(with_wrong_clocks(random_keyed_run(seed, 30), random.Random(seed))))
-        assert_same_in_partitions(log, 15, key="key", skew=(0, 12.5, 400)[seed % 3])
+        require_division(assert_same_in_partitions(log, 15, key="key", skew=(0, 12.5, 400)[seed % 3]))
 
 
 @pytest.mark.slow
