@@ -221,3 +221,9 @@ def test_arrow_parses_like_python_or_gives_up(tmp_path, old, new, is_regular):
     if parsed:
         [(table, _, survey)] = span_files.parse_json(tmp_path, (1, text), 0, {})
         assert (parsed[0].to_pylist(), parsed[1], [*parsed[1].names]) == (table.to_pylist(), survey, [*survey.names])
+
+
+def test_arrow_reads_a_quoted_number_that_first_occurs_late():
+    plain = format_otlp(handle(1, "b", attributes={"padding": "x" * 200_000}))
+    text = plain + "\n" + format_otlp(handle(2, "b", attributes={"order_id": 7})).rstrip()
+    assert "intValue" not in plain and parse_otlp_lines(text, {})[0].num_rows == 2

@@ -24,12 +24,23 @@ from ..order.execution_analysis import EARLIEST_TIME, list_mentions, remove_brok
 from ..readers.vocabulary import Vocabulary
 from ..tables import EVENTS, SEND, UNCLEAR
 from . import partitioning
-from .datasets import Block, Dataset, Streams, build_report, drop_empty_columns, restore_columns, set_columns
+from .datasets import (
+    Block,
+    Dataset,
+    Streams,
+    build_report,
+    drop_empty_columns,
+    merge_blocks,
+    restore_columns,
+    set_columns,
+)
 from .partitioning import choose_sample, encode_sort_keys, hash_numbers, hash_strings, scatter
 from .problems import PartitionAnalysis
 
 IDENTITY = ("process", "namespace", "instance", "service")
 MAX_IDENTITIES = 20_000
+MAX_EXCESS = 1.4
+"""Blocks that are in order may be larger or more than planned by this factor. A sample gives such errors too."""
 Survey = dict[str, Any]
 """The result of `_survey` for one range."""
 
@@ -120,22 +131,48 @@ def sort_events(
     def take_sample(block: Block) -> Iterator[Block]:
         columns = _select_keys(prepare(block), keys)
         mixed = reduce(lambda first, second: hash_numbers(first) + second, columns)
-        yield Block("sample", 0, pa.table(columns, list(keys)).take(choose_sample(mixed, size)))
+        table, encoded = pa.table(columns, list(keys)), encode_sort_keys(columns)
+        yield Block("sample", 0, table.take(choose_sample(mixed, size)))
+        if table.num_rows:
+            ends = table.take([encoded.argmin(), encoded.argmax()])
+            yield Block("ends", 0, set_columns(ends, source=[block.partition] * 2, rows=[table.num_rows] * 2))
 
-    sample = rows.map(take_sample).collect_table("sample") or pa.table({})
-    bounds = partitioning.choose_bounds(encode_sort_keys(_select_keys(sample, keys)), partitions)
-
-    def divide(block: Block) -> Iterator[Block]:
+    def divide(bounds: Array, block: Block) -> Iterator[Block]:
         table = prepare(block)
         numbers = partitioning.find_ranges(bounds, encode_sort_keys(_select_keys(table, keys)))
         return scatter("rows", drop_empty_columns(table), numbers)
 
-    blocks = rows.map(divide).reduce(partial(_sort_range, keys, size, partitions, words), partitions).cache()
+    found = merge_blocks(rows.map(take_sample).collect())
+    if "ends" in found and _are_ranges(found["ends"], keys, size, partitions):
+        firsts = encode_sort_keys(_select_keys(found["ends"], keys))[::2]
+        partitions = len(firsts)
+        sort = partial(_sort_range, keys, size, partitions, words)
+        blocks = rows.map(partial(divide, np.sort(firsts)[1:]))
+        blocks = blocks.map(lambda block: sort(block.partition, merge_blocks([block]))).cache()
+    else:
+        sample = encode_sort_keys(_select_keys(found.get("sample", pa.table({})), keys))
+        blocks = rows.map(partial(divide, partitioning.choose_bounds(sample, partitions)))
+        blocks = blocks.reduce(partial(_sort_range, keys, size, partitions, words), partitions).cache()
     reports = dict(blocks.collect_reports())
     surveys = {number: report["survey"] for number, report in reports.items() if report["survey"]}
     files = {file for report in reports.values() for file in report["files"]}
     problems, has_mentions = ([report[name] for report in reports.values()] for name in ("problems", "has_mentions"))
     return Ranges(blocks, surveys, size, partitions, problems, files, any(has_mentions))
+
+
+def _are_ranges(ends: pa.Table, keys: tuple[str, ...], size: int, partitions: int) -> bool:
+    """Return whether some blocks can serve as the ranges without a shuffle, as those of spans usually can.
+
+    `ends` has the least and then the greatest keys of each block, with its `source` partition and its number of `rows`.
+    """
+    first, last = encode_sort_keys(_select_keys(ends, keys)).reshape(-1, 2).T
+    order = np.argsort(first)
+    return bool(
+        (last[order[:-1]] < first[order[1:]]).all()
+        and len(ends["source"].unique()) == len(first)  # else one task might keep all
+        and len(first) <= MAX_EXCESS * partitions
+        and ends["rows"].to_numpy().max() <= MAX_EXCESS * size
+    )
 
 
 def _select_keys(table: pa.Table, keys: tuple[str, ...]) -> list[Array]:

@@ -62,7 +62,12 @@ def _find_reversed(handlers: Handlers, events: Array, group: Array) -> Pairs:
     """Pair each delivery with one of its group that was sent much earlier, but is handled later."""
     process, skew = handlers.execution.process, handlers.rules.skew * handlers.unit
     latest, limit = find_time_limits(handlers, events)
-    events, group, latest, limit = (column[np.isfinite(limit)] for column in (events, group, latest, limit))
+    # Most groups need no sorting, because all their sends lie within the margin.
+    oldest, highest_limit = np.full((2, group.max(initial=0) + 1), np.nan)
+    np.fmin.at(oldest, group, latest)
+    np.fmax.at(highest_limit, group, limit)
+    is_kept = np.isfinite(limit) & (oldest < highest_limit)[group]
+    events, group, latest, limit = (column[is_kept] for column in (events, group, latest, limit))
 
     def find_last_handled(groups: Array, handled: Array) -> Pairs:
         """Pair each delivery with the last one `handled` among those of its group that were sent before its `limit`."""

@@ -1,4 +1,4 @@
-"""`distributed.datasets.Dataset` on Spark: a DataFrame with one row for each block, in Arrow's compressed IPC format.
+"""`distributed.datasets.Dataset` on Spark: a DataFrame with one row for each block, which holds its table as bytes.
 
 Spark never looks inside a block, so it spends no time on converting the rows of a log between Arrow's form and its own.
 """
@@ -19,32 +19,22 @@ from precede.checker.spark.connect import is_connect
 from precede.checker.spark.internals import checkpoint_over_connect, persist_as_rdd
 from precede.checker.spark.session import JobTag, collect_as_arrow
 from ..distributed.datasets import Block, Dataset, Mapper, Reducer, merge_blocks, restore_columns
-from ..distributed.partitioning import count_partitions
-from .frames import Caches, create_frame, map_tables
+from .compression import compress_table, decompress_table
+from .frames import Caches, count_tasks, create_frame, map_tables
 
 if TYPE_CHECKING:
-    from pyspark.sql import DataFrame, SparkSession
+    from pyspark.sql import DataFrame
 
 BLOCKS = pa.schema([("stream", pa.string()), ("partition", pa.int32()), ("source", pa.int32()), ("data", pa.binary())])
 """`source` is the partition that has produced the block."""
 BATCH_BYTES = 4 * 2**20
-MIN_COMPRESSED_ROWS = 200
-"""Each column is compressed apart, which does not pay for fewer rows."""
-DEFAULT_TASKS = 200
-PARTITIONS_PER_TASK = 4
-"""Starting a task in Python takes as long as the work on a partition often does. A task holds one at a time."""
 
 
 def encode_blocks(blocks: Iterable[Block], source: int) -> Iterator[pa.Table]:
     """Yield tables of `BLOCKS`."""
     rows, size = [], 0
     for stream, partition, table in blocks:
-        codec = "lz4" if table.num_rows >= MIN_COMPRESSED_ROWS else None
-        sink, options = pa.BufferOutputStream(), pa.ipc.IpcWriteOptions(compression=codec, use_threads=False)
-        bare = pa.Table.from_arrays(table.columns, table.column_names)  # without the descriptions of the columns
-        with pa.ipc.new_stream(sink, bare.schema, options=options) as writer:
-            writer.write_table(bare)
-        data = sink.getvalue().to_pybytes()
+        data = compress_table(table)
         rows.append({"stream": stream, "partition": partition, "source": source, "data": data})
         if (size := size + len(data)) >= BATCH_BYTES:
             yield pa.Table.from_pylist(rows, BLOCKS)
@@ -59,20 +49,11 @@ def _list_rows(batches: Iterable[pa.RecordBatch]) -> Iterator[tuple[str, int, by
 
 def _decode(row: tuple[str, int, bytes]) -> Block:
     stream, partition, data = row
-    reader = pa.ipc.open_stream(data, options=pa.ipc.IpcReadOptions(use_threads=False))
-    return Block(stream, partition, reader.read_all())
+    return Block(stream, partition, decompress_table(data))
 
 
 def _compose(first: Mapper, second: Mapper, block: Block) -> Iterator[Block]:
     return (result for between in first(block) for result in second(between))
-
-
-def _count_cores(spark: SparkSession) -> int:
-    """Return how many tasks should run at once. A cluster may grow on demand, so there its setting decides."""
-    if not is_connect(spark) and str(spark.sparkContext.master).startswith("local"):
-        return spark.sparkContext.defaultParallelism
-    configured = str(spark.conf.get("spark.sql.shuffle.partitions"))
-    return int(configured) if configured.isdecimal() else DEFAULT_TASKS
 
 
 @dataclass(frozen=True)
@@ -120,12 +101,11 @@ class SparkDataset(Dataset):
             for partition, rows in groupby(_list_rows(batches), itemgetter(1)):
                 yield from encode_blocks(function(partition, merge_blocks(map(_decode, rows))), partition)
 
-        cores = _count_cores(self.frame.sparkSession)
-        tasks = cores * count_partitions(partitions, cores * PARTITIONS_PER_TASK)
+        tasks = count_tasks(self.frame.sparkSession, partitions)
         # Spark 4.0 can only hash the numbers, which loads the tasks less evenly.
         has_ids = not self.frame.sparkSession.version.startswith("4.0") and hasattr(self.frame, "repartitionById")
         shuffle = self.frame.repartitionById if has_ids else self.frame.repartition
-        blocks = shuffle(min(tasks, partitions), "partition").sortWithinPartitions("partition", "source")
+        blocks = shuffle(tasks, "partition").sortWithinPartitions("partition", "source")
         return SparkDataset(map_tables(blocks, run, BLOCKS), self.caches)
 
     def cache(self) -> SparkDataset:

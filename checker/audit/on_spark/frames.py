@@ -7,6 +7,7 @@ small results. All of them work over Spark Connect too, which offers no SparkCon
 from __future__ import annotations
 
 import gc
+import math
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -16,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 import pyarrow as pa
 
 from precede.checker.spark.cluster_diagnostics import check_version
+from precede.checker.spark.connect import is_connect
 from precede.checker.spark.session import collect_as_arrow
 from precede.checker.support.portable import reuse_freed_memory
 from precede.checker.support.version import TOOL
@@ -30,6 +32,9 @@ SPARK_TYPES = {
     pa.float64(): "double",
 }  # fmt: skip
 BATCH_ROWS = 50_000
+DEFAULT_TASKS = 200
+PARTS_PER_TASK = 8
+"""Starting a task in Python often takes as long as the work on a partition or a split. A task holds one at a time."""
 TableFunction = Callable[[Iterator[pa.RecordBatch]], Iterable[pa.Table]]
 
 
@@ -133,17 +138,37 @@ def map_events(events: DataFrame, function: TableFunction, schema: pa.Schema) ->
     return map_tables(events.withColumn("destinations", F.coalesce("destinations", F.array())), function, schema)
 
 
+def count_tasks(spark: SparkSession, parts: int) -> int:
+    """Return among how many tasks to divide some parts of a job, so that each core gets equally many tasks."""
+    cores = _count_cores(spark)
+    return max(1, min(parts, cores * math.ceil(parts / (cores * PARTS_PER_TASK))))
+
+
+def _count_cores(spark: SparkSession) -> int:
+    """Return how many tasks should run at once. A cluster may grow on demand, so there its setting decides."""
+    if not is_connect(spark) and str(spark.sparkContext.master).startswith("local"):
+        return spark.sparkContext.defaultParallelism
+    configured = str(spark.conf.get("spark.sql.shuffle.partitions"))
+    return int(configured) if configured.isdecimal() else DEFAULT_TASKS
+
+
 def run_tasks(
-    spark: SparkSession, count: int, task: Callable[[int], Iterable[pa.Table]], schema: pa.Schema
+    spark: SparkSession,
+    count: int,
+    task: Callable[[int], Iterable[pa.Table]],
+    schema: pa.Schema,
+    *,
+    are_short: bool = False,
 ) -> DataFrame:
-    """Return the rows that `count` tasks produce, each from its number."""
+    """Return the rows that `count` tasks produce, each from its number. Several short ones share a Spark task."""
 
     def run(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
         for batch in batches:
             for number in batch["id"].to_pylist():
                 yield from task(number)
 
-    return map_tables(spark.range(0, count, 1, max(count, 1)), run, schema)
+    tasks = count_tasks(spark, count) if are_short else max(count, 1)
+    return map_tables(spark.range(0, count, 1, tasks), run, schema)
 
 
 def is_empty(frame: DataFrame) -> bool:

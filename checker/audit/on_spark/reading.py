@@ -180,7 +180,9 @@ def _plan_reading(context: Context, logs: Sequence[Log], parser: Parser, encode:
             for split in (parts[index] for index in tasks[task]):
                 yield from encode(_parse_split(split, parser, task), split.log.number, task)
 
-        yield run_tasks(context.spark, len(tasks), read, FILE_BLOCKS)
+        # A compressed file or a row group may take many times as long as a split of plain text.
+        are_short = all(split.content == LINES and split.extent for split in parts)
+        yield run_tasks(context.spark, len(tasks), read, FILE_BLOCKS, are_short=are_short)
 
 
 def is_at_url(log: Log) -> bool:

@@ -86,6 +86,8 @@ def _parse_usual_clocks(texts: pa.Array, numbers: dict[str, int]) -> tuple[Entri
 def _parse_other_clocks(texts: pa.Array, numbers: dict[str, int], entries: Entries, form: Int32s) -> Entries:
     """Parse the MALFORMED rows one by one. Correct their forms, and append their entries."""
     rows = np.flatnonzero(form == MALFORMED)
+    if not len(rows):
+        return entries
     names: list[int] = []
     values: list[int] = []
     for row, clock in zip(rows.tolist(), map(parse_clock, texts.take(rows).to_pylist()), strict=True):

@@ -35,6 +35,8 @@ from .span_tables import (
 _REQUEST_START = re.compile(r'\{ ?"resource(?:Spans|Metrics|Logs)"')
 _NULL = re.compile(r"null\s*+[,}\]]")
 """Arrow cannot tell a null from a missing field."""
+_HEAD_LENGTH = 100_000
+"""The types are first guessed from so many characters, since the search for a field that never occurs is slow."""
 
 
 class _IrregularText(Exception):
@@ -46,19 +48,46 @@ def parse_otlp_lines(text: str, overrides: Mapping[str, str]) -> tuple[pa.Table,
 
     `overrides` has the attributes that --field names. The columns `file` and `line` are 0.
     """
-    lines = [line for line in text.split("\n") if line]
-    if not lines or not all(map(_REQUEST_START.match, lines)) or ("null" in text and _NULL.search(text)):
+    lines = _count_requests(text)
+    if not lines or ("null" in text and _NULL.search(text)):
         return None
     try:
-        data = text.encode()
-        reading = arrow_json.ReadOptions(use_threads=False, block_size=len(data) + 1)
-        parsing = arrow_json.ParseOptions(explicit_schema=_choose_schema(text), unexpected_field_behavior="ignore")
-        requests = arrow_json.read_json(pa.BufferReader(data), reading, parsing)
+        requests = _read_requests(text)
         if "\\" in text:  # an escape may spell half of a surrogate pair
             requests.validate(full=True)
-        return _convert_requests(requests, overrides) if requests.num_rows == len(lines) else None
+        return _convert_requests(requests, overrides) if requests.num_rows == lines else None
     except (pa.ArrowException, UnicodeError, _IrregularText):
         return None
+
+
+def _count_requests(text: str) -> int:
+    """Return the number of lines that are not empty, or 0 if one of them does not begin like a request."""
+    count = start = 0
+    while start < len(text):
+        if _REQUEST_START.match(text, start):
+            count += 1
+        elif text[start] != "\n":
+            return 0
+        start = text.find("\n", start) + 1 or len(text)
+    return count
+
+
+def _read_requests(text: str) -> pa.Table:
+    """Parse the JSON. Raises ArrowException or UnicodeError."""
+    data = text.encode()
+
+    def read(schema: pa.Schema) -> pa.Table:
+        reading = arrow_json.ReadOptions(use_threads=False, block_size=len(data) + 1)
+        parsing = arrow_json.ParseOptions(explicit_schema=schema, unexpected_field_behavior="ignore")
+        return arrow_json.read_json(pa.BufferReader(data), reading, parsing)
+
+    guess = _choose_schema(text[:_HEAD_LENGTH])
+    try:
+        return read(guess)
+    except pa.ArrowInvalid:
+        if (schema := _choose_schema(text)) == guess:
+            raise
+        return read(schema)
 
 
 def _choose_schema(text: str) -> pa.Schema:

@@ -31,7 +31,9 @@ def assert_same_in_partitions(log, partition_size, has_row_order=True, **options
         patches.setattr(partitioning, "PARTITION_EVENTS", size := partition_size or len(table) // 3 + 1)
         options = options._replace(rules=options.rules._replace(has_row_order=has_row_order), needs_costs=False)
         whole, rows = execution_audit.audit(name, table, options), set_columns(table, serial=np.arange(len(table)))
-        blocks = [Block("rows", 0, drop_empty_columns(rows[at : at + size])) for at in range(0, len(rows), size)]
+        # Blocks from different partitions need no shuffle if they are in order. Every other log has such blocks.
+        starts = range(0, len(rows), size)
+        blocks = [Block("rows", at if len(rows) % 2 else 0, drop_empty_columns(rows[at : at + size])) for at in starts]
         random.Random(0).shuffle(blocks)
         expected = select_findings(json.loads(whole["document"]))
         try:

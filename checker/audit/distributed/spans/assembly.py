@@ -41,6 +41,8 @@ from .ranges import ROW_BITS, list_distinct, raise_flag, read_integers, send_dis
 
 _ORDER = (*rules.ORDER, "index")
 """`index` orders the problems of one span or line."""
+_OVERSAMPLING = 4
+"""These ranges take the most memory of all, so a denser sample makes their sizes more even."""
 _SUMMARIES = ("count", "sample", "receipts", "errors", "outside", "hidden ends", "whole seconds", "exact handlers")
 _DELIVERY = ("namespace", "process", "instance", "kind", "extent", "time", "tick", "span", "end", "latest_end", "place")
 
@@ -81,7 +83,9 @@ def summarise_drafts(size: int, block: Block) -> Iterator[Block]:
     summaries = {
         "drafts": drop_empty_columns(drafts),
         "count": pa.table({"rows": [drafts.num_rows]}),
-        "sample": drafts.select(_ORDER).take(choose_sample(hash_rows(*_list_sort_columns(drafts)), size)),
+        "sample": drafts.select(_ORDER).take(
+            choose_sample(hash_rows(*_list_sort_columns(drafts)), size // _OVERSAMPLING + 1)
+        ),
         "errors": errors.group_by("process", use_threads=False).aggregate([("error", "max")]),
         "outside": rules.list_first_outside(drafts.filter(role == Role.OUTSIDE)),
     }
