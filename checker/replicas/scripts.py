@@ -14,14 +14,15 @@ FOLDER = Path(__file__).parent / "wrappers"
 WRAPPERS = {
     "python-replica": ("register.py",),
     "javascript-replica": ("register.js",),
-    "yjs": ("yjs.js", "editing.js"),
-    "automerge": ("automerge.js", "editing.js"),
+    "yjs": ("yjs.js", "yjs_api.js", "editing.js", "calls.js"),
+    "automerge": ("automerge.js", "automerge_api.js", "editing.js", "calls.js"),
     "automerge-sync": ("automerge.js", "automerge_sync.js", "editing.js"),
-    "loro": ("loro.js", "editing.js"),
-    "pycrdt": ("pycrdt_replica.py",),
+    "loro": ("loro.js", "loro_api.js", "editing.js", "calls.js"),
+    "pycrdt": ("pycrdt_replica.py", "pycrdt_api.py"),
 }
 """The files of each wrapper of `precede node`. A later class extends an earlier one."""
 
+_DOCSTRING = r'\A"""(.*?)"""'
 _LAUNCHER = '''"""{purpose}"""
 
 import os
@@ -39,9 +40,12 @@ def assemble_script(*files: str) -> str:
         script = re.sub(r"\n+serve\(\w+\);\n(?=.*\nserve\()", "\n", "\n".join([*bases, main]), flags=re.DOTALL)
         return "\n".join([script, (FOLDER / "runner.js").read_text("utf-8")])  # only the last class is served
     runner = (FOLDER / "runner.py").read_text("utf-8")
-    main = main.replace("from runner import serve\n", "")
+    for base in reversed(bases):  # only the last class is served, and only the first file keeps its docstring
+        main = re.sub(r"serve\(\w+\)\n\Z", "", base) + re.sub(_DOCSTRING, r"# \1", main)
+    modules = "|".join(Path(name).stem for name in ("runner.py", *files))
+    main = re.sub(rf"^from (?:{modules}) import .*\n", "", main, flags=re.MULTILINE)
     # The runner goes between the class and its call of `serve`, so its docstring becomes a comment.
-    inlined_runner = re.sub(r'\A"""(.*?)"""', r"# \1", runner)
+    inlined_runner = re.sub(_DOCSTRING, r"# \1", runner)
     if start := re.search(r"^serve\(.*\n\Z", main, re.MULTILINE):
         return f"{main[: start.start()]}{inlined_runner}\n\n{start[0]}"
     raise AssertionError(f"{files[-1]} must end with a call of serve")

@@ -34,7 +34,7 @@ class AutomergeReplica {
   constructor(me) {
     this.actor = me.toString(16).padStart(2, "0");
     this.own = []; // only for batch
-    this.versions = []; // only for edit_old, revisit, diff
+    this.versions = []; // only for edit_old, revisit, diff, old_calls, empty_change, inspect
     this.doc = A.init(this.actor);
     this.apply(origin);
   }
@@ -45,7 +45,7 @@ class AutomergeReplica {
   }
   edit(change) {
     const before = this.doc;
-    this.remember(); // only for edit_old, revisit, diff
+    this.remember(); // only for edit_old, revisit, diff, old_calls, empty_change, inspect
     this.doc = A.change(before, { time: 0 }, (doc) => { change(doc); });
     return this.doc === before ? null : this.send(changesOf(before, this.doc));
   }
@@ -233,13 +233,16 @@ class AutomergeReplica {
     if (A.Text || !A.diff || !this.versions.length) return false;
     const versions = [{ version: A.getHeads(this.doc), view: this.view() }, ...this.versions];
     const from = pick(versions, this.versions.length), to = pick(versions);
-    const data = structuredClone({ ...from.view.map, list: from.view.list ?? [] }), letters = readLetters(from.view);
-    for (const patch of JSON.parse(JSON.stringify(A.diff(this.doc, from.version, to.version)))) {
+    this.followPatches("a diff", from.view, to.view, A.diff(this.doc, from.version, to.version));
+  }
+  followPatches(source, from, to, patches) {
+    const data = structuredClone({ ...from.map, list: from.list ?? [] }), letters = readLetters(from);
+    for (const patch of JSON.parse(JSON.stringify(patches))) {
       if (patch.path[0] === "text") this.patchText(letters, patch);
       else this.patchData(data, patch);
     }
-    const unknown = to.view.text.includes("\ufffc") && { marks: to.view.marks }; // no patch gives the marks of a block
-    requireSame("the patches of a diff give another document", to.view, { ...this.show(data), ...showText(letters), ...unknown });
+    const unknown = to.text.includes("\ufffc") && { marks: to.marks }; // no patch gives the marks of a block
+    requireSame(`the patches of ${source} give another document`, to, { ...this.show(data), ...showText(letters), ...unknown });
   }
   patchText(letters, { action, path: [, retain, inBlock], value, values, length = 1, marks, ...unmarked }) {
     const format = ({ start, end, name, value = null }) => patchArray(letters, [{ retain: start }, { retain: end - start, attributes: { [name]: value } }]);
@@ -315,7 +318,7 @@ class AutomergeReplica {
   }
 
   receive({ changes, saved }) {
-    this.remember(); // only for edit_old, revisit, diff
+    this.remember(); // only for edit_old, revisit, diff, old_calls, empty_change, inspect
     if (saved && A.loadIncremental) this.doc = A.loadIncremental(this.doc, saved);
     else this.apply(changes ?? A.getAllChanges(A.load(saved)));
   }
@@ -335,12 +338,12 @@ class AutomergeReplica {
   }
   showMarked(doc) {
     const view = this.show(doc);
-    Object.assign(view, usedFields({ marks: this.listMarks(doc) })); // only for mark, unmark, rich_edits
+    Object.assign(view, usedFields({ marks: this.listMarks(doc) })); // only for mark, unmark, rich_edits, rich_calls, set_spans
     return view;
   }
   view() {
     const view = this.showMarked(this.doc);
-    this.shown = view; // only for edit_old, revisit, diff
+    this.shown = view; // only for edit_old, revisit, diff, old_calls, empty_change, inspect
     return view;
   }
 }

@@ -178,7 +178,11 @@ function usedFields(fields) {
 
 // Returns data as JSON with sorted keys.
 function writeSorted(data) {
-  return JSON.stringify(data, (_, value) => (value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value));
+  return JSON.stringify(data, (_, value) => {
+    if (typeof value === "bigint") return Number(value); // a library may return a large integer so
+    if (typeof value === "number" && !Number.isFinite(value)) return String(value);
+    return value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
+  });
 }
 
 // Throws with this complaint unless each field of `actual` is that of `expected`.

@@ -32,8 +32,8 @@ class LoroReplica {
     this.peer = String(me);
     this.edits = 0; // only for batch
     this.received = []; // only for reload, fork, trim
-    this.log = []; // only for copy
-    this.versions = []; // only for revert, revisit, diff, trim, join
+    this.log = []; // only for copy, replay, deep_events
+    this.versions = []; // only for revert, revisit, diff, trim, join, edit_old, shallow, travel, inspect, deep_events
     this.open(new Doc());
   }
   open(doc) {
@@ -42,7 +42,7 @@ class LoroReplica {
     this.close(); // only for reload, fork, trim
     this.doc = doc;
     doc.setPeerId(doc.export ? this.peer : BigInt(this.peer));
-    doc.configTextStyle?.({ bold: { expand: "after" }, link: { expand: "none" }, note: { expand: "both" } }); // only for mark, unmark, rich_edits
+    doc.configTextStyle?.({ bold: { expand: "after" }, link: { expand: "none" }, note: { expand: "both" } }); // only for mark, unmark, rich_edits, rich_calls, attach
     [this.map, this.text, this.roots] = [doc.getMap("map"), doc.getText("text"), {}];
     // Replica 2 does without an undo manager.
     this.history = L.UndoManager && this.peer !== "2" ? new L.UndoManager(doc, {}) : undefined; // only for undo, redo, rewind
@@ -69,13 +69,13 @@ class LoroReplica {
   }
   edit(change) {
     const before = this.doc.export ? null : this.doc.version(); // before 1.0, there are no ranges
-    this.remember(); // only for revert, revisit, diff, trim, join
+    this.remember(); // only for revert, revisit, diff, trim, join, edit_old, shallow, travel, inspect, deep_events
     if (this.start === undefined) this.start = this.withoutIds(this.showOwn()); // only for rewind
     change();
     this.doc.commit();
     this.edits += 1; // only for batch
     const update = before ? this.doc.exportFrom(before) : this.ownSince(this.counter ?? 0);
-    if (update) this.log.push(update); // only for copy
+    if (update) this.log.push(update); // only for copy, replay, deep_events
     return update;
   }
   remember() { // Keeps the version before a change, with its view.
@@ -83,13 +83,18 @@ class LoroReplica {
     this.shown = null;
   }
   // A restored node of a tree gets a new id.
-  withoutIds(view) { return JSON.parse(JSON.stringify(view, (key, value) => (key === "id" ? undefined : value))); }
+  withoutIds(view) { return JSON.parse(JSON.stringify(view, (key, value) => (["id", "parent", "fractional_index"].includes(key) || (key === "children" && !value.length) ? undefined : value))); }
+  toData(item) {
+    if (L.LoroCounter && item instanceof L.LoroCounter) return item.value;
+    return item?.kind?.() === "Text" ? item.toString() : item?.toJSON?.() ?? item;
+  }
   descend(container) {
+    if (container.kind() === "Tree") return [];
     const items = container.kind() === "Map" ? container.keys().sort().map((key) => container.get(key)) : container.toArray?.() ?? [];
     return items.filter((item) => item?.kind).flatMap((item) => [item, ...this.descend(item)]);
   }
   editNested(pick, change) {
-    const containers = [this.map, this.list(), this.movable()].flatMap((root) => this.descend(root));
+    const containers = [this.map, this.list(), this.movable()].flatMap((root) => this.descend(root)).filter((one) => !["Tree", "Counter"].includes(one.kind()));
     return containers.length > 0 && this.edit(() => change(pick(containers)));
   }
   editSeveral(list, value, pick) {
@@ -250,7 +255,7 @@ class LoroReplica {
   diff(_, pick) {
     if (!("applyDiff" in this.doc) || !this.versions.length || this.isTrimmed) return false;
     const { version } = pick(this.versions), copy = this.doc.forkAt(version), now = this.showOwn();
-    copy.configTextStyle({ bold: { expand: "after" }, link: { expand: "none" }, note: { expand: "both" } }); // only for mark, unmark, rich_edits
+    copy.configTextStyle({ bold: { expand: "after" }, link: { expand: "none" }, note: { expand: "both" } }); // only for mark, unmark, rich_edits, rich_calls, attach
     copy.applyDiff(this.doc.diff(version, this.doc.frontiers(), false));
     requireSame("a diff gives another document", this.withoutIds(now), this.withoutIds(this.show(copy)));
     this.start = null; // only for rewind
@@ -308,7 +313,7 @@ class LoroReplica {
     guest.commit();
     history.undo();
     history.free();
-    requireSame("a new peer's undo does not restore the document", { view }, { view: this.show(guest) });
+    requireSame("a new peer's undo does not restore the document", this.withoutIds({ view }), this.withoutIds({ view: this.show(guest) }));
     guest.free();
   }
   importDetached(doc, updates) {
@@ -324,7 +329,7 @@ class LoroReplica {
     this.lastCursor = cursor;
   }
   read(_, pick) {
-    const view = this.showOwn(), { map, text } = view, plain = (item) => (item?.kind?.() === "Text" ? item.toString() : item?.toJSON?.() ?? item);
+    const view = this.showOwn(), { map, text } = view, plain = (item) => this.toData(item);
     const same = (name, expected, actual) => requireSame("two ways of reading disagree", { [name]: expected }, { [name]: actual });
     same("length", text.length, this.text.length);
     const [start, length] = text ? pickRange(text, pick) : [0, 0], end = start + length;
@@ -372,11 +377,11 @@ class LoroReplica {
   }
 
   receive(update) {
-    this.remember(); // only for revert, revisit, diff, trim, join
+    this.remember(); // only for revert, revisit, diff, trim, join, edit_old, shallow, travel, inspect, deep_events
     this.start = null; // only for rewind
     this.doc.import(update);
     this.received.push(update); // only for reload, fork, trim
-    this.log.push(update); // only for copy
+    this.log.push(update); // only for copy, replay, deep_events
   }
   reload() { this.open(this.load(this.save())); }
   show(doc, map = doc.getMap("map"), text = doc.getText("text")) {
@@ -386,14 +391,14 @@ class LoroReplica {
     if (movable?.length) view.movable = movable;
     if (tree?.length) view.tree = L.LoroDoc ? this.showNodes(tree) : tree.sort((a, b) => (a.id < b.id ? -1 : 1));
     if (count) view.count = count;
-    if (L.LoroMovableList && view.text) Object.assign(view, usedFields({ marks: listRuns(text.toDelta()) })); // only for mark, unmark, rich_edits
+    if (L.LoroMovableList && view.text) Object.assign(view, usedFields({ marks: listRuns(text.toDelta()) })); // only for mark, unmark, rich_edits, rich_calls, attach
     return view;
   }
   showNodes(nodes) { return nodes.map(({ id, meta, children = [] }) => ({ id, ...meta, ...(children.length > 0 && { children: this.showNodes(children) }) })); }
   showOwn() { return this.show(this.doc, this.map, this.text); }
   view() {
     const view = this.showOwn();
-    this.shown = view; // only for revert, revisit, diff, trim, join
+    this.shown = view; // only for revert, revisit, diff, trim, join, edit_old, shallow, travel, inspect, deep_events
     if (this.mirror) return this.checkMirror(view); // only for observe
     return view;
   }

@@ -144,10 +144,10 @@ class PycrdtReplica:
     def __init__(self, me):
         self.me = me
         self.own = []  # only for batch
-        self.received, self.options = [], {}  # only for reload, revisit, copy
+        self.received, self.options = [], {}  # only for reload, revisit, copy, rename
         self.reported = None  # only for difference
         self.seen = []  # only for revisit
-        self.log = []  # only for copy
+        self.log = []  # only for copy, replay
         self.last_cursor = None  # only for cursor
         self.open()
 
@@ -192,7 +192,7 @@ class PycrdtReplica:
         if hasattr(self.doc, "unobserve"):
             self.doc.unobserve(subscription)
         self.own += updates  # only for batch
-        self.log += updates  # only for copy
+        self.log += updates  # only for copy, replay
         return updates[0] if len(updates) == 1 else updates or None
 
     def transact(self, change, *arguments):
@@ -497,8 +497,8 @@ class PycrdtReplica:
     def receive(self, packet):
         self.start = None  # only for rewind
         for update in packet if isinstance(packet, list) else [packet]:
-            self.received.append(update)  # only for reload, revisit, copy
-            self.log.append(update)  # only for copy
+            self.received.append(update)  # only for reload, revisit, copy, rename
+            self.log.append(update)  # only for copy, replay
             if self.has_origins():
                 with self.doc.transaction(origin="remote"):  # so that it is not undone here
                     self.doc.apply_update(update)
@@ -509,10 +509,10 @@ class PycrdtReplica:
         # A snapshot omits the updates that wait for others, and pycrdt does not say which those are.
         self.open(self.doc.get_update(), *self.received, **self.options)
 
-    def list_marks(self, text):
+    def show_marks(self, text):
         runs = text.diff() if hasattr(text, "diff") else []
         marks = [[letter, {**(attributes or {})}] for letters, attributes in runs for letter in letters]
-        return marks if any(attributes for _, attributes in marks) else []
+        return {"marks": marks} if any(attributes for _, attributes in marks) else {}
 
     def show(self, keys, text, items, tree=""):
         view = {"map": keys.to_py() or {}, "text": str(text)}
@@ -520,7 +520,7 @@ class PycrdtReplica:
             view["list"] = items.to_py()
         if str(tree):
             view["tree"] = str(tree)
-        view.update({"marks": marks} if (marks := self.list_marks(text)) else {})  # only for mark, unmark, rich_edits
+        view.update(self.show_marks(text))  # only for mark, unmark, rich_edits, rich_calls
         return view
 
     def view(self):

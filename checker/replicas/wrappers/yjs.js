@@ -25,22 +25,22 @@ class YjsReplica {
   }
 
   constructor(me) {
-    this.me = me; // only for reload
+    this.me = me; // only for reload, rename
     this.own = []; // only for batch
-    this.log = []; // only for compact
+    this.log = []; // only for compact, replay, inspect
     this.open(me);
   }
   open(me, saved) {
     const doc = (this.doc = new Y.Doc({ guid: "doc" })); // drawing a guid is slow
-    this.keepMarks(doc); // only for mark, unmark, rich_edits, embed
+    this.keepMarks(doc); // only for mark, unmark, rich_edits, embed, rich_calls, tree_calls, undo_scope
     if (saved && me % 2 === 1) this.receive(saved); // a type that is opened after its content has come is set up in another way
     [this.map, this.text, this.list, this.tree] = [doc.getMap("map"), doc.getText("text"), doc.getArray("list"), doc.getXmlFragment("tree")];
     if (saved && me % 2 === 0) this.receive(saved);
     doc.clientID = me;
     // An undo manager keeps deleted content from the garbage collector, so replica 2 has none.
-    this.history = me !== 2 && new Y.UndoManager([this.map, this.text, this.list, this.tree]); // only for undo, redo, rewind
+    this.history = me !== 2 && new Y.UndoManager([this.map, this.text, this.list, this.tree]); // only for undo, redo, rewind, undo_options
     this.stops = []; // only for rewind
-    this.seen = []; // only for revisit
+    this.seen = []; // only for revisit, inspect
     this.mirror = null; // only for observe
   }
   // After a receipt, Yjs deletes redundant marks in an update of its own, which nobody could send here. This turns that
@@ -72,7 +72,7 @@ class YjsReplica {
   flatten(delta) { return delta.map((part) => (typeof part.insert === "object" ? { ...part, insert: "\ufffc" } : part)); }
   string(text) {
     const string = text.toString();
-    return string.length === text.length ? string : showText(this.flatten(text.toDelta())).text;
+    return string.length === text.length && !(text instanceof Y.XmlText) ? string : showText(this.flatten(text.toDelta())).text;
   }
   capture(action) {
     const updates = [], keep = (update) => updates.push(update);
@@ -83,7 +83,7 @@ class YjsReplica {
     this.doc.off("update", keep);
     this.shown = null; // only for rewind
     this.own.push(...updates); // only for batch
-    this.log.push(...updates); // only for compact
+    this.log.push(...updates); // only for compact, replay, inspect
     return updates.length > 1 ? updates : updates[0];
   }
   edit(change) { return this.capture(() => this.doc.transact(change)); }
@@ -279,7 +279,8 @@ class YjsReplica {
       same("siblings", children.map((_, i) => [i - 1, i + 1 < children.length ? i + 1 : -1]), neighbours);
     }
     if (pick(2)) same("createTreeWalker", this.elements().slice(1).map(String), [...this.tree.createTreeWalker((node) => node instanceof Y.XmlElement)].map(String));
-    if ("clone" in this.map) {
+    // A clone of a text would share its embedded types with the original.
+    if ("clone" in this.map && !this.text.toDelta().some(({ insert }) => insert instanceof Y.AbstractType)) {
       const roots = [this.map, this.text, this.list, this.tree], clones = new Y.Doc().getArray("clones");
       clones.push(roots.map((root) => root.clone()));
       same("clone", roots.map(plain), clones.toJSON());
@@ -288,7 +289,7 @@ class YjsReplica {
   observe() { // From now on, a mirror follows the events, as an editor does.
     if (this.mirror) return false;
     const mirror = (this.mirror = { map: this.map.toJSON(), list: this.list.toJSON(), letters: listLetters(this.flatten(this.text.toDelta())) });
-    this.text.observe((event) => this.cacheDelta(event)); // only for mark, unmark, rich_edits, embed
+    this.text.observe((event) => this.cacheDelta(event)); // only for mark, unmark, rich_edits, embed, rich_calls, tree_calls, undo_scope
     this.text.observe((event) => patchArray(mirror.letters, this.flatten(event.delta)));
     for (const name of ["map", "list"]) {
       this[name].observeDeep((events) => [...events].sort((a, b) => a.path.length - b.path.length).forEach((event) => this.follow([name, ...event.path], event)));
@@ -301,11 +302,11 @@ class YjsReplica {
     else if (event.target instanceof Y.Array) patchArray(data, event.changes.delta.map((part) => ({ ...part, insert: part.insert?.map(plain) })));
     else for (const [key, { action }] of event.changes.keys) data[key] = action === "delete" ? undefined : plain(event.target.get(key));
   }
-  checkMirror({ tree, ...view }, { map, list, letters }) { requireSame("the events give another document", view, { map, ...usedFields({ list }), ...showText(letters) }); }
+  checkMirror({ tree, docs, ...view }, { map, list, letters }) { requireSame("the events give another document", view, { map, ...usedFields({ list }), ...showText(letters) }); }
 
   receive(update) {
     for (const one of [update].flat()) Y.applyUpdate(this.doc, one, "remote");
-    this.log.push(...[update].flat()); // only for compact
+    this.log.push(...[update].flat()); // only for compact, replay, inspect
     this.stops = null; // only for rewind
   }
   reload() {
@@ -317,7 +318,7 @@ class YjsReplica {
     const view = { map: doc.getMap("map").toJSON(), text: doc.getText("text").toString() };
     if (doc.getArray("list").length) view.list = doc.getArray("list").toJSON();
     if (doc.getXmlFragment("tree").toString()) view.tree = doc.getXmlFragment("tree").toString();
-    Object.assign(view, showText(this.flatten(doc.getText("text").toDelta()))); // only for mark, unmark, rich_edits, embed
+    Object.assign(view, showText(this.flatten(doc.getText("text").toDelta()))); // only for mark, unmark, rich_edits, embed, rich_calls, tree_calls, undo_scope
     return view;
   }
   view() {

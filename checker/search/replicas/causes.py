@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Set
-from typing import Any
+from typing import Any, Literal
 
 from precede.checker.core.trace import Trace
 from precede.checker.replicas.invariants import CONVERGENCE, STABLE_RELOAD
@@ -26,11 +26,11 @@ def is_same_wrong_view(
 
     `operations` has the features that are no faults.
     """
-    repeats, shares_operation = _repeats_content(simple), bool(cause & other_cause & operations)
-    if repeats != _repeats_content(other):
+    symptom, shares_operation = name_symptom(simple), bool(cause & other_cause & operations)
+    if symptom != name_symptom(other):
         return False
     # Repeated content is so rare a symptom that it does not matter what has prepared it: a reload, say, or a fork.
-    if repeats and shares_operation:
+    if symptom == "repeated" and shares_operation:
         return True
     if bool(simple.compared) == bool(other.compared):  # the same property
         return cause <= other_cause
@@ -38,13 +38,15 @@ def is_same_wrong_view(
     return shares_operation and cause - {RELOAD} <= other_cause
 
 
-def _repeats_content(trace: Trace) -> bool:
-    """Return whether the two views of a violation differ only in how often they show something."""
+def name_symptom(trace: Trace) -> Literal["repeated", "reordered", "changed"]:
+    """Say how the content differs between the two views of a violation of `WRONG_VIEW`."""
     views: dict[int, list[Any]] = {}
     for exchange in trace.program.exchanges if trace.program else ():
         views.setdefault(exchange.process, []).append(json.loads(exchange.answer).get("view"))
     one, other = [views[me][-1] for me in trace.compared] or views[trace.steps[-1].processes[0]][-2:]
-    return _differs_by_repetition(one, other)
+    if sorted(json.dumps(one)) == sorted(json.dumps(other)):
+        return "reordered"
+    return "repeated" if _differs_by_repetition(one, other) else "changed"
 
 
 def _differs_by_repetition(one: Any, other: Any) -> bool:

@@ -31,8 +31,14 @@ SUFFIXES = ("x", "xyz", "é", "\N{GRINNING FACE}", "x" * 300)
 """What makes a value unusual, the simplest first. Values stay distinct, since each begins with its own name."""
 UNRESTRICTED_EVERY = 8
 """One in so many plans avoids nothing, since a bug of another kind may need all the features of a known one."""
-BROAD_RUNS = 64
-"""Of the first so many plans, half use all operations, which shows the easy bugs soonest. Later only a few do."""
+AVOIDED_RATE = 0.4
+"""The features of a known violation are always avoided if this share of the runs with them fail, and otherwise in
+proportion. A rare violation wastes few runs, and avoiding it would only hide other bugs with these features."""
+BROAD_RUNS = 32
+"""Of the first so many plans, half use all features, which shows the easy bugs soonest. Later only a few do."""
+FAVOURED_GENERAL = 4
+"""The first so many general operations are three times as likely between the edits. A wrapper lists there the
+transfers and undo, whose moment matters, and after them many checks, which work as well at the end."""
 NARROW_SHARE = 0.55
 """The share of the other plans that repeat only two to four operations of one group, and at most two general ones."""
 CLOSING_SHARE = 0.7
@@ -196,31 +202,35 @@ class Swarm:
         }
         self._shares = {feature: share for feature, share in shares.items() if share}
         """For each feature that is no operation: the share of the plans that use it."""
-        self._avoided: list[frozenset[str]] = []  # the features of each known violation
-        # For each set of features that are in no group: how many known violations have just these.
-        self._causes: Counter[frozenset[str]] = Counter()
+        # For the features of each known violation: how many runs had them all, and how many of those failed.
+        self._tried: Counter[frozenset[str]] = Counter()
+        self._failed: Counter[frozenset[str]] = Counter()
 
     def avoid(self, features: frozenset[str]) -> None:
-        """Draw few more plans that have all these features."""
-        if features not in self._avoided:
-            self._avoided.append(features)
-            if general := features - self.grouped:
-                self._causes[general] += 1
+        """Draw fewer plans that have all these features, as long as many of them fail."""
+        if features and features not in self._tried:
+            self._tried[features] = self._failed[features] = 1
+        # The same general features may fail with other kinds of data too.
+        if general := features - self.grouped:
+            self._tried.setdefault(general, 5)
+
+    def note(self, plan: Plan, has_failed: bool) -> None:
+        """Count the outcome of a plan, which ends at its failure if it has one."""
+        used = list_features(plan, self._problem.interface.sync) if self._tried else frozenset()
+        for features in filter(used.issuperset, self._tried):
+            self._tried[features] += 1
+            self._failed[features] += has_failed
 
     def draw(self, number: int) -> Plan:
         """Return the plan with this number."""
         random = Random(f"{self._seed} {number}")
         is_broad = self._groups and random.random() < (0.5 if number < BROAD_RUNS else 0.05)
         features = list(self._problem.bounds.operations) if is_broad else self._draw_operations(random)
-        features += [feature for feature, share in self._shares.items() if random.random() < share]
+        features += [feature for feature, share in self._shares.items() if random.random() < share or is_broad]
         closing = self._draw_closing(random)
-        # If the same general features have failed with several kinds of data, they will fail with the others too.
-        frequent = [
-            causes for causes, count in self._causes.items() if count > 2 and random.random() < 1 - 1 / count**2
-        ]
         # Remove one feature of each known violation that this plan could repeat.
-        for avoided in (*self._avoided, *frequent) if number % UNRESTRICTED_EVERY else ():
-            if avoided and avoided.issubset(features + closing):
+        for avoided, tried in self._tried.items() if number % UNRESTRICTED_EVERY else ():
+            if avoided.issubset(features + closing) and random.random() * AVOIDED_RATE < self._failed[avoided] / tried:
                 removed = random.choice(sorted(avoided.difference(features) or avoided))
                 features, closing = ([name for name in names if name != removed] for names in (features, closing))
         if random.random() < 0.5:  # general operations need data, so the others come twice as often
@@ -244,7 +254,8 @@ class Swarm:
             first, *others = random.choice(self._groups)
             names = random.sample(others, min(len(others), random.choice((1, 2, 2, 3))))
             names += [first] if len(names) < 2 or random.random() < 0.6 else []
-            return names + random.sample(self._general, min(len(self._general), random.choice((0, 1, 1, 2))))
+            general = self._general + 2 * self._general[:FAVOURED_GENERAL]
+            return names + random.sample(general, min(len(self._general), random.choice((0, 1, 1, 2))))
         groups = random.sample(self._groups, min(len(self._groups), random.choice((1, 1, 1, 2))))
         names = [name for group in groups for name in _draw_subset(random, group, random.choice((0.4, 0.6, 0.9)))]
         names += [group[0] for group in groups if random.random() < 0.6]  # the first usually makes the data

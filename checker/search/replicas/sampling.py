@@ -29,7 +29,7 @@ from precede.checker.replicas.invariants import NO_FAILURE
 from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.stop_reason import Stopped, StopReason, reason_of
-from .causes import WRONG_VIEW, is_same_wrong_view
+from .causes import WRONG_VIEW, is_same_wrong_view, name_symptom
 from .confirmation import confirm_finding
 from .findings import Finding, Findings
 from .plans import JUMP, VALUES, Swarm, list_features
@@ -42,7 +42,15 @@ BATCH_RUNS = 32
 """How many plans a `BatchPlayer` gets at once. It does not depend on the number of workers, so neither do the runs."""
 PATIENCE = 100
 """After a violation, the search ends when this many runs for each pair of operations have shown nothing new."""
-MAX_COUNTEREXAMPLES = 24
+MAX_COUNTEREXAMPLES = 60
+MAX_ALIKE = 3
+"""With groups, so many violations of one kind are kept if none has all the features of another. They may be different
+bugs, since one comparison exposes many."""
+SURVEY_RUNS = 256
+"""With groups, so many runs come before the first shrinking. Looking at one failure takes as long as a hundred runs,
+and goes faster if it is the shortest of several."""
+SURVEY_SHARE = 0.15
+"""Those runs get at most this share of the time limit."""
 SEARCH_SHARE = 0.75
 """After this share of the time limit, the violations so far are shrunk to the end."""
 ROUGH_WORK = 600
@@ -117,8 +125,8 @@ class Sampler:
         """By their kind (`_identify`), the failures whose confirmation got different replies to the same inputs."""
         self._symptoms: dict[str, Failure] = {}
         """By their kind, the failures that were put down to a view that had been wrong before."""
-        self._found: dict[object, Counterexample] = {}
-        """The shortest counterexample of each kind (`_identify`)."""
+        self._varying_replies: ProgramError | None = None  # the first error of such a confirmation
+        self._found: list[Counterexample] = []
         self._needs: dict[str, set[frozenset[str]]] = {}
         """For each property or class of errors: the sets of features with which it has failed."""
         self._waiting: dict[_Signature, Failure] = {}
@@ -132,7 +140,7 @@ class Sampler:
     def clusters(self) -> list[list[Counterexample]]:
         """The violations by their probable cause, each list with its simplest first: failures first, then by length."""
         clusters: list[list[Counterexample]] = []
-        for one in sorted(self._found.values(), key=lambda one: (len(self._find_cause(one)), len(one.trace.steps))):
+        for one in sorted(self._found, key=lambda one: (len(self._find_cause(one)), len(one.trace.steps))):
             if cluster := next((cluster for cluster in clusters if self._explains(cluster[0], one)), None):
                 cluster.append(one)
             else:
@@ -146,7 +154,7 @@ class Sampler:
 
     def describe_symptoms(self) -> Iterator[str]:
         """Yield a note for each kind of failure that has no report, since a wrong view may have caused it."""
-        reported = {one.kind for one in self._found.values()}
+        reported = {one.kind for one in self._found}
         for kind, failure in self._symptoms.items():
             if kind not in reported:
                 error = f" ({excerpt(failure.error, 80)})" if failure.error else ""
@@ -158,7 +166,7 @@ class Sampler:
     def describe_nondeterministic(self) -> Iterator[str]:
         """Yield a note for each kind of violation that has no report, since the replies of its run vary."""
         for key, failure in self._nondeterministic.items():
-            if key not in self._found:
+            if not self._list_alike(key):
                 error = f" ({excerpt(failure.error, 80)})" if failure.error else ""
                 yield (
                     f"a violation of {failure.name}{error}{_describe_features(self._list_features(failure))}, "
@@ -172,6 +180,8 @@ class Sampler:
     def _explains(self, simple: Counterexample, other: Counterexample) -> bool:
         """Guess whether two violations are one bug. A bug in undo, say, shows with every kind of data."""
         cause = self._find_cause(simple)
+        if len({self._identify(one.name, one.kind, one.features) for one in (simple, other)}) == 1:
+            return simple.name not in WRONG_VIEW or name_symptom(simple.trace) == name_symptom(other.trace)
         if not cause or not self._swarm.grouped:
             return False
         if {simple.name, other.name} <= WRONG_VIEW:
@@ -182,12 +192,12 @@ class Sampler:
         if simple.name != NO_FAILURE or simple.kind == other.kind:
             return cause <= self._find_cause(other)
         # The errors differ, so it takes more: the same general operations, related data if that is only one operation,
-        # and not two panics.
+        # and the same comparison.
         return (
             cause == self._find_cause(other)
             and cause.issubset(self.problem.bounds.operations)
             and (len(cause) > 1 or not self._list_related(simple).isdisjoint(self._list_related(other)))
-            and not (_is_panic(simple.kind) and _is_panic(other.kind))
+            and simple.kind.partition(", in ")[0] == other.kind.partition(", in ")[0]
         )
 
     def _list_related(self, counterexample: Counterexample) -> set[str]:
@@ -203,6 +213,10 @@ class Sampler:
         group = next((group for group in self.problem.interface.groups if data.issubset(group)), None)
         return name, features - data, group
 
+    def _list_alike(self, key: object) -> list[Counterexample]:
+        """Return the counterexamples of one kind (`_identify`)."""
+        return [one for one in self._found if self._identify(one.name, one.kind, one.features) == key]
+
     def run(self, monitor: LimitMonitor) -> None:
         """Play runs until the `monitor` or the options stop the search. Raises ProgramError or PropertyError."""
         limit, seconds = self._options.runs or inf, monitor.limits.seconds or inf
@@ -211,7 +225,8 @@ class Sampler:
             ending = None
             while not (monitor.must_stop(self.counts.steps, self.counts.steps, 0, 0) or (ending := self._end(monitor))):
                 self._play_batch(int(min(batch, limit - self.runs)))
-                self._triage(monitor, TRIAGE_SHARE)
+                if not self._swarm.grouped or self.runs >= SURVEY_RUNS or monitor.seconds > SURVEY_SHARE * seconds:
+                    self._triage(monitor, TRIAGE_SHARE)
                 if monitor.seconds > SEARCH_SHARE * seconds:
                     self._finish_shrinking(monitor)
             if reason_of(monitor.reason) is StopReason.STATE_LIMIT:  # that limit does not count the shrinking
@@ -224,16 +239,21 @@ class Sampler:
             self._player.close()
 
     def confirm_first_failure(self, monitor: LimitMonitor) -> None:
-        """Keep the first failing run as it was drawn, if a limit has ended the search before it confirmed any."""
+        """Keep the first failing run as it was drawn, if a limit has ended the search before it confirmed any.
+
+        Raises ProgramError if varying replies have prevented every confirmation.
+        """
         if self._first_failure and not self._found and (found := self._confirm(self._first_failure, monitor)):
             self._keep(found)
+        if self._varying_replies and not self._found:
+            raise self._varying_replies
 
     def _end(self, monitor: LimitMonitor) -> Stopped | None:
         """Return why the search is over, apart from the limits of the monitor; None if it goes on."""
         limit, patience = self._options.runs, PATIENCE * len(self.problem.bounds.operations) ** 2
         if limit is not None and self.runs >= limit:
             return Stopped(f"only {counted(limit, 'random run')} were tried (--walks)")
-        if self._found and self.runs - self._last_news >= patience:
+        if (self._found or self._varying_replies) and self.runs - self._last_news >= patience:
             return Stopped(f"{counted(patience, 'further run')} showed no other violation")
         if not self._found and monitor.seconds >= self._options.seconds:
             return Stopped("the time for random runs ran out")
@@ -243,10 +263,13 @@ class Sampler:
 
     def _play_batch(self, size: int) -> None:
         # Each run is checked at once: if the replica hangs in several, the time limit comes before the last.
-        for run in self._player.play_all([self._swarm.draw(self.runs + number) for number in range(size)]):
+        plans = [self._swarm.draw(self.runs + number) for number in range(size)]
+        for plan, run in zip(plans, self._player.play_all(plans), strict=True):
             self.runs += 1
             self.counts.steps += len(run.steps)
-            if failure := find_failure(self.problem, run, self.counts):
+            failure = find_failure(self.problem, run, self.counts)
+            self._swarm.note(failure.plan if failure else plan, has_failed=bool(failure) or not run.views)
+            if failure:
                 self._options.on_failure(failure)
                 self._first_failure = self._first_failure or failure
                 self._waiting.setdefault(self._sign(failure), failure)
@@ -293,7 +316,9 @@ class Sampler:
         """Return whether a failure is like one that was reported. If so, later runs avoid it."""
         if self._is_known(signature := self._sign(failure)):
             return True
-        if self._identify(failure.name, *signature) not in self._found:
+        is_comparison = failure.error is None or " instead of " in failure.error
+        wanted = MAX_ALIKE if self._swarm.grouped and is_comparison else 1
+        if len(self._list_alike(self._identify(failure.name, *signature))) < wanted:
             return False
         self._avoid(failure)
         return True
@@ -323,7 +348,7 @@ class Sampler:
             if suspects and monitor.is_interrupted():
                 return  # half shrunk, it may look like another bug
             self._last_news = self.runs
-            if not any(self._explains(one, found) for one in self._found.values()):
+            if not any(self._explains(one, found) for one in self._found):
                 self._options.log(f"found a violation of {found.describe()}")
             self._keep(found._replace(is_rough=is_rough))
 
@@ -332,7 +357,7 @@ class Sampler:
 
         Each attempt to shrink it starts several processes. With many operations, that would leave no time to search.
         """
-        if any(_is_crash(one.failure) for one in self._found.values()):
+        if any(_is_crash(one.failure) for one in self._found):
             return
         if found := self._confirm(failure, monitor):
             self._last_news = self.runs
@@ -355,7 +380,7 @@ class Sampler:
     def _replace_rough(self, old: Counterexample, end: float, monitor: LimitMonitor) -> None:
         failure = self._shrink(old.failure, lambda: monitor.seconds > end or monitor.is_interrupted())
         new = self._confirm(failure, monitor) if failure is not old.failure else None
-        del self._found[self._identify(old.name, old.kind, old.features)]
+        self._found.remove(old)
         self._keep(new or old._replace(is_rough=False))
 
     def _shrink(self, failure: Failure, is_over: Callable[[], bool]) -> Failure:
@@ -368,18 +393,16 @@ class Sampler:
         return Shrinker(problem, self._player, failure, is_over).shrink()
 
     def _confirm(self, failure: Failure, monitor: LimitMonitor) -> Counterexample | None:
-        """Repeat a failure in a new process; return None if it does not recur, or if the replies vary.
-
-        Varying replies raise ProgramError as long as no violation is confirmed: perhaps no run can be repeated.
-        """
+        """Repeat a failure in a new process; return None if it does not recur, or if the replies vary."""
         problem = replace(self.problem, bounds=self._fit_bounds(failure.plan.processes, failure.finding))
         monitor.finished = True  # so that the time limit does not break off the confirmation
         self._triage_work += CONFIRMATION_WORK
         try:
             trace = confirm_finding(problem, failure.name, failure.finding)
         except ProgramError as error:
-            if not (error.is_nondeterministic and self._found):
+            if not error.is_nondeterministic:
                 raise
+            self._varying_replies = self._varying_replies or error
             self._nondeterministic.setdefault(self._identify(failure.name, *self._sign(failure)), failure)
             self._avoid(failure)
             monitor.finished = False
@@ -397,9 +420,13 @@ class Sampler:
         return Counterexample(failure.name, trace, self._list_features(failure), failure)
 
     def _keep(self, found: Counterexample) -> None:
-        key = self._identify(found.name, found.kind, found.features)
-        if key not in self._found or len(found.trace.steps) <= len(self._found[key].trace.steps):
-            self._found[key] = found
+        """Keep a counterexample. Of two of one kind, only the shorter stays, unless their features are unrelated."""
+        for old in self._list_alike(self._identify(found.name, found.kind, found.features)):
+            if not self._swarm.grouped or old.features <= found.features or found.features <= old.features:
+                if len(old.trace.steps) < len(found.trace.steps):
+                    return
+                self._found.remove(old)
+        self._found.append(found)
 
     def _fit_bounds(self, processes: int, finding: Finding) -> ReplicaBounds:
         """Return the smallest bounds that contain a run."""

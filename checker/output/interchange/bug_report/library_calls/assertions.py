@@ -143,6 +143,9 @@ class Comparisons:
         """
         phases, last = self._recording.phases, len(self._recording.phases) - 1
         own = [one for one in self._recording.statements if phases[one.phase].replica == phases[last].replica]
+        if " goes wrong, in result: " in error:
+            yield from self._compare_result([one for one in own if one.phase == last and not one.parent], error)
+            return
         usual = {self._describe(one) for one in own if phases[one.phase].view}
         # The actual value counts only if the class has read it like a view, after its last other call. A value that
         # the class has computed from that call may equal an earlier read by chance.
@@ -157,6 +160,22 @@ class Comparisons:
                 if late and json.loads(early.value or "") == expected and is_part(json.loads(late.value or ""), actual):
                     yield self._assert(late.reference, early.reference, (actual, expected))
                     break
+
+    def _compare_result(self, statements: list[Statement], error: str) -> Iterator[Ending]:
+        """Yield the assertion of a wrapper's `requireResult`, which compares the latest read with plain data."""
+        is_javascript = self._recording.is_javascript
+        actual, expected = (_get_part(one, ("result" if is_javascript else 0,)) for one in _parse_quoted_values(error))
+        if expected is None or re.search('NaN"|Infinity"', error):  # the message does not have the exact value
+            return
+        for read in reversed(statements):
+            if read.value is not None and json.loads(read.value) == actual:
+                is_converted = is_javascript and isinstance(expected, list | dict)  # it may have bytes or a counter
+                side = f"JSON.parse(JSON.stringify({read.reference}))" if is_converted else read.reference
+                literal = json.dumps(expected, ensure_ascii=False) if is_javascript else repr(expected)
+                yield self._assert(side, literal, (actual, expected))
+                return
+            if read.kind == "call":
+                return
 
     def _describe(self, read: Statement) -> str:
         return REFERENCE.sub(lambda match: self._recording.by_id[int(match[1])].type, read.code)
@@ -228,6 +247,7 @@ class Comparisons:
 def _parse_quoted_values(error: str) -> tuple[Any, Any]:
     """Return the actual and the expected value in the message of a wrapper; twice None for another message."""
     error = re.sub(r"it showed (.*), and now shows (.*)", r"\2 instead of \1", error)  # a wrapper from precede 0.7
+    error = re.sub(r" \([^()]*, line \d+\)$", "", error)
     if match := re.search(r": ([\[{].*) instead of (.*)", error):
         for parse in (json.loads, ast.literal_eval):
             with suppress(ValueError, SyntaxError, RecursionError):

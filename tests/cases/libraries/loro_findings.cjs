@@ -1,0 +1,22 @@
+// What the wrapper reports in loro-crdt 1.20.0, with library calls alone. Each line has a result, and what it should be.
+const { LoroDoc } = require("loro-crdt");
+
+const show = (name, actual, expected) => console.log(JSON.stringify([name, actual, expected]));
+
+{
+  const doc = new LoroDoc();
+  doc.getMap("map").ensureMergeableMap("child").set("x", 1);
+  show("toJsonWithReplacer", doc.toJsonWithReplacer((_, value) => value), doc.toJSON());
+}
+{
+  const doc = new LoroDoc(), tree = doc.getTree("tree"), { id } = tree.createNode();
+  doc.commit();
+  const version = doc.frontiers(), peer = doc.fork();
+  doc.setPeerId("1");
+  peer.setPeerId("2");
+  tree.delete(id);
+  peer.getTree("tree").createNode(id);
+  doc.import(peer.export({ mode: "update" }));
+  doc.revertTo(version);
+  show("children after revertTo", tree.toJSON()[0].children.length, 0);
+}
