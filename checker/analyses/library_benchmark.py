@@ -63,12 +63,24 @@ class Bug(NamedTuple):
 
 
 BUGS = {
-    "yjs-297": Bug("yjs", "yjs@13.5.5", "yjs@13.5.9", "LocalEffect|exceeded|in get", ("list_edits", "nested_edits")),
+    "yjs-297": Bug(
+        "yjs",
+        "yjs@13.5.5",
+        "yjs@13.5.9",
+        "LocalEffect|exceeded|in get|Array[.]",
+        ("list_edits", "nested_edits", "list_calls"),
+    ),
     "yjs-308": Bug("yjs", "yjs@13.5.9", "yjs@13.5.10", "Convergence|merged updates", ("batch", "compact")),
-    "yjs-642": Bug("yjs", "yjs@13.6.15", "yjs@13.6.33", "Convergence|StableReload|copy|merged", ("undo", "rewind")),
-    "loro-635": Bug("loro", "loro-crdt@1.3.2", "loro-crdt@1.3.3", "not in the tree", ("tree_move",)),
+    "yjs-642": Bug(
+        "yjs", "yjs@13.6.15", "yjs@13.6.33", "Convergence|StableReload|copy|merged", ("undo", "rewind", "undo_scope")
+    ),
+    "loro-635": Bug("loro", "loro-crdt@1.3.2", "loro-crdt@1.3.3", "not in the tree", ("tree_move", "tree_calls")),
     "loro-1046": Bug(
-        "loro", "loro-crdt@1.13.7", "loro-crdt@1.20.0", "movable_list_state", ("movable_move", "movable_set")
+        "loro",
+        "loro-crdt@1.13.7",
+        "loro-crdt@1.20.0",
+        "movable_list_state",
+        ("movable_move", "movable_set", "movable_calls"),
     ),
     "automerge-707": Bug(
         "automerge", "@automerge/automerge@2.0.2", "@automerge/automerge@2.1.4", "StableReload", ("insert", "append")

@@ -249,6 +249,13 @@ def test_a_view_may_hold_an_object_after_the_repair(export):
     assert run_test("r.py") == 0
 
 
+def test_the_short_test_compares_repaired_views_by_their_own_equality(export):
+    check_register("", "value", "pass")
+    assert export("r.py")[0] == 0 and run_test("r.py") == 1 and "import" not in Path("r.py").read_text()
+    repair("r.py", "return self.value", "return [{(1, 2): {(3, 4)}}, __import__('types').SimpleNamespace(x=b'same')]")
+    assert run_test("r.py") == 0
+
+
 CONSUMERS = {
     "c.py": """
 class Log:

@@ -3,6 +3,7 @@
 The tests are marked `sweep` because they install these releases.
 """
 
+import json
 import os
 import re
 import shutil
@@ -344,15 +345,46 @@ def test_the_edits_of_a_wrapper_have_their_stated_effects(install, wrapper):
     assert result.trace is None and result.properties["LocalEffect"].evaluated > 100, result
 
 
-OPEN_BUGS = {"yjs": "an undo does not restore the document, in map", "loro": "apply the op on a deleted container"}
+@pytest.mark.parametrize("wrapper", NEWEST)
+def test_library_calls_alone_repeat_what_a_wrapper_reports_on_the_newest_release(install, wrapper):
+    script = shutil.copy(next(CASES.glob(f"{wrapper}_findings.*")), install(NEWEST[wrapper]))
+    lines = subprocess.check_output([sys.executable if wrapper == "pycrdt" else "node", script]).splitlines()
+    assert lines and [name for name, actual, expected in map(json.loads, lines) if actual == expected] == []
+
+
+WHOLE_INTERFACE = {
+    "yjs-248": ("yjs@13.4.1", "misplace"),
+    "loro-906": ("loro-crdt@1.10.4", "undo_shared"),
+    "pycrdt-636": ("pycrdt==0.14.1", "tree_calls"),
+}
+
+
+@pytest.mark.parametrize("bug", WHOLE_INTERFACE)
+def test_an_operation_of_many_calls_fails_only_in_the_faulty_release(install, bug):
+    (faulty, operation), wrapper = WHOLE_INTERFACE[bug], bug.partition("-")[0]
+    options = {"operations": operation, "search": "random", "walks": 64, "sends": 6, "channel": "causal"}
+    commands = (install(release, wrapper) for release in (faulty, NEWEST[wrapper]))
+    assert [check(program=command, answer_limit=60, **options).exit_code for command in commands] == [75, 3]
+
+
+def test_a_wrong_result_of_one_call_is_exported_as_library_calls(install):
+    command = install(PYCRDT, "pycrdt")
+    trace = play_run(command, "1.extreme:0:0:0:2:0:0:0:2", "NoFailure")
+    text = export_verified_test(trace, None, None, Path(command[-1]).parent, "bug.py").text
+    assert "class " not in text and run_beside(command, text, "bug.py") == 1
+    assert run_beside(command, text.replace(str(2**63 - 1), "5"), "bug.py") == 0
+
+
+OPEN_BUGS = {"yjs": "an undo .*does not restore the document, in map", "loro": "deleted container|toJsonWithReplacer"}
 """The errors of the bugs that the results page lists for these releases."""
 
 
 @pytest.mark.parametrize("wrapper", OPEN_BUGS)
 def test_no_operation_of_a_wrapper_raises_an_alarm_on_the_newest_release(install, wrapper):
     result = check(program=install(NEWEST[wrapper], wrapper), search="random", walks=256, answer_limit=60)
-    assert result.exit_code == 3 or OPEN_BUGS[wrapper] in result.trace.replica_error, result
-    assert "did not recur" not in result and "violation 2" not in result, result
+    reports = [note for note in result.notes if note.startswith("violation ")]
+    reports += [result.trace.violation.explanation] if result.exit_code != 3 else []
+    assert all(re.search(OPEN_BUGS[wrapper], report) for report in reports) and "did not recur" not in result, result
 
 
 CHECKED_RUNS = {

@@ -172,6 +172,11 @@ def test_varying_updates_do_not_lose_the_confirmed_violations():
     assert any("too many tags" in note and "could not be confirmed" in note for note in result.notes), result
 
 
+def test_varying_updates_before_the_first_confirmed_violation_do_not_end_the_search():
+    result = check(replica=f"{CASES}/varying_bytes.py:VaryingFirst", search="random", walks=400, workers=1)
+    assert result.exit_code == 12 and "could not be confirmed" in " ".join(result.notes), result
+
+
 def test_varying_updates_are_an_error_if_no_violation_is_confirmed():
     with pytest.raises(PrecedeError, match="answered differently to the same inputs") as raised:
         check(replica=VARYING, operations="tag", sends="auto", time_limit=20)

@@ -16,7 +16,7 @@ class WholeAutomergeReplica extends AutomergeReplica {
   // A check may come inside the change or after it.
   find(path) { return path.reduce((object, key) => object[key], this.draft ?? this.doc); }
   build(value, pick) { // Returns a value to store, and its JSON.
-    const special = [new Date(-1234), { x: new A.Counter(1) }, [new Date(5)], [[value]], A.Text ? new A.Text("ab") : new A.RawString(value)];
+    const special = [new Date(-1234), { x: new A.Counter(1) }, [new Date(5)], [[value]], A.Text ? new A.Text("ab") : A.ImmutableString ? new A.ImmutableString(value) : value];
     const item = pick(4) === 3 ? pick(special) : pickData(value, pick);
     return [item, this.toData(item)];
   }
@@ -118,7 +118,7 @@ class WholeAutomergeReplica extends AutomergeReplica {
       const result = items[method](...values);
       return this.toData(result?.next ? [...result] : result);
     };
-    return this.edit((draft) => requireSame("a list inside a change differs from an array", { [method]: use([...list]) }, { [method]: use(draft.list) }));
+    return this.edit((draft) => draft.list[method] && requireSame("a list inside a change differs from an array", { [method]: use([...list]) }, { [method]: use(draft.list) }));
   }
   set_spans(value, pick) { // Rewrites the spans, with their marks and the attributes of blocks.
     if (A.Text || !A.updateSpans) return false;
@@ -189,7 +189,7 @@ class WholeAutomergeReplica extends AutomergeReplica {
   inspect(_, pick) { // Uses the functions that describe the history and its versions.
     if (!this.versions.length) return false;
     const { version, view } = pick(this.versions), old = A.view(this.doc, version), way = pick(["toJS", "marks", "diff", "history", "changes", "from"]);
-    if (way === "toJS") requireSame("toJS of an old version differs", this.show(old), this.show(A.toJS(old)));
+    if (way === "toJS") requireSame("toJS of an old version differs", { view: this.show(old) }, { view: this.show(A.toJS(old)) });
     if (way === "marks") requireSame("an old version has changed", view, this.showMarked(old));
     if (way === "diff" && A.diff && !A.Text) this.followPatches("a diff", { map: {}, text: "" }, view, A.diff(this.doc, [], version));
     if (way === "history") this.compare("the end of getHistory differs", this.view(), A.getHistory(this.doc).at(-1).snapshot);

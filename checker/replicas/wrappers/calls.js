@@ -48,7 +48,7 @@ function pickExtreme(pick, ...ownValues) {
     ["an integer", "x", power], ["a float", "x", pick([0.1, 1e-320, 2 ** -30, 2 ** 31 + 0.5, NaN, Infinity, -Infinity])],
     ["a huge number", "x", pick([2 ** 63, 2 ** 64, -(2 ** 64), 1e300])], ["a string", "x", string],
     ["bytes", "x", Uint8Array.from({ length: pick([1, 2, 300]) }, (_, index) => index).subarray(1)],
-    ["a nested value", "x", { "": [power, null, {}], 0: [[string]], length: 1 }],
+    ["a nested value", "x", { x: [power, null, {}], 0: [[string]], length: 1 }],
     ["a key", pick(["0", "-1", "a/b", "a.b", "_x", " ", string]), 1], ["a key of Object", pick(["constructor", "toString", "length", "hasOwnProperty"]), 1],
     ...ownValues.map(([description, value]) => [description, "x", value]),
   ]);

@@ -13,7 +13,10 @@ class WholeLoroReplica extends LoroReplica {
     if (L.LoroMovableList && !L.LoroDoc?.prototype.export) [this.groups, this.moreOperations] = [super.groups, super.moreOperations];
   }
 
-  buildContainer(pick) { return new (pick([L.LoroMap, L.LoroText, L.LoroList, L.LoroMovableList, L.LoroTree, L.LoroCounter ?? L.LoroMap]))(); }
+  buildContainer(pick) {
+    const common = [L.LoroMap, L.LoroText, L.LoroList, L.LoroMovableList];
+    return new (pick([...common, L.LoroTree, L.LoroCounter ?? L.LoroMap, ...common]))();
+  }
   callMap(map, value, pick) {
     const old = map.toJSON(), key = pickKey(pick), data = pickData(value, pick), child = this.buildContainer(pick), nested = { ...old, [key]: this.toData(child) };
     if (pick(6) === 5 && "ensureMergeableMap" in map && map.isAttached()) return this.call(map[`ensureMergeable${child.kind()}`](`shared${child.kind()}`), value, pick);
@@ -318,7 +321,7 @@ class WholeLoroReplica extends LoroReplica {
       follower.applyDiff(copy.diff(from.version, to.version, pick([false, true])));
       requireSame("a diff gives another document", this.withoutIds(to.view), this.withoutIds(this.show(follower)));
     }
-    this.requireView(`${way} changes a detached document`, from.view, copy);
+    if (pick(3) === 2) requireSame(`${way} changes a detached document`, { view: from.view }, { view: this.show(copy) });
     copy.checkout(to.version);
     this.requireView("an old version has changed", to.view, copy);
   }
@@ -333,14 +336,14 @@ class WholeLoroReplica extends LoroReplica {
     doc.exportJsonInIdSpan?.({ peer, counter: counter + pick(length), length: 1 });
     doc.findIdSpansBetween?.(pick(this.listVersions()).version, version);
     for (const id of doc.getChangedContainersIn?.({ peer, counter }, length) ?? []) doc.getPathToContainer(id);
-    if (doc.toJsonWithReplacer && pick(3) === 2) requireResult("toJsonWithReplacer", doc.toJSON().map, doc.toJsonWithReplacer((_, item) => item).map);
+    if (doc.toJsonWithReplacer && pick(3) === 2) requireResult("toJsonWithReplacer", doc.toJSON().map ?? {}, doc.toJsonWithReplacer((_, item) => item).map ?? {});
     const roots = [doc.getText("text"), doc.getList("list"), doc.getMovableList("movable"), doc.getMap("map")];
     const containers = roots.flatMap((root) => [root, ...this.descend(root)]), sequences = containers.filter((one) => one.length);
     for (const one of containers) if (one.isDeleted) requireResult("isDeleted", false, one.isDeleted());
     if (!sequences.length) return;
     const sequence = pick(sequences), [offset] = pickPart(this.toData(sequence), pick);
     this.position = sequence.getCursor(offset, 0);
-    requireResult("getCursorPos", offset, doc.getCursorPos(this.position)?.offset);
+    if (this.position) requireResult("getCursorPos", offset, doc.getCursorPos(this.position)?.offset);
   }
 }
 

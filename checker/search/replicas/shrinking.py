@@ -30,7 +30,7 @@ MAX_OPERATIONS_FOR_PAIRS = 12
 """Up to this many operations, each pair of them is tried for removal."""
 MAX_TRIED_CHOICE = 4
 """A choice is replaced by each smaller number up to this one."""
-_IDS = r"\bcid:\S+|\b\d+@\w+|\b[0-9a-f]{16,}\b"
+_IDS = r"\b(?:cid:|_root/)\S+|\b\d+@\w+|\b[0-9a-f]{16,}\b"
 """The ids of containers, operations and changes, as Loro and Automerge print them."""
 _DATA = re.compile(_IDS + r"""|[{\[].*[}\]]|[{\[].*|"[^"]*"|'[^']*'|(?<![:\d])(?<!line )\d+""")
 """What varies between occurrences of one error: ids, text in brackets or quotes, and numbers other than of lines."""

@@ -19,7 +19,7 @@ show("applyPatches", () => edit({ x: 1 }, (draft) => A.applyPatches(draft, [{ ac
 show("updateSpans", () => edit({ text: "a👩\u200d🚀" }, (draft) => A.updateSpans(draft, ["text"], [{ type: "text", value: "a" }])).text, "a");
 show("marksAt", () => A.marksAt(edit({ text: "😀ab" }, bold(2)), ["text"], 2), { bold: true });
 show("encodeChange", () => A.encodeChange(A.decodeChange(bytes)).length, bytes.length);
-show("freeze", () => A.applyChanges(A.init({ freeze: true }), [bytes])[0].x.length, 1);
+show("freeze", () => A.change(A.from({ list: [] }, { freeze: true }), (draft) => { draft.list.push(new Uint8Array([1])); }).list.length, 1);
 show("marks of a view", () => {
   const doc = A.from({ text: "a" }), heads = A.getHeads(doc);
   return A.marks(A.view(A.change(doc, bold(0)), heads), ["text"]);
@@ -32,5 +32,5 @@ show("diff after changeAt", () => {
     doc = A.change(doc, (draft) => A.splice(draft, ["text"], 0, 0, letter));
   }
   doc = A.changeAt(doc, heads[1], (draft) => { draft.x = 1; }).newDoc;
-  return A.diff(doc, heads[0], A.getHeads(doc)).filter(({ action }) => action === "splice").map(({ value }) => value).join("");
-}, "ba");
+  return A.diff(doc, heads[1], A.getHeads(doc)).filter(({ path }) => path[0] === "text").map(({ action, value }) => [action, value]);
+}, [["splice", "b"]]);

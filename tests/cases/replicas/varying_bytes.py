@@ -31,6 +31,13 @@ class Varying:
         return self.value
 
 
+class VaryingFirst(Varying):
+    """Its violation of Convergence is rare, so the search meets the failure of `tag` first."""
+
+    def write(self, value, pick):
+        return super().write(value) if pick(60) == 59 else False
+
+
 class WearsOut:
     """Fails on a long value, but only in a process that has played many runs."""
 
