@@ -20,3 +20,16 @@ const show = (name, actual, expected) => console.log(JSON.stringify([name, actua
   doc.revertTo(version);
   show("children after revertTo", tree.toJSON()[0].children.length, 0);
 }
+{
+  const doc = new LoroDoc(), tree = doc.getTree("tree"), read = () => tree.roots().map((node) => node.data.get("x"));
+  for (const id of ["1", "2"]) {
+    const peer = new LoroDoc();
+    peer.setPeerId(id);
+    peer.getTree("tree").createNode().data.set("x", id);
+    doc.import(peer.export({ mode: "update" }));
+  }
+  const version = doc.frontiers(), order = read();
+  tree.delete(tree.roots()[0].id);
+  doc.revertTo(version);
+  show("order after revertTo", read(), order);
+}
