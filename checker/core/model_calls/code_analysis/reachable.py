@@ -102,8 +102,7 @@ class ReachableObjects:
         self._names: set[str] = set()
         """The globals and attributes that the functions found so far mention."""
         self._modules: list[ModuleType] = []
-        self._files: dict[int, tuple[ast.Module, list[CodeType]]] = {}
-        """For each module, by the address of its globals: its syntax tree, and all code that this compiles to."""
+        self._sources = SourceFinder()
         seen: dict[int, Any] = {}
         stack: list[Any] = [model]
         while stack:
@@ -202,7 +201,7 @@ class ReachableObjects:
             return
         if not _may_be_model_module(module_name(function)):
             raise NotAnalysable(function.__name__)
-        self.functions.append(self._find_source(function))
+        self.functions.append(self._sources.find(function))
         self.namespaces |= {id(namespace): namespace, id(vars(function)): vars(function)}
         for inner in nested_code(code):
             self._names.update(name for name in inner.co_names if not name.endswith("__"))
@@ -215,8 +214,16 @@ class ReachableObjects:
                 if instruction.opname == "LOAD_GLOBAL" and not is_allowed:
                     yield namespace.get(name, function.__builtins__.get(name))  # type: ignore[attr-defined]
 
-    def _find_source(self, function: FunctionType) -> SourceFunction:
-        """Return the syntax tree that compiles to exactly the code of `function`."""
+
+class SourceFinder:
+    """Finds the syntax trees of functions, and parses each module once."""
+
+    def __init__(self) -> None:
+        self._files: dict[int, tuple[ast.Module, list[CodeType]]] = {}
+        """For each module, by the address of its globals: its syntax tree, and all code that this compiles to."""
+
+    def find(self, function: FunctionType) -> SourceFunction:
+        """Return the syntax tree that compiles to exactly the code of `function`, or raise NotAnalysable."""
         code, namespace = function.__code__, function.__globals__
         if id(namespace) not in self._files:
             linecache.checkcache(code.co_filename)

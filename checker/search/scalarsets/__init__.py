@@ -1,0 +1,12 @@
+"""Establishes from a model's source that it treats all processes alike (docs/internals/symmetry.md).
+
+As with Murphi's *scalarsets*, process numbers may only be compared for equality, used as keys or indices, and iterated
+over in ways whose order does not matter. A model declares no types, so an abstract interpreter infers them. It knows a
+fixed list of constructs, and answers "not established" for all others.
+
+- `analysis` is the entry point. It runs the model's methods on abstract values until these no longer change.
+- `sorts` defines the abstract values, and `heap` joins them and tracks mutable objects.
+- `loops` decides whether the iterations of a loop commute. `patterns` recognises the idioms that this needs.
+- `operators`, `library`, `expressions`, `statements` and `calls` are the layers of the interpreter, from the bottom.
+- `classes` says which classes behave as the interpreter assumes.
+"""

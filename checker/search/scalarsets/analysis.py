@@ -1,0 +1,127 @@
+"""Runs the methods of a model on sorts, until those of its states and packets no longer change."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from pathlib import Path
+
+from precede.checker.core.loading.user_code import user_code_lock
+from precede.checker.core.model_calls.code_analysis.single_calls import remove_patch
+from precede.models import Message, Model, Packet, Step
+from .calls import Interpreter
+from .heap import without_none
+from .sorts import (
+    NOTHING,
+    NUMBER,
+    PROCESS,
+    Collection,
+    NotEstablished,
+    Process,
+    ProcessCount,
+    Record,
+    Sort,
+    Unreachable,
+    describe,
+    kind_of,
+    require_numbers,
+    require_storable,
+    sort_of,
+)
+
+MESSAGE = Record(Message, (PROCESS, NUMBER, Collection(frozenset, PROCESS)), Message._fields)
+MAX_PASSES = 12
+"""A model needs three to five passes, unless it nests its values ever more deeply."""
+
+
+def explain_not_established(model: Model) -> str | None:
+    """Return None if the source shows that a model treats all processes alike; else the reason, with its line.
+
+    None means that renamed arguments give renamed results, or an exception in both cases, for `start`, `send`,
+    `receive` and the methods for facts, with any number of processes. The model is not called.
+    """
+    has_own_steps = type(model).internal is not Model.internal or type(model).joint is not Model.joint
+    if not model.direct or model.semantic or has_own_steps:
+        return "only direct models with causal order are analysed"
+    analysis = _Analysis(model)
+    try:
+        with user_code_lock:
+            remove_patch()
+            analysis.run()
+    except NotEstablished as reason:
+        return f"{reason} ({analysis.format_location()})"
+    except RecursionError:
+        return "its values are nested too deeply to analyse"
+    return None
+
+
+class _Analysis(Interpreter):
+    """The analysis of one model. `state` and `control` cover all states and all control information found so far."""
+
+    def __init__(self, model: Model) -> None:
+        super().__init__()
+        self.model = model
+        self.state = self.control = NOTHING
+        self.method = ""
+
+    def format_location(self) -> str:
+        """Say where the analysis has stopped."""
+        if not self.frames:
+            return f"in {type(self.model).__name__}.{self.method}"
+        return f"{Path(self.frame.function.__code__.co_filename).name}, line {self.path[-1].lineno}"
+
+    def run(self) -> None:
+        """Make passes until one changes nothing. That one has checked the code with the final sorts."""
+        for _ in range(MAX_PASSES):
+            before, self.heap.has_changed = (self.state, self.control), False
+            self.state = self.heap.join(self.state, self._call_model("start", PROCESS, ProcessCount()))
+            require_storable(self.state)
+            self._add_steps(self._call_model("send", self.state, MESSAGE))
+            self._add_steps(self._call_model("receive", self.state, _build_packet(self.control)))
+            for method, argument in ("state_facts", self.state), ("packet_facts", _build_packet(self.control)):
+                if getattr(type(self.model), method) is not getattr(Model, method):
+                    self._check_fact(self._list_items(self._call_model(method, argument)))
+            if before == (self.state, self.control) and not self.heap.has_changed:
+                return
+        raise NotEstablished("its values are nested ever more deeply")
+
+    def _call_model(self, method: str, *arguments: Sort) -> Sort:
+        self.method = method
+        with suppress(Unreachable):
+            return self.call_attribute(sort_of(self.model), method, [*arguments], {})
+        return NOTHING
+
+    def _list_items(self, sort: Sort) -> Sort:
+        present = without_none(sort)
+        return NOTHING if present is NOTHING else self.consume(present).item
+
+    def _add_steps(self, result: Sort) -> None:
+        """Extend `state` and `control` by what `send` or `receive` returns.
+
+        No order matters here: a direct model sends one packet to each destination, and delivers one message.
+        """
+        step = without_none(result)
+        if kind_of(step) is not Step:
+            step = self._list_items(step)
+        if step is NOTHING:
+            return
+        if not isinstance(step, Record) or step.kind is not Step:
+            raise NotEstablished(f"{describe(step)} is returned in place of a Step")
+        state, packets, delivered, _, _ = step.parts
+        self.state = self.heap.join(self.state, state)
+        self.heap.join(MESSAGE, self._list_items(delivered))
+        # The checker copies each packet, so that it shares nothing with a state.
+        sent = self.heap.copy_deeply("packet", self._list_items(packets), [])
+        packet = without_none(self.heap.join(_build_packet(self.control), sent))
+        assert isinstance(packet, Record)
+        self.control = packet.parts[-1]
+
+    def _check_fact(self, fact: Sort) -> None:
+        match fact:
+            case Record(_, (Record(_, (Process(0), number, *_)), Process(0))):
+                require_numbers("the number in a fact", number)
+            case _ if fact is not NOTHING:
+                raise NotEstablished("a fact may name a particular process")
+
+
+def _build_packet(control: Sort) -> Record:
+    return Record(Packet, (PROCESS, PROCESS, MESSAGE, control), Packet._fields)

@@ -1,0 +1,313 @@
+"""Evaluates the expressions of a model to sorts. `calls` supplies the attributes and calls."""
+
+from __future__ import annotations
+
+import ast
+import math
+from abc import ABC, abstractmethod
+from collections.abc import Hashable
+from contextlib import suppress
+from types import FunctionType
+
+from .classes import MISSING
+from .library import Library, build_dict
+from .loops import READ
+from .patterns import infer_traits, list_names, match_replacement
+from .sorts import (
+    INDEX,
+    NOTHING,
+    NUMBER,
+    Collection,
+    Constant,
+    NotEstablished,
+    ProcessCount,
+    Record,
+    Reference,
+    Sort,
+    Stream,
+    Trait,
+    Unreachable,
+    describe,
+    kind_of,
+    require_numbers,
+    require_storable,
+    sort_of,
+)
+
+Variables = dict[str, Sort]
+UNSET = Sort()
+"""Marks a variable of a comprehension that must not be read yet."""
+GENERIC_CLASSES = tuple(map(Constant, (tuple, list, set, frozenset, dict)))
+
+
+class Frame:
+    """One call of a function. `variables` has only those that are certainly set, whatever the order of any loop."""
+
+    def __init__(self, function: FunctionType, variables: Variables) -> None:
+        self.function = function
+        self.variables = variables
+        self.returned = self.yielded = NOTHING
+        self.continued: list[Variables] = []
+        """The variables at each `continue` of the innermost loop."""
+
+    def look_up(self, name: str) -> Sort:
+        """Return the sort of a local, enclosing, global or built-in name."""
+        function, code = self.function, self.function.__code__
+        require_unmangled(name)
+        if self.variables.get(name, UNSET) is not UNSET:
+            return self.variables[name]
+        if name in self.variables or name in code.co_varnames or name in code.co_cellvars:
+            raise NotEstablished(f"{name} may be unset, or have a value that depends on the order of a loop")
+        value = MISSING
+        if function.__closure__ and name in code.co_freevars:
+            with suppress(ValueError):
+                value = function.__closure__[code.co_freevars.index(name)].cell_contents
+        else:
+            value = function.__globals__.get(name, function.__builtins__.get(name, MISSING))
+        if value is MISSING:
+            raise NotEstablished(f"{name} is not defined")
+        return sort_of(value)
+
+
+class Expressions(Library, ABC):
+    """Adds expressions to the interpreter. After NotEstablished, `frames` and `path` still say where it arose."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.frames: list[Frame] = []
+
+    @property
+    def frame(self) -> Frame:
+        """The current call."""
+        return self.frames[-1]
+
+    @abstractmethod
+    def get_attribute(self, owner: Sort, name: str) -> Sort:
+        """Return the sort of an attribute."""
+
+    @abstractmethod
+    def evaluate_call(self, node: ast.Call) -> Sort:
+        """Return the sort of a call's result."""
+
+    def evaluate(self, node: ast.expr) -> Sort:
+        """Return the sort of an expression. Raises Unreachable if it has no value."""
+        sort = self.evaluate_branch(node)
+        if sort is NOTHING:
+            raise Unreachable
+        return sort
+
+    def evaluate_branch(self, node: ast.expr) -> Sort:
+        """Return the sort of an expression that an execution may skip; NOTHING if it has no value."""
+        self.heap.count_work()
+        self.path.append(node)
+        try:
+            sort = self._evaluate(node)
+        except Unreachable:
+            sort = NOTHING
+        self.path.pop()
+        return sort
+
+    def _evaluate(self, node: ast.expr) -> Sort:
+        match node:
+            case ast.Name(name):
+                return self.frame.look_up(name)
+            case ast.Constant(value):
+                return sort_of(value)
+            case ast.Attribute(owner, name):
+                return self.get_attribute(self.evaluate_owner(owner, name), name)
+            case ast.Call():
+                return self.evaluate_call(node)
+            case ast.Subscript(owner, subscript):
+                return self._evaluate_subscript(self.exclude_none(self.evaluate(owner)), subscript)
+            case ast.Tuple() | ast.BinOp() if replacement := match_replacement(node):
+                return self._replace_item(*replacement)
+            case ast.Tuple() | ast.List() | ast.Set():
+                return self._evaluate_display(node)
+            case ast.Dict():
+                return self._evaluate_dict(node)
+            case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
+                return self._evaluate_comprehension(node)
+            case ast.IfExp(condition, if_true, if_false):
+                branches = [if_true if outcome else if_false for outcome in self.test(condition)]
+                return self.heap.join_all(map(self.evaluate_branch, branches))
+        return self._evaluate_operator(node)
+
+    def _evaluate_operator(self, node: ast.expr) -> Sort:
+        match node:
+            case ast.BinOp(ast.Tuple([element]) | ast.List([element]) as display, ast.Mult(), right):
+                item, count = self.evaluate(element), self.evaluate(right)
+                require_numbers("a repetition", count)
+                traits = Trait.BY_PROCESS if count == ProcessCount() else Trait.NONE
+                return self.create(Collection(tuple if isinstance(display, ast.Tuple) else list, item, traits))
+            case ast.BinOp(left, operator, right):
+                return self.combine(operator, self.evaluate(left), self.evaluate(right))
+            case ast.UnaryOp(ast.Not()):
+                return self.heap.join_all(map(Constant, self.test(node)))
+            case ast.UnaryOp(ast.USub(), operand):
+                return self.combine(ast.Sub(), NUMBER, self.evaluate(operand))
+            case ast.Compare(left, [comparison], [right]):
+                return self.compare(comparison, self.evaluate(left), self.evaluate(right))
+            case ast.Compare(left, comparisons, others):
+                previous = self.evaluate(left)
+                with suppress(Unreachable):  # an execution may skip the later comparisons
+                    for comparison, current in zip(comparisons, map(self.evaluate, others), strict=True):
+                        self.compare(comparison, previous, current)
+                        previous = current
+                return NUMBER
+            case ast.BoolOp(connective, operands):
+                result, decisive = NOTHING, isinstance(connective, ast.Or)
+                for sort in map(self.evaluate_branch, operands[:-1]):
+                    truth = self.decide(sort)
+                    if truth in (None, decisive):
+                        result = self.heap.join(result, sort)
+                    if truth == decisive:
+                        return result
+                return self.heap.join(result, self.evaluate_branch(operands[-1]))
+        raise NotEstablished(f"an expression of the kind {type(node).__name__} is not analysed")
+
+    def test(self, node: ast.expr) -> set[bool]:
+        """Return the possible outcomes of a condition."""
+        match node:
+            case ast.UnaryOp(ast.Not(), operand):
+                return {not outcome for outcome in self.test(operand)}
+            case ast.BoolOp(connective, operands):
+                goes_on = isinstance(connective, ast.And)
+                outcomes = {goes_on}
+                for operand in operands:
+                    if goes_on in outcomes:
+                        outcomes = (outcomes - {goes_on}) | self.test(operand)
+                return outcomes
+        sort = self.evaluate_branch(node)
+        if sort is NOTHING:
+            return set()
+        truth = self.decide(sort)
+        return {False, True} if truth is None else {truth}
+
+    def evaluate_owner(self, node: ast.expr, attribute: str) -> Sort:
+        """Return the sort of the object of which an attribute is used."""
+        if attribute.startswith("__"):
+            raise NotEstablished(f"the attribute {attribute} is not analysed")
+        return self.exclude_none(self.evaluate(node))
+
+    def _evaluate_subscript(self, owner: Sort, subscript: ast.expr) -> Sort:
+        match owner, subscript:
+            case Constant(), ast.Name() if owner in GENERIC_CLASSES:  # as in `frozenset[int]()`
+                parent = self.path[-2]
+                if isinstance(parent, ast.Call) and parent.func is self.path[-1]:
+                    self.evaluate(subscript)
+                    return owner
+            case Record(_, parts), ast.Slice(None, ast.Constant(int(end)), None):
+                return Record(tuple, parts[:end])
+            case Reference(), ast.Slice(None, None, None) if kind_of(owner) is list:
+                return self.call_method(owner, "copy", [])
+        key = self.evaluate(subscript)
+        self.record_item_access(owner, key, subscript, READ)
+        return self.get_item(owner, key)
+
+    def record_item_access(self, owner: Sort, key: Sort, subscript: ast.expr, mode: Hashable) -> None:
+        """Record an access to `owner[subscript]`, where the subscript has the sort `key`."""
+        if isinstance(owner, Reference):
+            name = key.value if isinstance(owner.cell.content, Record) and isinstance(key, Constant) else ""
+            self.loops.record_access(owner, name, mode, subscript, self.frame)
+
+    def _replace_item(self, vector: ast.expr, index: ast.expr, item: ast.expr) -> Sort:
+        """Return a tuple with another item for one process."""
+        with self.loops.enter() as effects:
+            old, position, new = self.evaluate(vector), self.evaluate(index), self.evaluate(item)
+        if effects.writes or position != INDEX or kind_of(old) is not tuple:
+            raise NotEstablished("these slices may depend on process numbers")
+        return Collection(tuple, self.heap.join(self.get_item(old, position), new), Trait.BY_PROCESS)
+
+    def _evaluate_display(self, node: ast.Tuple | ast.List | ast.Set) -> Sort:
+        parts = tuple(
+            self.consume(self.evaluate(part.value)).item if isinstance(part, ast.Starred) else self.evaluate(part)
+            for part in node.elts
+        )
+        kind = {ast.Tuple: tuple, ast.List: list, ast.Set: set}[type(node)]
+        if kind is tuple and not any(isinstance(part, ast.Starred) for part in node.elts):
+            return self.create(Record(tuple, parts))
+        return self.create(Collection(kind, self.heap.join_all(parts)))
+
+    def _evaluate_dict(self, node: ast.Dict) -> Sort:
+        names = tuple(key.value for key in node.keys if isinstance(key, ast.Constant) and isinstance(key.value, str))
+        if names and len(set(names)) == len(node.keys):
+            return self.create(Record(dict, tuple(map(self.evaluate, node.values)), names))
+        keys, values, traits = [], [], Trait.NONE
+        for key, value in zip(node.keys, node.values, strict=True):
+            if key is None:
+                part = self.read(self.evaluate(value))
+            else:
+                part = Collection(dict, self.evaluate(key), value=self.evaluate(value))
+            if not isinstance(part, Collection) or part.kind is not dict:
+                raise NotEstablished("this use of ** is not analysed")
+            keys.append(part.item)
+            values.append(part.value)
+            traits |= part.traits & Trait.COMPLETE
+        return self.create(Collection(dict, self.heap.join_all(keys), traits, self.heap.join_all(values)))
+
+    def _evaluate_comprehension(self, node: ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp) -> Sort:
+        if isinstance(node, ast.DictComp):  # the pair is kept, since sites are identified by their nodes
+            element = vars(node).setdefault("pair", ast.copy_location(ast.Tuple([node.key, node.value]), node))
+        else:
+            element = node.elt
+        first, *others = node.generators
+        stream = self.iterate(self.evaluate(first.iter))
+        outer = self.frame.variables
+        self.frame.variables = dict(outer)
+        with self.loops.enter() as effects:
+            if others and isinstance(node, ast.GeneratorExp):
+                effects.number = math.inf  # its own objects live on while the consumer runs, so none is exempt
+            item = self._evaluate_clauses(stream, node.generators, element)
+        self.frame.variables = outer
+        require_storable(item)
+        traits = Trait.NONE if others else infer_traits(element, first, stream.traits)
+        if isinstance(node, ast.GeneratorExp):
+            return self.loops.defer(effects, item, traits)
+        if isinstance(node, ast.DictComp):
+            return self.create(build_dict(item, traits))
+        return self.create(Collection(list if isinstance(node, ast.ListComp) else set, item, traits))
+
+    def _evaluate_clauses(self, stream: Stream, clauses: list[ast.comprehension], element: ast.expr) -> Sort:
+        """Return the sort of a comprehension's items. `stream` belongs to the first clause, whose loop is open."""
+        clause, *others = clauses
+        if clause.is_async:
+            raise NotEstablished("async is not analysed")
+        self.loops.record_consumption(stream)
+        with suppress(Unreachable):
+            self.bind(clause.target, stream.item)
+            for later in others:  # until its clause, such a variable has the value of the iteration before
+                self.frame.variables.update(dict.fromkeys(list_names(later.target), UNSET))
+            if not all(True in self.test(condition) for condition in clause.ifs):
+                return NOTHING
+            if not others:
+                return self.evaluate(element)
+            inner = self.iterate(self.evaluate(others[0].iter))
+            with self.loops.enter():
+                return self._evaluate_clauses(inner, others, element)
+        return NOTHING
+
+    def bind(self, target: ast.expr, sort: Sort) -> None:
+        """Assign a value to a variable, or to a tuple of them."""
+        for part, value in self.unpack(target, sort):
+            if not isinstance(part, ast.Name):
+                raise NotEstablished("this target of an assignment is not analysed")
+            require_unmangled(part.id)
+            self.frame.variables[part.id] = value
+
+    def unpack(self, target: ast.expr, sort: Sort) -> list[tuple[ast.expr, Sort]]:
+        """Return the single targets of an assignment, each with its value."""
+        if sort is NOTHING:
+            raise Unreachable
+        require_storable(sort)
+        if not isinstance(target, ast.Tuple):
+            return [(target, sort)]
+        record = self.exclude_none(sort)
+        if not isinstance(record, Record) or len(record.parts) != len(target.elts):
+            raise NotEstablished(f"{describe(record)} is unpacked, whose order may depend on process numbers")
+        return [pair for pairs in map(self.unpack, target.elts, record.parts) for pair in pairs]
+
+
+def require_unmangled(name: str) -> None:
+    """Raise NotEstablished for a name that the compiler may replace, or that belongs to label coverage."""
+    if name.startswith("__") and name != "__class__":
+        raise NotEstablished(f"the name {name} is not analysed")

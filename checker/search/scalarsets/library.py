@@ -1,0 +1,200 @@
+"""The built-in functions and methods that the symmetry analysis knows, and the sorts of their results."""
+
+from __future__ import annotations
+
+import builtins
+import copy
+import dataclasses
+from typing import Any
+
+from .loops import READ
+from .operators import SETS, Operators, has_fixed_keys, replace_fields
+from .sorts import (
+    NONE,
+    NOTHING,
+    NUMBER,
+    STRING,
+    Collection,
+    Constant,
+    NotEstablished,
+    Process,
+    ProcessCount,
+    Record,
+    Reference,
+    Sort,
+    Stream,
+    Trait,
+    describe,
+    kind_of,
+    require_numbers,
+    require_storable,
+    widen,
+)
+
+FUNCTION_NAMES: dict[Any, str] = {
+    getattr(builtins, name): name
+    for name in (
+        "abs", "all", "any", "bool", "dict", "enumerate", "frozenset", "int", "len", "list", "map", "max", "min",
+        "range", "set", "sorted", "sum", "tuple", "zip",
+    )
+} | {copy.deepcopy: "deepcopy", dataclasses.replace: "replace"}  # fmt: skip
+ALL_PROCESSES = Trait.BY_PROCESS | Trait.DISTINCT | Trait.COMPLETE
+EXTREMA = (Constant(max), Constant(min))
+
+
+class Library(Operators):
+    """Adds the calls of Python's library to the interpreter. Whatever is not listed raises NotEstablished."""
+
+    def call_library(self, function: Any, arguments: list[Sort], keywords: dict[str, Sort]) -> Sort:
+        """Return the result of one of the functions in `FUNCTION_NAMES`."""
+        name = FUNCTION_NAMES[function]
+        match name, arguments, list(keywords):
+            case "tuple" | "list" | "set" | "frozenset" | "dict", [], []:
+                return self.create(Collection(function, NOTHING))
+            case "tuple" | "list" | "set" | "frozenset", [source], []:
+                stream = self.consume(source)
+                return self.create(Collection(function, stream.item, stream.traits))
+            case "dict", [source], []:
+                return self.create(self.read_dict(source))
+            case "sorted", [source], []:
+                stream = self.consume(source)
+                _require_sortable(stream.item)
+                return self.create(Collection(list, stream.item, stream.traits & ~Trait.BY_PROCESS))
+            case "range", [_] | [_, _], []:
+                return _build_range(arguments)
+            case "zip", [_, *_], [] | ["strict"] if all(isinstance(flag, Constant) for flag in keywords.values()):
+                return self._zip(arguments)
+            case ("enumerate", [source], [] | ["start"]) | ("enumerate", [source, _], []):
+                return self._enumerate(source, *arguments[1:], *keywords.values())
+            case "map", [mapped, _, _], [] if mapped in EXTREMA:
+                stream = self._zip(arguments[1:])
+                require_numbers("max or min", self.search(stream.item))
+                return dataclasses.replace(stream, item=NUMBER, traits=Trait.BY_PROCESS)
+            case "deepcopy", [source], []:
+                require_storable(source)
+                originals: list[Reference] = []
+                result = self.heap.copy_deeply(tuple(self.path), source, originals)
+                for original in originals:
+                    self.read(original)
+                return result
+            case "replace", [Reference() as source], _ if dataclasses.is_dataclass(kind_of(source)):
+                self.loops.record_possible_error()  # as for any new object: assignments to it raise if it is frozen
+                return self.create(replace_fields(self.read(source), keywords))
+        return self._compute_number(name, arguments, keywords)
+
+    def _compute_number(self, name: str, arguments: list[Sort], keywords: dict[str, Sort]) -> Sort:
+        match name, arguments, list(keywords):
+            case "len", [source], [] if isinstance(content := self.read(source), Collection):
+                if Trait.BY_PROCESS in content.traits or has_fixed_keys(content):
+                    return ProcessCount()
+            case "len", [Record()], []:
+                pass
+            case "any" | "all", [source], []:
+                self.decide(self.search(source))
+            case "bool", [value], []:
+                self.decide(value)
+            case ("abs" | "int", [_], []) | ("max" | "min", [_, _, *_], []):
+                require_numbers(name, *map(self.exclude_none, arguments))
+            case ("sum", [source], []) | ("max" | "min", [source], [] | ["default"]):
+                require_numbers(name, self.consume(source).item, *keywords.values())
+                if name != "sum" and not keywords:
+                    self.loops.record_possible_error()
+            case _:
+                raise NotEstablished(f"this call of {name} is not analysed")
+        return NUMBER
+
+    def _zip(self, sources: list[Sort]) -> Stream:
+        streams = [*map(self.iterate, sources)]
+        if not all(Trait.BY_PROCESS in stream.traits for stream in streams):
+            raise NotEstablished("items are paired or numbered in an order that may depend on process numbers")
+        traits = Trait.BY_PROCESS
+        if len(streams) == 2 and ALL_PROCESSES in streams[0].traits:
+            traits |= Trait.DISTINCT_KEYS | Trait.COMPLETE_KEYS
+        item = Record(tuple, tuple(stream.item for stream in streams))
+        reads = [read for stream in streams for read in stream.reads]
+        return Stream(item, traits, self.loops.innermost, reads, any(stream.may_raise for stream in streams))
+
+    def _enumerate(self, source: Sort, start: Sort | None = None) -> Stream:
+        match start or Constant(0):
+            case Constant(int(first)):
+                return self._zip([Collection(range, Process(first - 1), ALL_PROCESSES), source])
+        raise NotEstablished("enumerate is analysed only with a constant start")
+
+    def read_dict(self, source: Sort) -> Record | Collection:
+        """Return the content of `dict(source)`."""
+        source = self.exclude_none(source)
+        if isinstance(source, Reference) and kind_of(source) is dict:
+            self.read(source)
+            return source.cell.content
+        if hasattr(kind_of(source), "keys"):  # `dict` would take it for a mapping
+            raise NotEstablished(f"a dict of {describe(source)} is not analysed")
+        stream = self.consume(source)
+        return build_dict(stream.item, stream.traits)
+
+    def call_method(self, owner: Sort, name: str, arguments: list[Sort]) -> Sort:
+        """Return the result of a method of a list, set, frozenset or dict."""
+        kind = kind_of(owner)
+        match name, arguments, owner:
+            case "copy", [], Reference():
+                self.read(owner)
+                return self.create(owner.cell.content)
+            case _, _, Reference() if kind is dict:
+                return self._call_dict_method(owner, name, arguments)
+            case "union" | "intersection" | "difference", [other], _ if kind in SETS:
+                return self.create(Collection(kind, self.heap.join(self.search(owner), self.search(other))))
+            case "issubset" | "issuperset" | "isdisjoint", [other], _ if kind in SETS:
+                self.require_comparable(self.search(owner), self.search(other))
+                return NUMBER
+            case "append" | "add" | "discard", [item], Reference() if hasattr(kind, name):
+                self.change_items(owner, "discard" if name == "discard" else "add", Collection(tuple, item))
+                return NONE
+            case "extend" | "update", [items], Reference() if hasattr(kind, name):
+                self.change_items(owner, "add", items)
+                return NONE
+        raise NotEstablished(f"the method {name} of {describe(owner)} is not analysed")
+
+    def _call_dict_method(self, owner: Reference, name: str, arguments: list[Sort]) -> Sort:
+        match name, arguments, owner.cell.content:
+            case "keys", [], Collection():
+                return self.iterate(owner)
+            case "values", [], Collection(value=value):
+                return Stream(value, Trait.NONE, self.loops.innermost, [(owner, "")])
+            case "items", [], Collection(item=key, value=value) as content:
+                traits = Trait.DISTINCT | Trait.DISTINCT_KEYS
+                if has_fixed_keys(content):
+                    traits |= Trait.COMPLETE_KEYS
+                pair = NOTHING if value is NOTHING else Record(tuple, (key, value))
+                return Stream(pair, traits, self.loops.innermost, [(owner, "")])
+            case "get", [key] | [key, _], Collection(item=keys, value=value):
+                self.loops.record_access(owner, "", READ)
+                self.require_comparable(keys, key)
+                return self.heap.join(value, arguments[1] if len(arguments) == 2 else NONE)
+        raise NotEstablished(f"the method {name} of this dict is not analysed")
+
+
+def build_dict(pair: Sort, traits: Trait) -> Collection:
+    """Return the content of a dict that is built from pairs with these traits."""
+    complete = Trait.COMPLETE if Trait.COMPLETE_KEYS in traits else Trait.NONE
+    match pair:
+        case Record(_, (key, value)) if Trait.DISTINCT_KEYS in traits:
+            return Collection(dict, key, complete, value)
+    if pair is not NOTHING:
+        raise NotEstablished("a dict is built from keys that may repeat, so that their order picks the value")
+    return Collection(dict, NOTHING, complete)
+
+
+def _build_range(limits: list[Sort]) -> Collection:
+    match [Constant(0), *limits][-2:]:
+        case Constant(int(first)), ProcessCount(offset) if offset == first:
+            return Collection(range, Process(first - 1), ALL_PROCESSES)
+    require_numbers("range", *limits)
+    return Collection(range, NUMBER, Trait.DISTINCT)
+
+
+def _require_sortable(sort: Sort) -> None:
+    """Require that any two such values can be compared. Else the order might decide whether sorting raises."""
+    if isinstance(sort, Record):
+        for part in sort.parts:
+            _require_sortable(part)
+    elif not isinstance(sort, Process) and kind_of(sort) is not frozenset and widen(sort) is not STRING:
+        require_numbers("sorted", sort)

@@ -1,0 +1,108 @@
+"""Decides whether the iterations of a loop commute. A renaming may reorder any loop, so all of them must.
+
+Each access to a mutable object has *modes*: the reasons for which it may commute with others. The accesses of a loop to
+one object, or to one attribute, commute if they have a mode in common:
+
+- all of them only read;
+- all apply the same commutative update, such as `+=` or `add`;
+- all use the same subscript, which differs from one iteration to the next.
+
+An object that an iteration has created itself is exempt. A loop that may end early must change nothing, and must not be
+able to raise: otherwise the order would decide whether it raises or ends first.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Hashable, Iterator
+from contextlib import contextmanager
+
+from .patterns import is_injective
+from .sorts import Cell, NotEstablished, Reference, Sort, Stream, Trait, describe
+
+READ = "read"
+MAY_RAISE_OR_END = "a loop may raise an exception or end early, depending on its order"
+
+
+class Loop:
+    """The effects of one loop or generator. Objects whose `birth` is at least `number` were created inside it."""
+
+    def __init__(self, number: float) -> None:
+        self.number = number
+        self.frame: object = None
+        """For a `for` statement: the call to which it belongs."""
+        self.keys: frozenset[str] = frozenset()
+        """Variables of that call whose values, taken together, differ in each iteration."""
+        self.modes: dict[tuple[Cell, str], set[Hashable]] = {}
+        self.reads: list[tuple[Reference, str]] = []
+        self.writes = self.may_raise = False
+        self.results: set[Sort] = set()
+        """What the `return` statements in it return."""
+
+
+class Loops:
+    """The loops that enclose the code being analysed, across calls."""
+
+    def __init__(self) -> None:
+        self.open: list[Loop] = []
+        self.entered = 0
+
+    @property
+    def innermost(self) -> Loop | None:
+        """The loop that was entered last, if any is open."""
+        return self.open[-1] if self.open else None
+
+    @contextmanager
+    def enter(self) -> Iterator[Loop]:
+        """Analyse the body of a loop. Raises NotEstablished if it returns early in a way that shows its order."""
+        self.entered += 1
+        self.open.append(loop := Loop(self.entered))
+        try:
+            yield loop
+        finally:
+            self.open.pop()
+        if len(loop.results) > 1 or (loop.results and loop.writes):
+            raise NotEstablished("a loop returns early, with an outcome that may depend on its order")
+        if loop.results and loop.may_raise:
+            raise NotEstablished(MAY_RAISE_OR_END)
+
+    def record_access(
+        self, target: Reference, name: str, mode: Hashable, subscript: ast.expr | None = None, frame: object = None
+    ) -> None:
+        """Record an access to the attribute `name` of an object, or with "" to its items.
+
+        `mode` is READ, the name of a commutative update, or None for another change. `subscript` is an expression of
+        the call `frame`. Raises NotEstablished if the access may not commute with those of other iterations.
+        """
+        for loop in self.open:
+            if target.birth >= loop.number:
+                continue
+            modes: set[Hashable] = set() if mode is None else {mode}
+            if subscript is not None and loop.frame is frame and is_injective(subscript, loop.keys):
+                modes.add(ast.dump(subscript))
+            common = loop.modes.setdefault((target.cell, name), modes)
+            common &= modes
+            if not common:
+                raise NotEstablished(f"a loop changes {describe(target)} in a way that may depend on its order")
+            if mode == READ:
+                loop.reads.append((target, name))
+            else:
+                loop.writes = True
+
+    def record_possible_error(self) -> None:
+        """Record that the current operation raises an exception for some values."""
+        for loop in self.open:
+            loop.may_raise = True
+
+    def record_consumption(self, stream: Stream) -> None:
+        """Record the effects of taking the items of an iterator."""
+        for target, name in stream.reads:
+            self.record_access(target, name, READ)
+        if stream.may_raise:
+            self.record_possible_error()
+
+    def defer(self, loop: Loop, item: Sort, traits: Trait) -> Stream:
+        """Return the generator whose body had the effects `loop`. Raises NotEstablished if it changes anything."""
+        if loop.writes:
+            raise NotEstablished("a generator changes an object")
+        return Stream(item, traits, self.innermost, loop.reads, loop.may_raise)

@@ -1,0 +1,233 @@
+"""The sorts that Python's operators, subscripts and iteration yield. Each method raises NotEstablished for operands
+with which the result might depend on the numbering of the processes."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Hashable
+from dataclasses import replace
+
+from .heap import Heap, without_none
+from .loops import MAY_RAISE_OR_END, READ, Loops
+from .sorts import (
+    INDEX,
+    NONE,
+    NOTHING,
+    NUMBER,
+    STRING,
+    Collection,
+    Constant,
+    ModelObject,
+    NotEstablished,
+    Process,
+    ProcessCount,
+    Record,
+    Reference,
+    Sort,
+    Stream,
+    Trait,
+    Unreachable,
+    content_of,
+    describe,
+    kind_of,
+    require_equality,
+    require_numbers,
+    require_storable,
+    widen,
+)
+
+SETS = (set, frozenset)
+
+
+class Operators:
+    """The lowest layer of the interpreter. `path` has the syntax nodes being evaluated, the outermost first."""
+
+    def __init__(self) -> None:
+        self.heap = Heap()
+        self.loops = Loops()
+        self.path: list[ast.expr | ast.stmt] = []
+
+    def create(self, content: Record | Collection) -> Sort:
+        """Return a new value: a reference to `content` if its class is mutable."""
+        if isinstance(content, Record):
+            require_storable(*content.parts)
+        if issubclass(content.kind, tuple | frozenset | range):
+            return content
+        return self.heap.allocate((*self.path, content.kind), content, self.loops.entered)
+
+    def exclude_none(self, sort: Sort) -> Sort:
+        """Return an operand without None, for an operation that raises on None."""
+        present = without_none(sort)
+        if present is not sort:
+            self.loops.record_possible_error()
+        if present is NOTHING:
+            raise Unreachable
+        return present
+
+    def read(self, sort: Sort) -> Sort:
+        """Return the content of a value, and record that all of it is read."""
+        content = content_of(sort)
+        if isinstance(sort, Reference):
+            for name in content.names if isinstance(content, Record) else ("",):
+                self.loops.record_access(sort, name, READ)
+        return content
+
+    def iterate(self, sort: Sort) -> Stream:
+        """Return an iterator over a value. The caller records its consumption."""
+        sort = self.exclude_none(sort)
+        if isinstance(sort, Stream):
+            if sort.is_consumed or sort.origin is not self.loops.innermost:
+                raise NotEstablished("an iterator may be used twice")
+            sort.is_consumed = True
+            return sort
+        content = content_of(sort)
+        if isinstance(sort, Record):
+            content = self.heap.forget_positions(sort)
+        if not isinstance(content, Collection):
+            raise NotEstablished(f"a loop over {describe(sort)} is not analysed")
+        reads = [(sort, "")] if isinstance(sort, Reference) and not has_fixed_keys(content) else []
+        return Stream(content.item, content.traits, self.loops.innermost, reads)
+
+    def consume(self, sort: Sort) -> Stream:
+        """Take all items of a value."""
+        stream = self.iterate(sort)
+        self.loops.record_consumption(stream)
+        return stream
+
+    def search(self, sort: Sort) -> Sort:
+        """Take the items of a value until one decides the result, and return their sort."""
+        stream = self.consume(sort)
+        if stream.may_raise:
+            raise NotEstablished(MAY_RAISE_OR_END)
+        return stream.item
+
+    def decide(self, sort: Sort) -> bool | None:
+        """Return whether a value is true; None if that is unknown, but the same in both executions."""
+        if isinstance(sort, Constant):
+            return bool(sort.value)
+        present = without_none(sort)
+        if not isinstance(self.read(present), Record | Collection) and widen(present) is not STRING:
+            require_numbers("a condition", present)
+        return None
+
+    def require_comparable(self, one: Sort, other: Sort) -> None:
+        """Require that a renaming preserves whether two immutable values are equal."""
+        require_equality(self.heap.join(one, other))
+
+    def compare(self, operator: ast.cmpop, left: Sort, right: Sort) -> Sort:
+        """Return the result of one comparison."""
+        is_negated = isinstance(operator, ast.NotEq | ast.IsNot | ast.NotIn)
+        if isinstance(operator, ast.In | ast.NotIn):
+            self.require_comparable(left, self.search(right))
+            if isinstance(right, Record) and all(isinstance(part, Constant) for part in (left, *right.parts)):
+                return Constant((left in right.parts) != is_negated)
+        elif isinstance(operator, ast.Is | ast.IsNot) and right != NONE:
+            raise NotEstablished("`is` is analysed only with None")
+        elif kind_of(left) in SETS and kind_of(right) in SETS:
+            self.require_comparable(self.search(left), self.search(right))
+        elif not isinstance(operator, ast.Eq | ast.NotEq | ast.Is | ast.IsNot):
+            require_numbers("a comparison by size", self.exclude_none(left), self.exclude_none(right))
+        elif isinstance(left, Constant) and isinstance(right, Constant):
+            return Constant((left == right) != is_negated)
+        elif isinstance(operator, ast.Eq | ast.NotEq):
+            self.require_comparable(self.read(left), self.read(right))
+        return NUMBER
+
+    def combine(self, operator: ast.operator, left: Sort, right: Sort) -> Sort:
+        """Return the result of a binary operator."""
+        if isinstance(operator, ast.Mod):  # a string would format None, and not raise
+            require_numbers("arithmetic", without_none(left))
+        require_no_class(left, right)
+        left, right = self.exclude_none(left), self.exclude_none(right)
+        kind = kind_of(left)
+        match operator, left, right:
+            case ast.Add() | ast.Sub(), Process() | ProcessCount(), Constant(int(amount)):
+                return type(left)(left.offset + (amount if isinstance(operator, ast.Add) else -amount))
+            case ast.Sub() | ast.BitOr() | ast.BitAnd() | ast.BitXor(), _, _ if kind in SETS and kind_of(right) in SETS:
+                return self.create(Collection(kind, self.heap.join(self.search(left), self.search(right))))
+            case ast.Add(), _, _ if kind in (tuple, list) and kind_of(right) is kind:
+                return self.create(Collection(kind, self.heap.join(self.search(left), self.search(right))))
+        require_numbers("arithmetic", left, right)
+        if isinstance(operator, ast.FloorDiv | ast.Mod):
+            self.loops.record_possible_error()
+        elif not isinstance(operator, ast.Add | ast.Sub | ast.Mult | ast.BitOr | ast.BitAnd | ast.BitXor):
+            raise NotEstablished("this operator is not analysed")
+        return NUMBER
+
+    def combine_in_place(self, operator: ast.operator, left: Sort, right: Sort) -> Sort:
+        """Return the result of an operator such as `+=`, which changes a list or a set in place."""
+        target = without_none(left)
+        if not isinstance(target, Reference):
+            return self.combine(operator, left, right)
+        self.exclude_none(left)
+        is_extension = kind_of(target) is list and isinstance(operator, ast.Add)
+        has_sets = kind_of(target) is set and kind_of(right) in SETS
+        if is_extension or (has_sets and isinstance(operator, ast.BitOr)):
+            self.change_items(target, "add", right)
+        elif has_sets and isinstance(operator, ast.Sub | ast.BitAnd):
+            self.change_items(target, "discard", right)
+        else:
+            raise NotEstablished(f"this change of {describe(target)} is not analysed")
+        return target
+
+    def change_items(self, target: Reference, mode: Hashable, items: Sort) -> None:
+        """Add `items` to a collection or remove them, one by one. The collection loses its traits."""
+        stream = self.iterate(items)
+        with self.loops.enter():
+            self.loops.record_consumption(stream)
+            self.loops.record_access(target, "", mode)
+        self.heap.extend(target, Collection(target.cell.content.kind, stream.item))
+
+    def get_item(self, owner: Sort, key: Sort) -> Sort:
+        """Return `owner[key]`. The caller records the access."""
+        content = content_of(owner)
+        match content, key:
+            case Record(kind, parts), Constant(int(index)) if owner is content and -len(parts) <= index < len(parts):
+                return parts[index]
+            case Record(kind, parts, names), Constant(str(name)) if kind is dict and name in names:
+                return parts[names.index(name)]
+            case Collection(kind, item, _, value) as table, _ if kind is dict:
+                self.require_comparable(item, key)
+                if not has_fixed_keys(table) or key != item:
+                    self.loops.record_possible_error()
+                return value
+            case Collection(_, item, traits), _ if Trait.BY_PROCESS in traits:
+                if self.exclude_none(key) != INDEX:
+                    raise NotEstablished(f"a sequence with an item for each process is indexed by {describe(key)}")
+                return item
+        raise NotEstablished(f"a position in {describe(owner)} is used, which may depend on process numbers")
+
+    def set_item(self, owner: Reference, key: Sort, value: Sort) -> None:
+        """Carry out `owner[key] = value`. The caller records the access."""
+        content = owner.cell.content
+        if isinstance(content, Collection) and content.kind is dict:
+            self.heap.extend(owner, Collection(dict, key, Trait.COMPLETE, value))
+            return
+        self.get_item(owner, key)
+        if isinstance(key, Constant):
+            self.set_field(owner, key.value, value)
+        else:
+            self.heap.extend(owner, Collection(list, value, Trait.BY_PROCESS))
+
+    def set_field(self, owner: Reference, name: str, value: Sort) -> None:
+        """Assign to a named part of a mutable record. The caller records the access."""
+        self.heap.extend(owner, replace_fields(owner.cell.content, {name: value}))
+
+
+def require_no_class(*operands: Sort) -> None:
+    """Raise NotEstablished for an operand with which an operator may accept None, as in `int | None`."""
+    if any(isinstance(widen(without_none(operand)), Constant | ModelObject) for operand in operands):
+        raise NotEstablished("an operator on a class or a model is not analysed")
+
+
+def has_fixed_keys(content: Collection) -> bool:
+    """Return whether this is a dict whose keys are always exactly the processes."""
+    return content.kind is dict and Trait.COMPLETE in content.traits and isinstance(content.item, Process)
+
+
+def replace_fields(record: Sort, changes: dict[str, Sort]) -> Record:
+    """Return a record with other sorts for some of its named parts."""
+    if not isinstance(record, Record) or not changes.keys() <= set(record.names):
+        raise NotEstablished("an attribute is set that the constructor does not always set")
+    require_storable(*changes.values())
+    return replace(record, parts=tuple(map(changes.get, record.names, record.parts)))

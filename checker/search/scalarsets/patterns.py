@@ -1,0 +1,170 @@
+"""Recognises the idioms that are symmetric although their parts are not, from their syntax alone."""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter, defaultdict
+from collections.abc import Hashable
+from typing import NamedTuple
+
+from .sorts import NotEstablished, Trait
+
+COMMUTING_OPERATORS = (ast.Add, ast.Sub, ast.BitOr, ast.BitAnd)
+"""Updates by one of these commute with each other. So does `+` on sequences, since their order is never used."""
+
+
+def is_same_place(one: ast.expr, other: ast.expr) -> bool:
+    """Return whether two expressions are the same, and call nothing."""
+    if type(one) is not type(other) or ast.unparse(one) != ast.unparse(other):
+        return False
+    return not any(isinstance(node, ast.Call) for node in ast.walk(one))
+
+
+def split_offset(node: ast.expr) -> tuple[ast.expr, int]:
+    """Split `k - 1` into `k` and -1. An expression without such a literal has the offset 0."""
+    match node:
+        case ast.BinOp(base, ast.Add() | ast.Sub() as operator, ast.Constant(int(offset))):
+            return base, offset if isinstance(operator, ast.Add) else -offset
+    return node, 0
+
+
+def find_keys(target: ast.expr, traits: Trait) -> frozenset[str]:
+    """Return variables of a loop's target that together differ in each iteration; none if that is not known."""
+    names = list_names(target)
+    if len(set(names)) < len(names):
+        return frozenset()
+    if Trait.DISTINCT_KEYS in traits and isinstance(target, ast.Tuple) and target.elts:
+        return frozenset(list_names(target.elts[0]))
+    return frozenset(names if Trait.DISTINCT in traits else ())
+
+
+def is_injective(node: ast.expr, keys: frozenset[str]) -> bool:
+    """Return whether an expression has different values for different values of the variables `keys`."""
+    return bool(keys) and keys <= _find_recoverable(node)
+
+
+def _find_recoverable(node: ast.expr) -> set[str]:
+    """Return the variables whose values can be read off the value of an expression."""
+    match split_offset(node)[0]:
+        case ast.Name(name):
+            return {name}
+        case ast.Tuple(parts) if not any(isinstance(part, ast.Starred) for part in parts):
+            return {name for part in parts for name in _find_recoverable(part)}
+    return set()
+
+
+def list_names(node: ast.AST) -> list[str]:
+    """Return the variables that some code mentions, once for each mention."""
+    return [part.id for part in ast.walk(node) if isinstance(part, ast.Name)]
+
+
+def infer_traits(element: ast.expr, clause: ast.comprehension, source: Trait) -> Trait:
+    """Return the traits of a comprehension with one `for`, over items with the traits `source`."""
+    keys = find_keys(clause.target, source)
+    is_complete = (Trait.COMPLETE if isinstance(clause.target, ast.Name) else Trait.COMPLETE_KEYS) in source
+    traits = Trait.NONE if clause.ifs else source & Trait.BY_PROCESS
+    candidates = [(element, Trait.DISTINCT, Trait.COMPLETE)]
+    if isinstance(element, ast.Tuple) and len(element.elts) == 2:
+        candidates.append((element.elts[0], Trait.DISTINCT_KEYS, Trait.COMPLETE_KEYS))
+    for part, distinct, complete in candidates:
+        if is_injective(part, keys):
+            traits |= distinct
+            if is_complete and isinstance(part, ast.Name) and not clause.ifs:
+                traits |= complete
+    return traits
+
+
+def match_replacement(node: ast.expr) -> tuple[ast.expr, ast.expr, ast.expr] | None:
+    """Return v, i and x of `(*v[:i], x, *v[i + 1:])` or `v[:i] + (x,) + v[i + 1:]`; None for anything else."""
+    match node:
+        case ast.Tuple([ast.Starred(before), item, ast.Starred(after)]) | ast.BinOp(
+            ast.BinOp(before, ast.Add(), ast.Tuple([item])), ast.Add(), after
+        ):
+            pass
+        case _:
+            return None
+    match before, after:
+        case (
+            ast.Subscript(vector, ast.Slice(None, ast.expr() as end, None)),
+            ast.Subscript(other, ast.Slice(ast.expr() as begin, None, None)),
+        ):
+            (end_base, end_offset), (begin_base, begin_offset) = split_offset(end), split_offset(begin)
+            if is_same_place(vector, other) and is_same_place(end_base, begin_base) and begin_offset == end_offset + 1:
+                return vector, end, item
+    return None
+
+
+class Update(NamedTuple):
+    """A statement that combines the old value of `target` with `operand`. Updates of the same `mode` commute.
+
+    `operation` is an operator, or the name `max` or `min`. `default` is the 0 of `c[k] = c.get(k, 0) + 1`.
+    """
+
+    target: ast.expr
+    operation: ast.operator | ast.Name
+    operand: ast.expr
+    mode: Hashable
+    default: ast.Constant | None = None
+
+
+def match_update(node: ast.AST) -> Update | None:
+    """Recognise `x += e`, `x = x + e` and `x = max(x, e)`, and the like. The mode is None unless they commute."""
+    operation: ast.operator | ast.Name
+    match node:
+        case ast.AugAssign(target, operator, operand):
+            mode = type(operator) if isinstance(operator, COMMUTING_OPERATORS) else None
+            return Update(target, operator, operand, mode)
+        case ast.Assign([target], ast.BinOp(left, operation, right)) if isinstance(operation, COMMUTING_OPERATORS):
+            name, orders = type(operation).__name__, [(left, right)]
+        case ast.Assign([target], ast.Call(ast.Name("max" | "min" as name) as operation, [left, right], [])):
+            orders = [(left, right), (right, left)]
+        case _:
+            return None
+    for old, operand in orders:
+        if is_same_place(target, old):
+            return Update(target, operation, operand, name)
+        match old:
+            case ast.Call(ast.Attribute(owner, "get"), [key, ast.Constant() as default], []):
+                if is_same_place(target, ast.Subscript(owner, key)):
+                    return Update(target, operation, operand, (name, default.value), default)
+    return None
+
+
+class LoopVariables(NamedTuple):
+    """The variables that the body of a loop `assigns`, and those whose values must not outlive an iteration.
+
+    The others are accumulators: the body mentions them only in updates that commute, or sets them to one literal.
+    """
+
+    assigned: frozenset[str]
+    temporary: frozenset[str]
+
+
+def classify_variables(loop: ast.For) -> LoopVariables:
+    """Classify the variables of a loop. Raises NotEstablished if it assigns one that its own generator reads."""
+    assigned: set[str] = set()
+    other_uses = Counter[str]()
+    modes: dict[str, set[Hashable]] = defaultdict(set)
+    stack: list[ast.AST] = [*loop.body]
+    while stack:
+        node = stack.pop()
+        if hasattr(node, "measures_coverage"):
+            continue
+        stack += ast.iter_child_nodes(node)
+        match node, match_update(node):
+            case ast.Name(name, context), _:
+                other_uses[name] += 1
+                if not isinstance(context, ast.Load):
+                    assigned.add(name)
+            case ast.Assign([ast.Name(name)], ast.Constant(value)), _:
+                other_uses[name] -= 1
+                modes[name].add(("=", value))
+            case _, Update(ast.Name(name), mode=mode) if mode is not None:
+                other_uses[name] -= 1 if isinstance(node, ast.AugAssign) else 2
+                modes[name].add(mode)
+    targets = list_names(loop.target)
+    for node in ast.walk(loop.iter):
+        if isinstance(node, ast.GeneratorExp) and assigned.union(targets).intersection(list_names(node)):
+            raise NotEstablished("a loop assigns a variable of the generator that it iterates over")
+    temporary = {name for name in assigned if other_uses[name] or len(modes[name]) != 1}
+    return LoopVariables(frozenset(assigned), frozenset(temporary.union(targets)))

@@ -1,0 +1,223 @@
+"""The abstract values of the symmetry analysis, called *sorts*.
+
+Think of two executions of one call, the second with all processes renamed. A sort says how a value of the first relates
+to the same value of the second: a number is equal, a process is renamed, and a collection has related items in any
+order. An operation is allowed only if related operands give related results.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import Flag, auto
+from types import BuiltinFunctionType, FunctionType, ModuleType, NoneType
+from typing import Any
+
+from precede.models import Model
+
+
+class NotEstablished(Exception):
+    """The model does something that may tell processes apart. The text says what."""
+
+
+class Unreachable(Exception):
+    """With the sorts found so far, no execution gets past this point."""
+
+
+class Sort:
+    """The base of all sorts."""
+
+
+NOTHING, NUMBER, STRING = Sort(), Sort(), Sort()
+"""No value, as for the items of an empty set; an integer or Boolean, and a string, that no renaming changes."""
+
+
+@dataclass(frozen=True)
+class Constant(Sort):
+    """A known value. Branches on constants are decided, so a reading that is not selected is never analysed."""
+
+    value: Any
+
+
+@dataclass(frozen=True)
+class Process(Sort):
+    """The number of a process, plus `offset`."""
+
+    offset: int = 0
+
+
+@dataclass(frozen=True)
+class ProcessCount(Sort):
+    """The number of processes, plus `offset`."""
+
+    offset: int = 0
+
+
+@dataclass(frozen=True)
+class Nullable(Sort):
+    """None in both executions, or a value of the sort `inner` in both."""
+
+    inner: Sort
+
+
+@dataclass(frozen=True)
+class Record(Sort):
+    """A fixed number of `parts`: a tuple or, inside a `Cell`, an object or a dict with fixed strings as keys."""
+
+    kind: type
+    parts: tuple[Sort, ...]
+    names: tuple[str, ...] = ()
+
+
+class Trait(Flag):
+    """What is known about the items of a collection."""
+
+    NONE = 0
+    BY_PROCESS = auto()
+    """There is one for each process, in their order. Without this trait, the order of the items must not be used."""
+    DISTINCT = auto()
+    COMPLETE = auto()
+    """They include every process."""
+    DISTINCT_KEYS = auto()
+    """They are pairs with distinct first parts."""
+    COMPLETE_KEYS = auto()
+    """They are pairs whose first parts include every process."""
+
+
+@dataclass(frozen=True)
+class Collection(Sort):
+    """Any number of items of one sort. The items of a dict are its keys, and `value` is the sort of its values."""
+
+    kind: type
+    item: Sort
+    traits: Trait = Trait.NONE
+    value: Sort = NOTHING
+
+    def __post_init__(self) -> None:
+        require_storable(self.item, self.value)
+        if self.kind in (set, frozenset, dict):
+            require_equality(self.item)
+            object.__setattr__(self, "traits", self.traits & ~Trait.BY_PROCESS | Trait.DISTINCT)
+        if self.item is NOTHING:
+            object.__setattr__(self, "traits", self.traits | Trait.DISTINCT | Trait.DISTINCT_KEYS)
+
+
+class Cell:
+    """Stands for mutable objects that may be one and the same. `content` covers all that they ever hold."""
+
+    def __init__(self, content: Record | Collection) -> None:
+        self.content = content
+        self.merged_into: Cell | None = None
+
+
+@dataclass(frozen=True)
+class Reference(Sort):
+    """A mutable object. When it was created, at least `birth` loops had been entered (see `loops`)."""
+
+    first_cell: Cell
+    birth: int = field(compare=False)
+
+    @property
+    def cell(self) -> Cell:
+        """The cell that stands for the object, after all merges."""
+        cell = self.first_cell
+        while cell.merged_into is not None:
+            cell = cell.merged_into
+        return cell
+
+
+@dataclass(eq=False)
+class Stream(Sort):
+    """An iterator, made in the loop `origin`. Only while it is consumed does it make its `reads`, and perhaps raise."""
+
+    item: Sort
+    traits: Trait
+    origin: object
+    reads: list[tuple[Reference, str]]
+    may_raise: bool = False
+    is_consumed: bool = False
+
+
+NONE, PROCESS, INDEX = Constant(None), Process(), Process(-1)
+
+
+def sort_of(value: Any) -> Sort:
+    """Return the sort of a literal, a global or an attribute of the model. A number in it is never a process."""
+    kind = type(value)
+    if kind in (int, bool, str, NoneType, type, FunctionType, BuiltinFunctionType, ModuleType):
+        return Constant(value)
+    if isinstance(value, Model):
+        return ModelObject(id(value), value)
+    if kind is tuple:
+        return Record(tuple, tuple(map(sort_of, value)))
+    if kind is frozenset and not value:
+        return Collection(frozenset, NOTHING)
+    raise NotEstablished(f"a {kind.__name__} outside the state is not analysed")
+
+
+@dataclass(frozen=True)
+class ModelObject(Sort):
+    """The model itself, or one that it wraps. Equal models may have different attributes, so the address counts."""
+
+    address: int
+    model: Model = field(compare=False)
+
+
+def widen(sort: Sort) -> Sort:
+    """Return NUMBER or STRING for a particular number or string, and any other sort as it is."""
+    if isinstance(sort, Constant):
+        return {int: NUMBER, bool: NUMBER, str: STRING}.get(type(sort.value), sort)
+    return NUMBER if isinstance(sort, ProcessCount) else sort
+
+
+def content_of(sort: Sort) -> Sort:
+    """Return what a mutable object holds, and any other sort as it is."""
+    return sort.cell.content if isinstance(sort, Reference) else sort
+
+
+def kind_of(sort: Sort) -> type | None:
+    """Return the class of a record or a collection, mutable or not; None for another sort."""
+    content = content_of(sort)
+    return content.kind if isinstance(content, Record | Collection) else None
+
+
+def describe(sort: Sort) -> str:
+    """Name a sort for a message."""
+    if isinstance(sort, Process):
+        return f"a process number {sort.offset:+}" if sort.offset else "a process number"
+    if isinstance(sort, Nullable):
+        return f"{describe(sort.inner)} or None"
+    if kind := kind_of(sort):
+        return f"a {kind.__name__}"
+    if isinstance(sort, Stream):
+        return "an iterator"
+    return {NUMBER: "a plain number", STRING: "a string", NONE: "None"}.get(widen(sort), "an object")
+
+
+def require_numbers(action: str, *sorts: Sort) -> None:
+    """Raise NotEstablished unless no renaming changes these operands of `action`, and they are numbers."""
+    for sort in sorts:
+        if widen(sort) not in (NUMBER, NOTHING):
+            raise NotEstablished(f"{action} uses {describe(sort)}")
+
+
+def require_storable(*sorts: Sort) -> None:
+    """Raise NotEstablished for an iterator: if it were kept, it could see later values of the variables in it."""
+    if any(isinstance(sort, Stream) for sort in sorts):
+        raise NotEstablished("an iterator is stored")
+
+
+def require_equality(sort: Sort) -> None:
+    """Raise NotEstablished unless values of this sort are equal in both executions or in neither."""
+    match sort:
+        case Nullable(inner):
+            require_equality(inner)
+        case Record(kind, parts) if issubclass(kind, tuple):
+            for part in parts:
+                require_equality(part)
+        case Collection(kind, item, traits, value):
+            if kind not in (set, frozenset, dict) and Trait.BY_PROCESS not in traits and item is not NOTHING:
+                raise NotEstablished(f"a {kind.__name__} is compared, whose order may depend on process numbers")
+            require_equality(item)
+            require_equality(value)
+        case _ if not isinstance(sort, Process) and widen(sort) not in (NOTHING, NUMBER, STRING, NONE):
+            raise NotEstablished(f"the equality of {describe(sort)} is not analysed")

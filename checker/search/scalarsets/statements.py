@@ -1,0 +1,181 @@
+"""Executes the statements of a model on sorts."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Hashable
+from contextlib import suppress
+from inspect import isgeneratorfunction
+
+from .expressions import Expressions, Variables
+from .patterns import Update, classify_variables, find_keys, match_update
+from .sorts import (
+    NONE,
+    NOTHING,
+    Collection,
+    Constant,
+    NotEstablished,
+    Record,
+    Reference,
+    Sort,
+    Unreachable,
+    describe,
+    kind_of,
+    sort_of,
+)
+
+
+class Statements(Expressions):
+    """Adds statements to the interpreter."""
+
+    def run_block(self, block: list[ast.stmt], variables: Variables) -> list[Variables]:
+        """Execute a block on a copy of `variables`. Return a list of those at its end; empty if it never gets there."""
+        self.frame.variables = dict(variables)
+        for statement in block:
+            if hasattr(statement, "measures_coverage"):
+                continue
+            self.path.append(statement)
+            try:
+                self._execute(statement)
+            except Unreachable:
+                self.path.pop()
+                return []
+            self.path.pop()
+        return [self.frame.variables]
+
+    def _execute(self, node: ast.stmt) -> None:
+        frame = self.frame
+        match node:
+            case ast.Pass() | ast.Expr(ast.Constant()) | ast.AnnAssign(ast.Name(), value=None):
+                pass
+            case ast.Expr(ast.Yield(ast.expr() as value)):
+                frame.yielded = self.heap.join(frame.yielded, self.evaluate(value))
+            case ast.Expr(value):
+                self.evaluate(value)
+            case ast.Assign() | ast.AugAssign() if update := match_update(node):
+                self._update(update, node)
+            case ast.Assign(targets, value):
+                self._assign(targets, self.evaluate(value))
+            case ast.AnnAssign(target, _, ast.expr() as value):
+                self._assign([target], self.evaluate(value))
+            case ast.If(condition, body, otherwise):
+                before = frame.variables
+                blocks = [body if outcome else otherwise for outcome in self.test(condition)]
+                frame.variables = self._merge([end for block in blocks for end in self.run_block(block, before)])
+            case ast.For(orelse=[]):
+                self._run_loop(node)
+            case ast.Assert(condition):
+                self.test(condition)
+                self.loops.record_possible_error()
+            case _:
+                self._jump(node)
+                raise Unreachable
+
+    def _jump(self, node: ast.stmt) -> None:
+        frame = self.frame
+        match node:
+            case ast.Continue():
+                frame.continued.append(frame.variables)
+            case ast.Raise():
+                self.loops.record_possible_error()
+            case ast.Return(value):
+                result = NONE if value is None else self.evaluate(value)
+                for loop in self.loops.open:
+                    if loop.frame is frame:
+                        if not isinstance(result, Constant) or isgeneratorfunction(frame.function):
+                            raise NotEstablished("a loop returns a value that may depend on its order")
+                        loop.results.add(result)
+                frame.returned = self.heap.join(frame.returned, result)
+            case _:
+                raise NotEstablished(f"this `{ast.unparse(node).split()[0].rstrip(':')}` statement is not analysed")
+
+    def _merge(self, branches: list[Variables]) -> Variables:
+        """Return the variables where branches meet."""
+        if not branches:
+            raise Unreachable
+        merged, *others = branches
+        for other in others:
+            merged = {name: self.heap.join(sort, other[name]) for name, sort in merged.items() if name in other}
+        return merged
+
+    def _run_loop(self, node: ast.For) -> None:
+        """Execute a loop's body until the sorts of its accumulators no longer change."""
+        frame, stream = self.frame, self.iterate(self.evaluate(node.iter))
+        if not hasattr(node, "variables"):
+            vars(node)["variables"] = classify_variables(node)
+        assigned, temporary = vars(node)["variables"]
+        variables = {name: sort for name, sort in frame.variables.items() if name not in temporary}
+        outer_continued, before = frame.continued, None
+        with self.loops.enter() as loop, suppress(Unreachable):
+            keys = find_keys(node.target, stream.traits)
+            loop.frame, loop.keys = frame, frozenset() if keys & assigned else keys
+            self.loops.record_consumption(stream)
+            while variables != before:
+                before, frame.variables, frame.continued = variables, dict(variables), []
+                self.bind(node.target, stream.item)
+                ends = self.run_block(node.body, frame.variables)
+                variables = self._merge([before, *ends, *frame.continued])
+        frame.variables, frame.continued = variables, outer_continued
+
+    def _assign(self, targets: list[ast.expr], sort: Sort) -> None:
+        for target in targets:
+            for part, value in self.unpack(target, sort):
+                if isinstance(part, ast.Attribute | ast.Subscript):
+                    self._store(part, *self._locate(part, mode=None), value)
+                else:
+                    self.bind(part, value)
+
+    def _locate(self, target: ast.Attribute | ast.Subscript, mode: Hashable) -> tuple[Reference, Sort]:
+        """Return the object that an assignment changes, and the key or the attribute's name. Record the access."""
+        owner = self.evaluate_owner(target.value, getattr(target, "attr", ""))
+        if not isinstance(owner, Reference) or (isinstance(target, ast.Attribute) and kind_of(owner) is dict):
+            raise NotEstablished("a change of something outside the state is not analysed")
+        if isinstance(target, ast.Attribute):
+            self.set_field(owner, target.attr, NOTHING)  # requires that it is a field
+            self.loops.record_access(owner, target.attr, mode)
+            return owner, Constant(target.attr)
+        key = self.evaluate(target.slice)
+        self.record_item_access(owner, key, target.slice, mode)
+        return owner, key
+
+    def _store(self, target: ast.Attribute | ast.Subscript, owner: Reference, key: Sort, value: Sort) -> None:
+        if isinstance(target, ast.Attribute):
+            self.set_field(owner, target.attr, value)
+        else:
+            self.set_item(owner, key, value)
+
+    def _update(self, update: Update, node: ast.stmt) -> None:
+        """Execute an update. Its use of the old value does not count as a read."""
+        target = update.target
+        if not isinstance(target, ast.Attribute | ast.Subscript):
+            self.bind(target, self._apply(update, node, self.evaluate(target), self.evaluate(update.operand)))
+            return
+        with self.loops.enter() as effects:
+            operand = self.evaluate(update.operand)
+            self.evaluate(target.value)
+            if isinstance(target, ast.Subscript):
+                self.evaluate(target.slice)
+        if effects.writes:  # that could come between the read and the write
+            raise NotEstablished("a part of an update changes an object")
+        owner, key = self._locate(target, update.mode)
+        match target, owner.cell.content, update.default:
+            case ast.Attribute(_, name), Record(_, parts, names), _:
+                old = parts[names.index(name)]
+            case _, _, None:
+                old = self.get_item(owner, key)
+            case _, Collection(kind, value=value), ast.Constant(default) if kind is dict:
+                old = self.heap.join(value, sort_of(default))
+            case _:
+                raise NotEstablished(f"the method get of {describe(owner)} is not analysed")
+        self._store(target, owner, key, self._apply(update, node, old, operand))
+
+    def _apply(self, update: Update, node: ast.stmt, old: Sort, operand: Sort) -> Sort:
+        """Return the new value of an update's target."""
+        operation = update.operation
+        if isinstance(operation, ast.Name):
+            function = max if operation.id == "max" else min
+            if self.evaluate(operation) != Constant(function):
+                raise NotEstablished(f"{operation.id} is not the built-in function")
+            return self.call_library(function, [old, operand], {})
+        combine = self.combine_in_place if isinstance(node, ast.AugAssign) else self.combine
+        return combine(operation, old, operand)
