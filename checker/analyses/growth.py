@@ -113,6 +113,8 @@ def build_check_command(model: str, readings: Sequence[str], bounds: Bounds, eng
     command = [*benchmark.build_check_command(model, bounds, engine.split()[0]), "--time-limit", f"{seconds:g}"]
     if engine.endswith("symmetry"):
         command.append("--symmetry")
+    elif engine == "histories":
+        command.append("--no-symmetry")
     for reading in readings:
         command += ["--reading", reading]
     return command

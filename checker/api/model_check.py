@@ -233,6 +233,12 @@ class CheckOptions(LimitOptions, ProblemOptions):
         " The verdict says so.",
         section=Section.SEARCH,
     )
+    no_symmetry: bool = option(
+        False,
+        "Do not use symmetry reduction. By default a long search uses it if the model's source shows that it treats "
+        "all processes alike.",
+        section=Section.SEARCH,
+    )
     search: SearchOrder = option(
         "bfs",
         "bfs finds shortest counterexamples. random and directed try only some runs, so they never say `holds`; "
@@ -411,6 +417,9 @@ class CheckOptions(LimitOptions, ProblemOptions):
             search = SearchOptions(
                 self.engine, self.search, keep, self.symmetry, self.seed, self.walks, self.assume_symmetry
             )
+            if self.no_symmetry:
+                refuse_options(self, ("symmetry", "assume_symmetry"), "cannot be used with --no-symmetry")
+                search = replace(search, auto_symmetry="never")
             problem = replace(problem, search=search)
         limits = Limits(self.max_states, self.time_limit, self.memory_limit, workers=self.workers)
         return replace(problem, limits=limits)
@@ -571,6 +580,7 @@ def check(
     fingerprints: bool = False,
     symmetry: bool = False,
     assume_symmetry: bool = False,
+    no_symmetry: bool = False,
     search: SearchOrder = CheckOptions.search,
     seed: int = CheckOptions.seed,
     walks: int = CheckOptions.walks,

@@ -22,6 +22,7 @@ from typing import Any
 COMMANDS = (
     "check ks --sends 2",
     "check ks --sends 2 --symmetry",
+    "check null --processes 4 --sends 3 --property Delivery",  # long enough for symmetry by default
     "check null --sends 2 --property Delivery --property NoNeedlessDelay",
     "check ses --sends 2 --engine states",
     "check ks-lookahead --reading KS-3e --sends 2 --channel fifo",
@@ -77,7 +78,6 @@ def list_workloads() -> Iterator[Callable[[], None]]:
     """Yield the sample jobs, which must run in the scratch folder that `run_workloads` prepares."""
     yield from (partial(run_command, line) for line in COMMANDS)
     yield exercise_reduction
-    yield exercise_symmetry_sampling
     yield exercise_spark_tasks
     yield exercise_partitions
     yield exercise_digest_hash
@@ -168,29 +168,6 @@ def exercise_partitions() -> None:
     events = np.zeros(0, np.int32)
     for values in (events, np.zeros(0)):
         spread_maxima(events, events, events, values, values, values)
-
-
-def exercise_symmetry_sampling() -> None:
-    """Call the kernels with which a large search tests on a sample of states that a model treats all processes alike.
-
-    `Closure` is the search of the engine "histories". It runs on the smallest problem, and is then told to sample.
-    """
-    from precede.checker.core.bounds import Bounds
-    from precede.checker.core.limits import LimitMonitor, Limits
-    from precede.checker.core.loading import load_model
-    from precede.checker.core.model_calls import ModelCalls
-    from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor
-    from precede.checker.search.explicit.decoding import Decoder
-    from precede.checker.search.explicit.state_space import StateSpace
-    from precede.checker.search.explicit.steps.abstraction_levels import FULL
-    from precede.checker.search.histories.closure import Closure
-
-    bounds = Bounds(processes=2, sends=1)
-    space = StateSpace(ModelCalls(load_model("ks"), bounds), bounds, None, judge_facts=False)
-    with LimitMonitor(Limits(), None) as watch:
-        closure = Closure(space, PropertyMonitor(Decoder(space), ()), watch, FULL, by_symmetry=True)
-        closure.run()
-        closure._switch_to_sampling()
 
 
 def exercise_spark_tasks() -> None:

@@ -6,8 +6,8 @@ options are here too, in a module that loads quickly, since the command line sho
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Literal
 
 from precede.checker.support.errors import UsageError
 from .bounds import Bounds
@@ -58,6 +58,9 @@ class SearchOptions:
     walks: int = 10_000
     assume_symmetry: bool = False
     """Implies `symmetry`, but tests the model's symmetry on only a sample of its calls."""
+    auto_symmetry: Literal["never", "long", "always"] = field(default="long", compare=False)
+    """In which searches histories use symmetry if the model's source establishes it. That changes neither the choice
+    of the engine nor the counts, so it is ignored when options are compared."""
 
     def __post_init__(self) -> None:
         if self.assume_symmetry:

@@ -260,7 +260,7 @@ class Result:
     sending: SendingReport | None = None
     """Blocked senders and unreached sends (`add_sending_report`); None if they were not checked."""
     symmetry: str | None = None
-    """With symmetry reduction: `verified` on every call, or `assumed` after a test of some calls."""
+    """With symmetry reduction: `established` from the source, `verified` on every call, or `assumed` after some."""
     restriction: str | None = None
     """What else restricts the runs that were searched, such as "timers that fire only when no packet is in transit"."""
     caveats: tuple[str, ...] = ()

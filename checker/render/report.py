@@ -184,6 +184,8 @@ def _describe_runs(result: Result) -> str:
         runs += f", {result.restriction}"
     if result.symmetry == "assumed":
         runs += ", assuming process symmetry"
+    if result.symmetry == "established":
+        runs += ", using process symmetry established from the source"
     if result.read_states is not None:
         runs += ", assuming that the program has no state outside the variables that were read"
     if result.check_defaults:

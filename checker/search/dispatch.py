@@ -32,6 +32,7 @@ from contextlib import suppress
 from dataclasses import replace
 from math import log
 
+from precede.checker.core.bounds import MAX_SENDS
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, STATE_SEARCH, Problem
@@ -69,12 +70,15 @@ from .reduction import (
     without_violated,
 )
 from .series import OnProgress, SearchSeries, SmallSearch
+from .symmetry_choice import explain_unknown_symmetry, may_rely_on_source
 from .vacuity_checks import add_sending_report, downgrade_unfinished_scenario
 
 CALLED_IN_NO_RUN = (
     "the model failed on a step that may not occur in any real run, so global states were searched instead"
 )
 NOT_SYMMETRIC = "symmetry could not be verified for every call, so all states were searched"
+NOT_ESTABLISHED = "process symmetry is not established from the source: {}"
+SYMMETRY_GIVEN_UP = "the search was repeated without symmetry reduction, whose conditions failed a test"
 INITIAL_SEARCH_STATES = 200_000
 """For a program or a scenario: the number of global states to search before choosing an engine."""
 SMALL_PROBLEM_STATES = 500_000
@@ -136,6 +140,10 @@ def build_series(
     def run(sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> CheckOutcome:
         bounds = replace(problem.bounds, sends=sends)
         search = REDUCED_SEARCH if engine == "reduced" else replace(problem.search, engine=engine)
+        # The size of a search is extrapolated from the smaller ones, so they must use the same reduction. With
+        # `--sends auto`, whose bound is MAX_SENDS, each is a check of its own.
+        if engine == "histories" and problem.bounds.sends < MAX_SENDS and may_rely_on_source(problem):
+            search = replace(search, auto_symmetry="always")
         calls = ModelCalls(problem.calls.loaded, bounds)
         return check(replace(problem, calls=calls, bounds=bounds, search=search, limits=limits), on_progress, series)
 
@@ -243,36 +251,56 @@ class _EngineRunner:
             return result
         if not result.complete and all(p.verdict != Verdict.HOLDS for p in result.properties):
             return result  # its counterexamples are real runs
-        if self._verify_symmetry(problem):
-            return self.with_totals(replace(result, symmetry="verified"))
+        if basis := self._verify_symmetry(problem):
+            return self.with_totals(replace(result, symmetry=basis))
         problem.calls.forget_marks()
         full = self.run_states(replace(problem, search=replace(search, symmetry=False)), max_states)
         return self.with_totals(replace(full, notes=(*full.notes, NOT_SYMMETRIC)))
 
-    def _verify_symmetry(self, problem: Problem) -> bool:
-        """Return whether causal pasts identify states, and every model call within the bound commutes with renaming.
+    def _verify_symmetry(self, problem: Problem) -> str | None:
+        """Return "verified" or "established" if pasts identify states and all calls commute with renaming; else None.
 
         The histories engine makes all these calls if it keeps FULL pasts, and has far fewer states than the other.
         """
+        is_symmetric = may_rely_on_source(problem) and explain_unknown_symmetry(problem) is None
         with suppress(UsageError, ModelError), problem.calls.marks_apart():
             closure = explore_histories(
                 problem.calls, problem.bounds, tuple(p for p in problem.properties if p == "Minimality"),
                 limits=replace(self._remaining_limits(None), states=None), on_progress=self.on_progress, weight=FULL,
-                by_symmetry=True, shorter_within=0,
+                by_symmetry=True, shorter_within=0, is_symmetric=is_symmetric,
             )  # fmt: skip
-            return self._account_for(closure).symmetry == "verified" and INEXACT_NOTE not in closure.notes
-        return False
+            if self._account_for(closure).exhaustive and INEXACT_NOTE not in closure.notes:
+                return closure.symmetry
+        return None
 
     def run_histories(self, problem: Problem, shorter_within: int) -> Result:
-        """Run the histories engine, and look for shorter counterexamples among `shorter_within` global states."""
+        """Run the histories engine, and look for shorter counterexamples among `shorter_within` global states.
+
+        A long search uses symmetry reduction if the model's source establishes that it is sound.
+        """
+        if not may_rely_on_source(problem):
+            return self._explore_histories(problem, shorter_within, is_symmetric=False)
+        if reason := explain_unknown_symmetry(problem):
+            note = NOT_ESTABLISHED.format(reason)
+        else:
+            try:
+                return self._explore_histories(problem, shorter_within, is_symmetric=True)
+            except SymmetryRefused:
+                if problem.search.symmetry:
+                    raise
+            note = SYMMETRY_GIVEN_UP
+        result = self._explore_histories(problem, shorter_within, is_symmetric=False)
+        return replace(result, notes=(*result.notes, Detail(note)))
+
+    def _explore_histories(self, problem: Problem, shorter_within: int, is_symmetric: bool) -> Result:
         started = time.monotonic()
         try:
             result = explore_histories(
                 problem.calls, problem.bounds, problem.properties, limits=self._remaining_limits(None),
                 on_progress=self.on_progress, by_symmetry=problem.search.symmetry, shorter_within=shorter_within,
-                scenario=problem.scenario, assume_symmetry=problem.search.assume_symmetry,
+                scenario=problem.scenario, assume_symmetry=problem.search.assume_symmetry, is_symmetric=is_symmetric,
             )  # fmt: skip
-        except UnconfirmedCallError:
+        except (UnconfirmedCallError, SymmetryRefused):
             self.seconds += time.monotonic() - started
             raise
         except (ForwardingNeeded, ImpureModel, CallDoesNotReturn):

@@ -42,7 +42,15 @@ from . import symmetry, violations
 from .channel_order import offer_in_order
 from .index import index_events, index_locals, index_packets, list_senders
 from .pairing import count_unknown_ahead, pair_late, pair_locals, pair_packets
-from .symmetry import EVERY_ORBIT, MAX_FULL_CHECK_PAIRS, checksum_receipts, checksum_sends, hash_events, new_symmetry
+from .symmetry import (
+    EVERY_ORBIT,
+    MAX_FULL_CHECK_PAIRS,
+    SymmetryBasis,
+    checksum_receipts,
+    checksum_sends,
+    hash_events,
+    new_symmetry,
+)
 from .tables import CHECK_ONLY, DROPPED, Span, iter_pair_batches, new_index, new_pair_buffer
 from .violations import any_unjustified_wait, record_initial, record_internals, record_receives, record_sends
 
@@ -74,33 +82,35 @@ class Closure:
         monitor: PropertyMonitor,
         watch: LimitMonitor,
         level: int,
-        by_symmetry: bool = False,
-        assume_symmetry: bool = False,
+        basis: SymmetryBasis | None = None,
     ) -> None:
         """Start on an empty `space`. `level` says whether pasts are full or light.
 
-        With `by_symmetry`, of the local states that know as many sends as the bound allows, only those of one frontier
-        in each orbit are retained. With `assume_symmetry`, a large closure tests symmetry on a sample only.
+        With a `basis` for symmetry, of the local states that know as many sends as the bound allows, only those of one
+        frontier in each orbit are retained.
         """
         self.space = space
         self.monitor = monitor
-        self.assume_symmetry = assume_symmetry
+        self.basis = basis
         self.watch = watch
         self.violations = violations.new_violation_log()
         """The violating steps found: candidates, which a real run must still confirm."""
         self.index = new_index(space.processes)
-        self.symmetry = new_symmetry(space.processes, space.bounds.sends, EVERY_ORBIT if by_symmetry else 0)
-        self.checksums = symmetry.new_checksums(self.symmetry, space.processes)
+        self.symmetry = new_symmetry(space.processes, space.bounds.sends, EVERY_ORBIT if basis else 0)
+        is_established = basis is SymmetryBasis.ESTABLISHED
+        factor = symmetry.ESTABLISHED_SAMPLING_FACTOR if is_established else symmetry.SAMPLING_FACTOR
+        self.checksums = symmetry.new_checksums(self.symmetry, space.processes, factor)
         self.pairs = 0
         """The number of (local state, packet) pairs tried, without those tried only to test the model's symmetry."""
         self.check_only_pairs = 0  # those tried only for that test
+        self.unreduced_pairs = 0  # with symmetry reduction: those for which the `pairs` stand
         self.rounds = 0
         self.complete = False
         self.has_blocked = False
         """Whether the order of a channel has prevented a receipt."""
         self.has_unjustified_wait = False
         """Whether a packet has waited although its receiver had delivered all its causal predecessors."""
-        self.buffer = new_pair_buffer(MAX_FULL_CHECK_PAIRS if by_symmetry else BATCH_SIZE)  # for one batch of pairs
+        self.buffer = new_pair_buffer(MAX_FULL_CHECK_PAIRS if basis else BATCH_SIZE)  # for one batch of pairs
         self._threads = ThreadPool(2)
         self._indexed_locals = 0  # this and the next two: where the next round's new entries begin
         self._indexed_packets = 1  # packet 0 and event 0 mean "none"
@@ -112,6 +122,8 @@ class Closure:
         if monitor.active:
             monitor.check_new_objects()
         record_initial(self.violations, space.locals, space.processes)
+        if is_established:
+            self._switch_to_sampling()
 
     def run(self) -> None:
         """Run rounds until nothing new appears or a limit is reached."""
@@ -234,8 +246,8 @@ class Closure:
             return all(map(self._receive_in_order, self._iter_batches(new)))
         # `begun` has the batches that were handed to the workers and are not built yet, the oldest first.
         space, begun = self.space, deque[tuple[Array, CallBatch]]()
-        # With symmetry, building a batch may change which later pairs are needed, so the workers must stay close.
-        ahead = 1 if self.symmetry.one_in else BATCHES_AHEAD
+        # The switch to a sample changes which later pairs are needed, so until then the workers must stay close.
+        ahead = 1 if self._may_switch_to_sampling() else BATCHES_AHEAD
         has_thread = ahead > 1 and self.watch.limits.worker_count > 2
         batches = filter(len, self._iter_batches(new))
 
@@ -288,11 +300,14 @@ class Closure:
             self.monitor.check_receipts(pairs, results)
         self.pairs += len(pairs)
         if self.symmetry.one_in:
-            only_compared = checksum_receipts(self.checksums, self.symmetry, space.kernel_tables, pairs, results)
+            only_compared, represented = checksum_receipts(
+                self.checksums, self.symmetry, space.kernel_tables, pairs, results
+            )
             self.check_only_pairs += only_compared
             self.pairs -= only_compared
+            self.unreduced_pairs += represented
             is_large = self.pairs + self.check_only_pairs > MAX_FULL_CHECK_PAIRS
-            if self.assume_symmetry and self.symmetry.one_in == EVERY_ORBIT and is_large:
+            if self._may_switch_to_sampling() and is_large:
                 self._switch_to_sampling()
         record_receives(space.kernel_tables, self.index.locals, self.violations, first_new, pairs, results)
         if any_unjustified_wait(space.kernel_tables, pairs, results):
@@ -324,6 +339,9 @@ class Closure:
         space, counts = self.space, np.zeros(len(pairs), np.int64)
         count_unknown_ahead(self.index, space.kernel_tables, space.receive_cache, pairs, counts)
         return counts
+
+    def _may_switch_to_sampling(self) -> bool:
+        return self.basis is SymmetryBasis.ASSUMED and self.symmetry.one_in == EVERY_ORBIT
 
     def _switch_to_sampling(self) -> None:
         """From now on, check symmetry on a sample of the orbits only."""
@@ -371,15 +389,17 @@ class Closure:
         """The number of retained local states."""
         return int(np.count_nonzero(self.retained))
 
-    def count_unreduced(self) -> int | None:
-        """Return the number of local states without symmetry reduction; None if the symmetry check failed."""
-        compared = self.checksums.every if self.symmetry.one_in == EVERY_ORBIT else self.checksums.sampled
-        # There is one sum for each tested permutation of the processes. For a symmetric model they are equal.
-        if len(np.unique(compared)) > 1:
-            return None
-        counts = np.zeros(len(self.symmetry.names), np.uint64)
-        total = symmetry.count_represented(
-            self.symmetry, self.index.frontiers, self.index.locals, self.space.pasts, self.space.locals,
-            self._indexed_locals, counts,
-        )  # fmt: skip
-        return int(total) if len(np.unique(counts)) == 1 else None
+    def weigh_locals(self) -> Array:
+        """Return for how many local states each one stands under symmetry; 1 for those not yet indexed."""
+        weights = np.ones(int(self.space.locals.size[0]), np.int32)
+        indexed = weights[: min(self._indexed_locals, int(self.index.locals.size[0]))]
+        symmetry.weigh_locals(self.symmetry, self.space.kernel_tables, self.index.locals, indexed)
+        return weights
+
+    def passes_symmetry_test(self) -> bool:
+        """Return whether a complete closure has the same checksums under each tested permutation of the processes."""
+        of_steps = self.checksums.every if self.symmetry.one_in == EVERY_ORBIT else self.checksums.sampled
+        of_states = np.zeros(len(self.symmetry.names), np.uint64)
+        index = self.index
+        symmetry.checksum_frontiers(self.symmetry, index.frontiers, index.locals, self.space.locals, of_states)
+        return len(set(of_steps.tolist())) == len(set(of_states.tolist())) == 1

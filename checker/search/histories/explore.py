@@ -32,7 +32,7 @@ from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name, require_local
-from precede.checker.core.result import Counterexample, Detail, LabelCount, PropertyResult, Result
+from precede.checker.core.result import Counterexample, Detail, EventCounts, LabelCount, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.support.errors import CallDoesNotReturn, ModelError, PropertyError, SymmetryRefused, UsageError
 from precede.checker.support.native.kernels import compilation_notes
@@ -49,13 +49,15 @@ from ..explicit.searches.search import record_early_stop
 from ..explicit.state_space import ForwardingNeeded, StateSpace
 from ..explicit.states.enabled_actions import FIFO
 from ..explicit.steps.abstraction_levels import FULL
+from ..explicit.storage.tables import Array
 from . import applicability, confirmation
 from .applicability import MergingSpace, explain_no_symmetry, explain_unsupported, needs_transmissions
 from .closure import Closure
 from .confirmation import MAX_SHORTENING_STATES, AnyClosure, Confirmation, confirm_violation, shorten_counterexamples
 from .delivery import check_delivery
-from .symmetry import EVERY_ORBIT
+from .symmetry import EVERY_ORBIT, SymmetryBasis
 from .transmission_closure import TransmissionClosure
+from .unreduced_counts import weigh_unreduced_evidence
 
 LIGHT_PASTS_NOTE = (
     "light pasts were used: every run is covered, but some of the counted local states and packets may be in no run"
@@ -70,6 +72,13 @@ DUPLICATES_NOTE = (
 )
 SAMPLED_SYMMETRY_NOTE = (
     "symmetry is tested, not proved: among states that know all sends, one orbit in {:,} was compared under renaming"
+)
+ESTABLISHED_SYMMETRY_NOTE = (
+    "symmetry is established from the source; it was also tested with fewer sends, and on one orbit in {:,} beyond"
+)
+UNREDUCED_COUNTS_NOTE = (
+    "by symmetry: {:,} process states were kept; all counts are those of a search without symmetry, except that "
+    "labelled steps count the calls that were made"
 )
 CONFIRMATION_SECONDS = 10.0
 """Seconds allowed for confirming violations after the closure was stopped early."""
@@ -140,13 +149,14 @@ class HistoriesCheck:
     bounds: Bounds
     properties: Properties
     watch: LimitMonitor
-    by_symmetry: bool
+    basis: SymmetryBasis | None
     scenario: Scenario | None
-    assume_symmetry: bool = False
+    counts_unreduced: bool = False
+    """Whether to report the counts of a search without symmetry reduction."""
 
     def __post_init__(self) -> None:
-        self.unreduced_states: int | None = None
-        """Under symmetry reduction: how many local states the closure stands for."""
+        self.weights: Array | None = None
+        """Under symmetry reduction: for how many local states each one of the latest closure stands."""
         self.bits = assign_bits(self.properties)
         self.level = FULL  # the abstraction level of the latest closure's pasts
         self.is_exact = False
@@ -159,15 +169,15 @@ class HistoriesCheck:
         self.level = level
         self._compute_closure(needs_transmissions(self.calls, self.bounds, self.scenario))
         if isinstance(self.closure, Closure) and self.closure.complete and may_miss_runs(self.closure):
-            if self.by_symmetry:
+            if self.basis:
                 raise SymmetryRefused("does not apply: on FIFO channels a causal past must fix what is sent")
             self._compute_closure(by_transmissions=True)
         self.is_exact = is_exact_closure(self.closure)
         if self.failure is not None:
             return False
-        if self.by_symmetry and self.closure.complete:
-            self.unreduced_states = self.closure.count_unreduced()
-            if self.unreduced_states is None:
+        if self.basis and isinstance(self.closure, Closure):
+            self.weights = self.closure.weigh_locals()
+            if self.closure.complete and not self.closure.passes_symmetry_test():
                 reason = "the model behaves differently when its processes are renamed"
                 raise SymmetryRefused(f"does not apply: {reason}")
         self._confirm()
@@ -208,7 +218,7 @@ class HistoriesCheck:
             raise CallDoesNotReturn(f"{self.calls.loaded.name}: start does not return") from None
         monitor = PropertyMonitor(Decoder(space), self.properties)
         if not by_transmissions:
-            self.closure = Closure(space, monitor, self.watch, self.level, self.by_symmetry, self.assume_symmetry)
+            self.closure = Closure(space, monitor, self.watch, self.level, self.basis)
         else:
             self.closure = TransmissionClosure(space, monitor, self.watch)
         self.calls.forget_marks()
@@ -253,8 +263,24 @@ class HistoriesCheck:
 
     def count_local_states(self) -> int:
         """Count the local states. A closure that omits crashes represents one crashed state for each past."""
+        if self.counts_unreduced and self.weights is not None:
+            return int(self.weights.sum())
         left_out = self.bounds.crashes and isinstance(self.closure, Closure)
         return self.closure.local_states + (count_distinct_pasts(self.closure.space) if left_out else 0)
+
+    def count_pairs(self) -> int:
+        """Count the pairs of a local state and a packet."""
+        closure = self.closure
+        return closure.unreduced_pairs if self.counts_unreduced and isinstance(closure, Closure) else closure.pairs
+
+    def weigh_evidence(
+        self, results: tuple[PropertyResult, ...], properties: Properties
+    ) -> tuple[tuple[PropertyResult, ...], EventCounts]:
+        """Return the verdicts, with "incomplete" for those that nothing has put to the test, and the events."""
+        closure = self.closure
+        if self.counts_unreduced and self.weights is not None and isinstance(closure, Closure):
+            return weigh_unreduced_evidence(results, properties, closure, self.weights)
+        return weigh_evidence(results, properties, closure.monitor, closure.retained)
 
     def _violated_bits(self, bits: int) -> list[int]:
         """Return those bits of the mask `bits`, each as a mask, for which the closure has a violating step."""
@@ -287,12 +313,13 @@ class HistoriesCheck:
         """Count the local states and packets with missing or redundant facts; None where the count would be partial."""
         space = self.closure.space
         counts: dict[str, int | None] = {}
-        is_counted = self.closure.complete and not self.by_symmetry
+        is_counted = self.closure.complete and (self.counts_unreduced or not self.basis)
         for part, bit in MINIMALITY_PARTS.items():
             objects: Any = space.locals if part.endswith("states") else space.packets
             size = int(objects.size[0])
-            flags = objects.flags[:size][objects.reached[:size] != 0]
-            counts[part] = int(np.count_nonzero(flags & bit)) if is_counted else None
+            is_violating = (objects.flags[:size] & bit != 0) & (objects.reached[:size] != 0)
+            weights = self.weights if self.weights is not None and objects is space.locals else is_violating
+            counts[part] = int(weights[is_violating].sum()) if is_counted else None
         return counts
 
     def notes(self) -> tuple[str, ...]:
@@ -302,10 +329,13 @@ class HistoriesCheck:
         if isinstance(self.closure, TransmissionClosure):
             return (self.closure.note,) if self.is_exact else (self.closure.note, DUPLICATES_NOTE)
         lines: tuple[str, ...] = (applicability.MERGED_NOTE,) if isinstance(self.closure.space, MergingSpace) else ()
-        if self.unreduced_states is not None:
-            lines += (f"by symmetry: the reduced search stands for {self.unreduced_states:,} process states",)
-            one_in = self.closure.symmetry.one_in
-            lines += (SAMPLED_SYMMETRY_NOTE.format(one_in),) if one_in > EVERY_ORBIT else ()
+        if self.counts_unreduced:
+            lines += (UNREDUCED_COUNTS_NOTE.format(self.closure.local_states),)
+        elif self.weights is not None:
+            lines += (f"by symmetry: the reduced search stands for {self.weights.sum():,} process states",)
+        if (one_in := self.closure.symmetry.one_in) > EVERY_ORBIT:
+            note = SAMPLED_SYMMETRY_NOTE if self.basis is SymmetryBasis.ASSUMED else ESTABLISHED_SYMMETRY_NOTE
+            lines += (note.format(one_in),)
         if self.level != FULL:
             return (*lines, LIGHT_PASTS_NOTE)
         return lines if self.is_exact else (*lines, INEXACT_NOTE)
@@ -323,12 +353,15 @@ def explore_histories(
     assume_symmetry: bool = False,
     shorter_within: int = MAX_SHORTENING_STATES,
     scenario: Scenario | None = None,
+    is_symmetric: bool = False,
 ) -> Result:
     """Check the properties on the closure of local states and packets.
 
     `weight` fixes the abstraction level of pasts; by default the cheapest level that gives a verdict is used.
     `by_symmetry` switches on symmetry reduction. A counterexample that is not known to be shortest is compared with the
     runs in the first `shorter_within` global states. With `assume_symmetry`, symmetry is tested on a sample only.
+    `is_symmetric` says that the source establishes it. It is then used even without `by_symmetry`, and in that case the
+    counts are those of a search without it.
 
     Raises UsageError if the engine or symmetry does not apply, and ModelError or PropertyError if the model or a
     property fails. If the failing call may not occur in any real run, the error is `UnconfirmedCallError`.
@@ -336,7 +369,10 @@ def explore_histories(
     require_local(properties, "--engine histories")
     if reason := explain_unsupported(calls, bounds, scenario):
         raise UsageError(f"--engine histories does not apply: {reason}; --engine states does")
-    if by_symmetry and (reason := explain_no_symmetry(calls, bounds)):
+    basis = SymmetryBasis.ESTABLISHED if is_symmetric else None
+    if by_symmetry and not is_symmetric:
+        basis = SymmetryBasis.ASSUMED if assume_symmetry else SymmetryBasis.VERIFIED
+    if basis and (reason := explain_no_symmetry(calls, bounds)):
         raise SymmetryRefused(f"does not apply: {reason}")
     checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
     by_transmissions = needs_transmissions(calls, bounds, scenario)
@@ -344,7 +380,7 @@ def explore_histories(
     if weight is not None and weight != FULL and levels == (FULL,):
         raise UsageError(f"{LEVEL_NAMES[weight]} pasts do not decide these properties; they need full pasts")
     with LimitMonitor(limits or Limits(), on_progress) as watch:
-        check = HistoriesCheck(calls, bounds, checked, watch, by_symmetry, scenario, assume_symmetry)
+        check = HistoriesCheck(calls, bounds, checked, watch, basis, scenario, is_symmetric and not by_symmetry)
         for level in (weight,) if weight is not None else levels:
             if check.try_level(level):
                 break
@@ -355,7 +391,7 @@ def explore_histories(
         results = tuple(check.build_result(item) if item in checked else NO_FACTS_RESULT for item in properties)
         watch.finished = True
         space = check.closure.space
-        results, event_counts = weigh_evidence(results, properties, check.closure.monitor, check.closure.retained)
+        results, event_counts = check.weigh_evidence(results, properties)
         complete = check.closure.complete and all(
             result.verdict != Verdict.INCOMPLETE or result.empty for result in results
         )
@@ -376,9 +412,9 @@ def explore_histories(
             peak_memory_bytes=peak_memory(),
             labels=labels,
             scenario=scenario.name if scenario else None,
-            pairs=check.closure.pairs,
+            pairs=check.count_pairs(),
             pasts=LEVEL_NAMES[check.level],
-            symmetry="assumed" if assume_symmetry else None if check.unreduced_states is None else "verified",
+            symmetry=basis.value if basis and (check.closure.complete or basis is not SymmetryBasis.VERIFIED) else None,
             shortest=is_shortest,
             notes=(*compilation_notes(), *map(Detail, (*check.notes(), *label_notes))),
             judged=event_counts,

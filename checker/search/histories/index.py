@@ -33,7 +33,7 @@ from precede.checker.support.native.kernels import kernel
 from ..explicit.steps.abstraction_levels import previous_send
 from ..explicit.storage.tables import Pasts, Sends, SpaceTables, mix
 from .compatibility import can_coexist
-from .symmetry import Symmetry, is_in_sample, is_representative
+from .symmetry import Symmetry, count_represented, is_in_sample
 from .tables import CHECK_ONLY, SATURATED, Cells, Frontiers, Index
 from .transmission_tables import TransmissionTables
 
@@ -218,7 +218,7 @@ def index_locals(index: Index, space: SpaceTables, symmetry: Symmetry, begin: in
         past = space.locals.past[local]
         owner, newest = pasts.owner[past], pasts.newest[past]
         if count_known_sends(sends.number, newest) == symmetry.most_sends:
-            if is_representative(symmetry, sends, owner, newest):
+            if count_represented(symmetry, sends, owner, newest) > 0:
                 entries.frontier[local] = SATURATED
             elif is_in_sample(symmetry, owner, newest):
                 entries.frontier[local] = CHECK_ONLY

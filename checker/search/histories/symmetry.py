@@ -25,6 +25,7 @@ DROPPED.
 
 from __future__ import annotations
 
+from enum import StrEnum
 from itertools import permutations
 from typing import NamedTuple
 
@@ -41,8 +42,13 @@ from .violations import newest_known_send
 MAX_PROCESSES = 6
 """Every send event is hashed under all n! permutations: 720 for six processes."""
 
-RANK_BASE = 4096
-"""A rank is a number in this base, with one digit for each process. The base exceeds any number of sends."""
+
+class SymmetryBasis(StrEnum):
+    """Why the model is taken for symmetric. The steps of states that can still send are tested in every case."""
+
+    VERIFIED = "verified"  # all other steps are tested too
+    ASSUMED = "assumed"  # a sample of them is
+    ESTABLISHED = "established"  # by the source; a smaller sample is tested
 
 
 class Symmetry(NamedTuple):
@@ -140,36 +146,38 @@ def hash_frontier(codes: Words, which: int, renaming: Int64s, owner: int, newest
 
 
 @kernel
-def rank_frontier(sends: Sends, renaming: Int64s, owner: int, newest: Int32s) -> int:
-    """Return the rank of a permuted frontier; an orbit's representative has the smallest.
-
-    Ranks compare the owner's image first, then the number of known sends of each other process, larger ones first.
-    """
-    rank = renaming[owner]
-    for name in range(len(newest)):
-        for process in range(len(newest)):
-            if renaming[process] == name and process != owner:
-                rank = rank * RANK_BASE + (RANK_BASE - 1) - sends.number[newest[process]]
-    return rank
+def keeps_numbers(sends: Sends, renaming: Int64s, newest: Int32s) -> bool:
+    """Return whether a permutation only exchanges processes of which a frontier knows equally many sends."""
+    for process in range(1, len(newest)):
+        if sends.number[newest[process]] != sends.number[newest[renaming[process]]]:
+            return False
+    return True
 
 
 @kernel
-def is_representative(symmetry: Symmetry, sends: Sends, owner: int, newest: Int32s) -> bool:
-    """Return whether no permutation of a frontier has a smaller rank, or equal rank and a smaller hash."""
+def count_represented(symmetry: Symmetry, sends: Sends, owner: int, newest: Int32s) -> int:
+    """Return the size of a frontier's orbit if the frontier is its representative, and else 0.
+
+    If two hashes collide, an orbit may get a second representative, but never none.
+    """
     codes, names = symmetry.codes, symmetry.names
     if len(names) == 0:
-        return True
-    if owner != 0:  # a permutation that makes the owner the first process has a smaller rank
-        return False
-    rank = rank_frontier(sends, names[0], owner, newest)
+        return 1
+    if owner != 0:
+        return 0
+    for process in range(2, len(newest)):
+        if sends.number[newest[process]] > sends.number[newest[process - 1]]:
+            return 0
     own_hash = hash_frontier(codes, 0, names[0], owner, newest)
-    for which in range(1, len(names)):
-        other_rank = rank_frontier(sends, names[which], owner, newest)
-        if other_rank < rank:
-            return False
-        if other_rank == rank and hash_frontier(codes, which, names[which], owner, newest) < own_hash:
-            return False
-    return True
+    fixing_permutations = 1
+    for which in range(1, len(names) // len(newest)):  # those that leave the first process in its place
+        if keeps_numbers(sends, names[which], newest):
+            other_hash = hash_frontier(codes, which, names[which], owner, newest)
+            if other_hash < own_hash:
+                return 0
+            if other_hash == own_hash:
+                fixing_permutations += 1
+    return len(names) // fixing_permutations  # the orbit-stabiliser theorem
 
 
 @kernel
@@ -209,46 +217,47 @@ def is_pruned(
     owner = frontiers.owner[frontier]
     return (
         known_sends == symmetry.most_sends
-        and not is_representative(symmetry, sends, owner, scratch)
+        and count_represented(symmetry, sends, owner, scratch) == 0
         and not is_in_sample(symmetry, owner, scratch)
     )
 
 
 @kernel
-def orbit_size(symmetry: Symmetry, owner: int, newest: Int32s) -> int:
-    """Return the number of frontiers in this frontier's orbit, itself included."""
-    names, codes = symmetry.names, symmetry.codes
-    fixing_permutations = 0
-    own_hash = hash_frontier(codes, 0, names[0], owner, newest)
-    for which in range(len(names)):
-        if hash_frontier(codes, which, names[which], owner, newest) == own_hash:
-            fixing_permutations += 1
-    return len(names) // fixing_permutations  # the orbit-stabiliser theorem
+def weigh_locals(symmetry: Symmetry, space: SpaceTables, entries: LocalEntries, weights: Int32s) -> None:
+    """Write into `weights` for how many local states each of the first ones stands, all permutations included."""
+    pasts = space.pasts
+    for local in range(len(weights)):
+        if entries.frontier[local] == SATURATED:
+            past = space.locals.past[local]
+            weights[local] = count_represented(symmetry, space.sends, pasts.owner[past], pasts.newest[past])
+        else:
+            weights[local] = 1 if entries.frontier[local] > 0 else 0
 
 
 @kernel
-def count_represented(
-    symmetry: Symmetry,
-    frontiers: Frontiers,
-    entries: LocalEntries,
-    pasts: Pasts,
-    locals: LocalStates,
-    end: int,
-    counts: Words,
-) -> int:
-    """Return how many local states the first `end` ones represent, all permutations included.
+def hash_delivery_orbits(symmetry: Symmetry, pairs: Int64s, hashes: Words, sizes: Int64s) -> None:
+    """Write the hash and the size of the orbit of each delivery, which is given as `event * processes + receiver`."""
+    names, codes = symmetry.names, symmetry.codes
+    for index in range(len(pairs)):
+        event, receiver = pairs[index] // names.shape[1], pairs[index] % names.shape[1]
+        fixing_permutations = 0
+        for which in range(len(names)):
+            hashes[index] += mix(mix(np.uint64(34), codes[which, event]), names[which, receiver])
+            if codes[which, event] == codes[0, event] and names[which, receiver] == receiver:
+                fixing_permutations += 1
+        sizes[index] = len(names) // fixing_permutations
 
-    Also writes one checksum for each permutation into `counts`. The checksums are equal if the unreduced frontiers,
-    with their numbers of local states and their verdicts, are closed under permutation.
+
+@kernel
+def checksum_frontiers(
+    symmetry: Symmetry, frontiers: Frontiers, entries: LocalEntries, locals: LocalStates, counts: Words
+) -> None:
+    """Write one checksum for each permutation into `counts`.
+
+    They are equal if the unreduced frontiers, with their numbers of local states and their verdicts, are closed under
+    permutation.
     """
     names, codes = symmetry.names, symmetry.codes
-    total = 0
-    for local in range(end):
-        if entries.frontier[local] == SATURATED:
-            past = locals.past[local]
-            total += orbit_size(symmetry, pasts.owner[past], pasts.newest[past])
-        elif entries.frontier[local] > 0:
-            total += 1
     for frontier in range(1, frontiers.size[0]):
         members = 0
         verdicts = 0
@@ -260,7 +269,6 @@ def count_represented(
         for which in range(len(names)):
             code = hash_frontier(codes, which, names[which], frontiers.owner[frontier], frontiers.newest[frontier])
             counts[which] += mix(mix(mix(np.uint64(29), code), members), verdicts)
-    return total
 
 
 EVERY_ORBIT = 1
@@ -271,6 +279,9 @@ MAX_FULL_CHECK_PAIRS = 4000
 
 SAMPLING_FACTOR = 8
 """After that, one orbit in `SAMPLING_FACTOR` * n! is checked, which adds about an eighth to the work."""
+
+ESTABLISHED_SAMPLING_FACTOR = 64
+"""The same where the source establishes symmetry. The sample then only guards against a mistake of that analysis."""
 
 
 class Checksums(NamedTuple):
@@ -284,14 +295,14 @@ class Checksums(NamedTuple):
     one_in: int  # the value that `Symmetry.one_in` gets once the test switches to a sample
 
 
-def new_checksums(symmetry: Symmetry, processes: int) -> Checksums:
+def new_checksums(symmetry: Symmetry, processes: int, sampling_factor: int) -> Checksums:
     """Return checksums that are all zero."""
     identity = list(range(processes))
     swap, rotation = [*reversed(identity[:2]), *identity[2:]], [*identity[1:], 0]
     chosen = [identity, swap, rotation] if len(symmetry.names) else []
     which = np.array([symmetry.names.tolist().index(names) for names in chosen], np.int64)
     every, sampled, codes = (np.zeros(len(which), np.uint64) for _ in range(3))
-    return Checksums(which, every, sampled, codes, np.zeros(processes, np.int32), SAMPLING_FACTOR * len(symmetry.names))
+    return Checksums(which, every, sampled, codes, np.zeros(processes, np.int32), sampling_factor * len(symmetry.names))
 
 
 @kernel
@@ -329,13 +340,13 @@ def add_checksum(checksums: Checksums, place: int, code: Word, is_sampled: bool)
 @kernel
 def checksum_receipts(
     checksums: Checksums, symmetry: Symmetry, space: SpaceTables, pairs: Int32s, results: Int64s
-) -> int:
+) -> tuple[int, int]:
     """Add receipts to the checksums; `results` has the first step of each pair.
 
-    Returns how many of the pairs were computed only for this check.
+    Returns how many of the pairs were computed only for this check, and for how many pairs the others stand.
     """
     pasts, sends, packets = space.pasts, space.sends, space.packets
-    check_only = 0
+    check_only = represented = 0
     newest = checksums.newest
     hashed_local = -1  # the pairs of one local state are mostly adjacent, so its hashes are computed once
     for index in range(len(pairs)):
@@ -348,8 +359,12 @@ def checksum_receipts(
             known_sends += sends.number[newest[process]]
         # Receipts that lead to a state that can still send are never reduced, so they always count.
         is_sampled = True
-        if known_sends == symmetry.most_sends:
-            if not is_representative(symmetry, sends, owner, newest):
+        if known_sends < symmetry.most_sends:
+            represented += 1
+        else:
+            weight = count_represented(symmetry, sends, owner, newest)
+            represented += weight
+            if weight == 0:
                 check_only += 1
             is_sampled = hash_orbit(symmetry, owner, newest) % np.uint64(checksums.one_in) == np.uint64(0)
             if not is_sampled and symmetry.one_in != EVERY_ORBIT:
@@ -361,7 +376,7 @@ def checksum_receipts(
         for place in range(len(checksums.which)):
             code = mix(checksums.codes[place], symmetry.codes[checksums.which[place], event])
             add_checksum(checksums, place, mix(code, outcome), is_sampled)
-    return check_only
+    return check_only, represented
 
 
 @kernel

@@ -94,7 +94,8 @@ RESULT = Format(
         "pasts": (str | None, "how much the pasts of histories remember: light, settled or full; else null"),
         "symmetry": (
             Added[str | None],
-            "with symmetry reduction: verified (on every call) or assumed (tested on some); else null",
+            "with symmetry reduction: established (from the source), verified (on every call) or assumed (tested on "
+            "some); else null",
         ),
         "read_states": (
             Added[int | None],
