@@ -218,3 +218,10 @@ def test_threads_are_computed_only_if_requests_may_overlap(tmp_path, size, secon
     rows = (dict(zip(names, span, strict=True)) | {"TraceId": span[1][1]} for span in spans)
     result, largest, _ = assert_same_in_partitions(write_log(tmp_path, to_ndjson(rows)), size)
     assert (result.details.documents[0]["verdict"], "_run_slice" in largest) == (verdict, second_start < 13)
+
+
+@pytest.mark.parametrize("key", [None, "key"])
+def test_a_complete_log_of_unrelated_messages_holds_as_in_one_process(tmp_path, key):
+    events = [("a", "send", "x"), ("b", "send", "y"), ("c", "deliver", "x"), ("c", "deliver", "y")]
+    log = write_events(tmp_path, [(*event, None, None, "k") for event in events])
+    assert assert_same_in_partitions(log, 2, key=key).result.verdict == "holds"

@@ -174,7 +174,7 @@ class _Audit:
             "processes": len(messages.facts.directory.execution.processes),
             "violations": self.violations[:SHOWN_VIOLATIONS],
             "delays": findings.merge_delays(),
-            "why_no_pairs": findings.find_cause(bool(self.rules.key)),
+            "why_no_pairs": findings.find_cause(),
             "not_compared": {cause: count for cause, count in not_compared.items() if count},
             "compares_clocks": findings.counts["compares_clocks"] > 0,
             "uncertain_spans": sum(survey["uncertain_spans"] for survey in ranges.surveys.values()),

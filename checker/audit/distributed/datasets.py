@@ -4,7 +4,7 @@ A `Dataset` is a collection of *blocks*. Each is a table with the name of its *s
 and the number of the *partition* to which they are addressed. `reduce` brings the blocks of each partition into one
 task. So the cluster moves few large values, and tasks work on whole columns. `on_spark.datasets` implements this.
 
-A lost task is run again, so a function must give the same rows each time, and have no other effect.
+A lost task is run again, so a function must give the same blocks each time, and have no other effect.
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ import pyarrow as pa
 
 from ..execution import Array, dictionary_encode
 from ..handlers.findings import MAX_GROUPS, MAX_KEYS, describe_groups
-from ..handlers.handler_order import OrderCheck, Pairs, join_pairs
+from ..handlers.handler_order import Pairs, join_pairs
 from ..matching.clock_checks import LogProblem
 from ..order.analysis import MAX_LISTED
 from ..order.evidence import CAUSES, find_cause_in
@@ -25,13 +25,14 @@ from ..output.documents import DocumentBuilder, count_key_findings, summarise_de
 from ..tables import VIOLATION_COLUMNS, shorten
 from . import partitioning
 from .consensus import Agreed
-from .datasets import Block, Streams, build_report, merge_blocks, set_columns
+from .datasets import Block, CannotPartition, Streams, build_report, merge_blocks, set_columns
 from .messages import add_counts
 from .partition_handlers import PartitionHandlers
 from .partitioning import hash_numbers, scatter, sort_by_rank
 from .problems import PartitionAnalysis
 
 KINDS = ("early", "race", "undecided")
+NO_PAIRS = "none of its partitions has two causally ordered messages for one consumer"
 MAX_PARTITION_GROUPS = 10_000
 MERGED_LISTS = 4
 """How many partitions' lists one task merges."""
@@ -110,16 +111,9 @@ def check_partition(handlers: PartitionHandlers, per_key: bool, listing: Listing
         "examples": _list_examples(handlers, check.early, listing.examples),
         "fifo_examples": _list_examples(handlers, check.early_fifo, 1),
         "violating": _name_pairs(handlers, violating),
-        "cause": _find_cause(handlers, check) if has_cause else None,
+        "cause": find_cause_in(handlers, check, handlers.causality, by_clocks=False) if has_cause else None,
     }
     yield build_report(partition, report | {"scope": handlers.scope.as_json(listing.partitions)})
-
-
-def _find_cause(handlers: PartitionHandlers, check: OrderCheck) -> str:
-    code = find_cause_in(handlers, check, handlers.causality, by_clocks=False)
-    # The clocks give the sends of a batch no order, so they do not show the pairs that it may hide.
-    has_batches = any(handlers.table["is_tied"].take(handlers.paired.send).to_numpy())
-    return "batches" if has_batches and not CAUSES[code].hides_pairs else code
 
 
 def _list_keys(handlers: PartitionHandlers, events: Array) -> pa.Table:
@@ -202,15 +196,19 @@ class Findings:
         kinds = KINDS if self.is_violated else ["undecided"]
         return [group for kind in kinds for group in [one for one in largest_first if one["kind"] == kind][:MAX_GROUPS]]
 
-    def find_cause(self, per_key: bool) -> str | None:
-        """Return why nothing was compared (see `evidence`): the most specific cause that any partition has."""
+    def find_cause(self) -> str | None:
+        """Return why nothing was compared (see `evidence`): the most specific cause that any partition has.
+
+        Raises CannotPartition unless some partition has left out a pair. Such an execution has very few deliveries for
+        each consumer, and only all of them together show whether it may hold.
+        """
         causes = {report["cause"] for report in self.checked.reports}
         code = next((code for code in CAUSES if code in causes), None)
         if code is None or self.counts["ordered_pairs"] or self.is_violated:
             return None
-        if per_key and not CAUSES[code].hides_pairs:  # no partition sees the pairs between all keys
-            return "unordered-keys"
-        return "many-senders" if CAUSES[code].excuse else code  # only a small log has an excuse
+        if not CAUSES[code].hides_pairs:
+            raise CannotPartition(NO_PAIRS)
+        return code
 
     def fetch_lists(self) -> tuple[list[dict[str, Any]], dict[str, list[str]]]:
         """Return the first violations, and the keys of each kind of finding."""

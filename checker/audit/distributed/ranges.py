@@ -153,7 +153,8 @@ def sort_events(
         sample = encode_sort_keys(_select_keys(found.get("sample", pa.table({})), keys))
         blocks = rows.map(partial(divide, partitioning.choose_bounds(sample, partitions)))
         blocks = blocks.reduce(partial(_sort_range, keys, size, partitions, words), partitions).cache()
-    reports = dict(blocks.collect_reports())
+    reports = dict(listed := blocks.collect_reports())
+    assert len(reports) == len(listed)
     surveys = {number: report["survey"] for number, report in reports.items() if report["survey"]}
     files = {file for report in reports.values() for file in report["files"]}
     problems, has_mentions = ([report[name] for report in reports.values()] for name in ("problems", "has_mentions"))

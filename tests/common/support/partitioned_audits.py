@@ -13,6 +13,7 @@ from precede.checker.audit import execution_audit, runner
 from precede.checker.audit.distributed import partitioning
 from precede.checker.audit.distributed.audit import audit_in_partitions
 from precede.checker.audit.distributed.datasets import Block, CannotPartition, drop_empty_columns, set_columns
+from precede.checker.audit.distributed.findings import NO_PAIRS
 from tests.common.support.audit_comparison import list_differences, select_findings
 from tests.common.support.memory_datasets import MemoryDataset
 
@@ -40,7 +41,10 @@ def assert_same_in_partitions(log, partition_size, has_row_order=True, **options
             row = audit_in_partitions(name, MemoryDataset(blocks, largest), len(rows), options, lambda text: None)
         except CannotPartition as refusal:
             assert "before their own sends" not in str(refusal) or "cycle" in expected["problem_counts"]
-            refusals.append(str(refusal))
+            if str(refusal) == NO_PAIRS:  # the partitions were checked, so this is their finding
+                assert not expected["ordered_pairs"]
+            else:
+                refusals.append(str(refusal))
             return whole
         found = select_findings(json.loads(row["document"]))
         for document in (found, expected):  # a partition may see another cause
