@@ -14,8 +14,8 @@ from .histories.applicability import explain_no_symmetry
 MIN_CHOICES = 10**6
 """A search is long from this many ways to choose each message's sender, destinations and deliveries. Below, `ks` takes
 a few tenths of a second, and the analysis would use up most of the gain."""
-MAX_PROCESSES = 5
-"""Each send is hashed under all renamings. With six processes that takes 6 KB, far more than the search itself."""
+PROCESSES = range(3, 6)
+"""Two processes gain nothing. With six, the hashes of a send under all renamings take 6 KB, more than its states."""
 
 
 def is_long_search(bounds: Bounds) -> bool:
@@ -34,7 +34,7 @@ def may_rely_on_source(problem: Problem) -> bool:
     if problem.limits is not None and problem.limits.states is not None:  # that limit counts the unreduced states
         return False
     # Only states that know as many sends as the bound allows are reduced, so there must be some.
-    if bounds.processes > MAX_PROCESSES or bounds.sends > bounds.processes * bounds.per_process:
+    if bounds.processes not in PROCESSES or bounds.sends > bounds.processes * bounds.per_process:
         return False
     return search.auto_symmetry == "always" or is_long_search(bounds)
 

@@ -264,9 +264,6 @@ class TransmissionClosure:
         nodes, parcels = int(self.net.nodes.size[0]), int(self.net.parcels.size[0]) - 1
         return f"counted separately for each history of transmissions: {nodes:,} local states, {parcels:,} packets"
 
-    def count_unreduced(self) -> None:
-        """Return None: this closure has no symmetry reduction."""
-
 
 def _split_batches(items: Array, size: int) -> list[Array]:
     return [items[begin : begin + max(1, size)] for begin in range(0, len(items), max(1, size))]

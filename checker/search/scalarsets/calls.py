@@ -55,9 +55,10 @@ class Interpreter(Statements):
                 if self._constructors:  # the attribute may not be set yet
                     self.loops.record_possible_error()
             return content.parts[content.names.index(name)]
-        if isinstance(owner, Constant) and isinstance(owner.value, type | ModuleType):
-            is_class = isinstance(owner.value, type)
-            member = find_member(owner.value.__mro__ if is_class else [owner.value], name)
+        if isinstance(owner, Constant) and isinstance(owner.value, type):
+            member = find_member(owner.value.__mro__, name)
+        elif isinstance(owner, Constant) and isinstance(owner.value, ModuleType):
+            member = vars(owner.value).get(name, MISSING)
         else:
             member = find_member(_list_classes(owner), name)
             if type(member) is property:

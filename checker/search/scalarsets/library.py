@@ -8,7 +8,7 @@ import dataclasses
 from typing import Any
 
 from .loops import READ
-from .operators import SETS, Operators, has_fixed_keys, replace_fields
+from .operators import SETS, Operators, has_fixed_keys, replace_fields, require_no_class
 from .sorts import (
     NONE,
     NOTHING,
@@ -94,6 +94,7 @@ class Library(Operators):
             case "bool", [value], []:
                 self.decide(value)
             case ("abs" | "int", [_], []) | ("max" | "min", [_, _, *_], []):
+                require_no_class(*arguments)
                 require_numbers(name, *map(self.exclude_none, arguments))
             case ("sum", [source], []) | ("max" | "min", [source], [] | ["default"]):
                 require_numbers(name, self.consume(source).item, *keywords.values())
@@ -165,6 +166,9 @@ class Library(Operators):
                     traits |= Trait.COMPLETE_KEYS
                 pair = NOTHING if value is NOTHING else Record(tuple, (key, value))
                 return Stream(pair, traits, self.loops.innermost, [(owner, "")])
+            case "get", [Constant(key), *default], Record(_, parts, names) if len(default) < 2:
+                self.loops.record_access(owner, key, READ)
+                return parts[names.index(key)] if key in names else (*default, NONE)[0]
             case "get", [key] | [key, _], Collection(item=keys, value=value):
                 self.loops.record_access(owner, "", READ)
                 self.require_comparable(keys, key)

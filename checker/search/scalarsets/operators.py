@@ -53,7 +53,7 @@ class Operators:
             require_storable(*content.parts)
         if issubclass(content.kind, tuple | frozenset | range):
             return content
-        return self.heap.allocate((*self.path, content.kind), content, self.loops.entered)
+        return self.heap.allocate((tuple(self.path), id(content.kind)), content, self.loops.entered)
 
     def exclude_none(self, sort: Sort) -> Sort:
         """Return an operand without None, for an operation that raises on None."""
@@ -126,6 +126,7 @@ class Operators:
         elif kind_of(left) in SETS and kind_of(right) in SETS:
             self.require_comparable(self.search(left), self.search(right))
         elif not isinstance(operator, ast.Eq | ast.NotEq | ast.Is | ast.IsNot):
+            require_no_class(left, right)
             require_numbers("a comparison by size", self.exclude_none(left), self.exclude_none(right))
         elif isinstance(left, Constant) and isinstance(right, Constant):
             return Constant((left == right) != is_negated)

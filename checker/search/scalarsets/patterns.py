@@ -112,7 +112,7 @@ def match_update(node: ast.AST) -> Update | None:
     operation: ast.operator | ast.Name
     match node:
         case ast.AugAssign(target, operator, operand):
-            mode = type(operator) if isinstance(operator, COMMUTING_OPERATORS) else None
+            mode = f"{type(operator).__name__}=" if isinstance(operator, COMMUTING_OPERATORS) else None
             return Update(target, operator, operand, mode)
         case ast.Assign([target], ast.BinOp(left, operation, right)) if isinstance(operation, COMMUTING_OPERATORS):
             name, orders = type(operation).__name__, [(left, right)]

@@ -1,0 +1,123 @@
+"""Tests of which models are established, and that a search that relies on it answers as one without symmetry."""
+
+from __future__ import annotations
+
+import inspect
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from precede import check
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.search import dispatch, symmetry_choice
+from precede.checker.search.histories import symmetry
+from precede.checker.search.scalarsets.analysis import explain_not_established
+from precede.checker.support.errors import UsageError
+from precede.models import ks, rst
+
+ROOT = Path(__file__).parents[3]
+ONE_SLIP = f"{ROOT}/tests/cases/check/asymmetric.py:OneSlip"
+
+
+@pytest.fixture
+def all_long(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let small searches count as long."""
+    monkeypatch.setattr(symmetry_choice, "MIN_CHOICES", 1)
+
+
+def comparable_fields(document: dict[str, Any]) -> dict[str, Any]:
+    labels = [{key: bool(value) for key, value in label.items()} for label in document["labels"] or ()]
+    return document | dict.fromkeys(("symmetry", "seconds", "peak_memory_bytes", "notes")) | {"labels": labels}
+
+
+@pytest.mark.parametrize(("module", "name"), [(ks, "KS"), (rst, "RST")], ids=["ks", "rst"])
+def test_a_copy_of_a_built_in_model_is_established(module: Any, name: str, tmp_path: Path) -> None:
+    (tmp_path / "mine.py").write_text(inspect.getsource(module).replace("\nfrom .", "\nfrom precede.models."))
+    assert explain_not_established(load_model(f"{tmp_path}/mine.py:{name}").model) is None
+
+
+@pytest.mark.parametrize(
+    ("page", "blocks", "name"),
+    [("README.md", 1, "Clocks"), ("docs/tutorial.md", 1, "Mine"), ("docs/tutorial.md", 2, "Mine")],
+)
+def test_the_models_of_the_manual_are_established(page: str, blocks: int, name: str, tmp_path: Path) -> None:
+    code = re.findall(r"```python\n(.*?)```", (ROOT / page).read_text(), re.DOTALL)
+    (tmp_path / "mine.py").write_text("\n".join(code[:blocks]))
+    assert explain_not_established(load_model(f"{tmp_path}/mine.py:{name}").model) is None
+
+
+@pytest.mark.parametrize(("model", "reading"), [("ks", "KS-6c"), ("rst", "RST-5b")])
+def test_readings_that_take_destinations_in_order_are_not_established(model: str, reading: str) -> None:
+    assert f"({model}.py, line" in str(explain_not_established(load_model(model, [reading]).model))
+
+
+def test_the_bound_decides_which_searches_are_long() -> None:
+    assert all(map(symmetry_choice.is_long_search, (Bounds(3, 5), Bounds(3, 6), Bounds(4, 3), Bounds(4, 4))))
+    assert not any(map(symmetry_choice.is_long_search, (Bounds(3, 4), Bounds(4, 2))))
+
+
+@pytest.mark.usefixtures("all_long")
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"model": "ks", "sends": 3},
+        {"model": "ks", "sends": 3, "reading": "KS-2a"},
+        {"model": "ks", "sends": 2, "self": "at-send"},
+        {"model": "rst", "sends": 3, "reading": "RST-1b"},
+        {"model": "rst", "sends": 3, "processes": 4, "dests": "unicast"},
+        {"model": "rst", "sends": 3, "channel": "fifo-delivery", "engine": "histories"},
+        {"model": "bss", "sends": 4, "sends_per_process": 2},
+    ],
+    ids=lambda options: "-".join(map(str, options.values())),
+)
+def test_verdicts_and_counts_are_those_of_the_search_without_symmetry(options: dict[str, Any]) -> None:
+    reduced, plain = check(**options), check(**options, no_symmetry=True)
+    assert (reduced.as_json()["symmetry"], plain.as_json()["symmetry"]) == ("established", None)
+    assert "symmetry established from the source" in " ".join(str(reduced).split())
+    assert comparable_fields(reduced.as_json()) == comparable_fields(plain.as_json())
+
+
+def is_not_third(state: Any) -> bool:
+    return state.j != 3 or sum(state.DELIV) < 2
+
+
+@pytest.mark.usefixtures("all_long")
+@pytest.mark.parametrize(
+    "options",
+    [{"engine": "states"}, {"groups": "1,2;2,3"}, {"crash": 1, "engine": "histories"}, {"property": is_not_third}],
+    ids=lambda options: next(iter(options)),
+)
+def test_other_searches_stay_without_symmetry(options: dict[str, Any]) -> None:
+    document = check("rst", sends=2, **options).as_json()
+    assert document["symmetry"] is document["omission_probability"] is None
+
+
+@pytest.mark.usefixtures("all_long")
+@pytest.mark.parametrize("engine", ["auto", "states"])
+def test_the_option_symmetry_relies_on_the_source_too(engine: Any) -> None:
+    assert check("rst", sends=2, symmetry=True, engine=engine).as_json()["symmetry"] == "established"
+
+
+@pytest.mark.usefixtures("all_long")
+def test_a_note_says_why_symmetry_is_not_established() -> None:
+    document = check(ONE_SLIP, sends=2).as_json()
+    assert document["symmetry"] is None
+    assert any("not established" in note and "asymmetric.py, line" in note for note in document["notes"])
+
+
+@pytest.mark.usefixtures("all_long")
+def test_a_mistake_of_the_analysis_leads_to_the_plain_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(dispatch, "explain_unknown_symmetry", lambda problem: None)
+    options: dict[str, Any] = {"sends": 3, "reading": "RST-5b", "property": "NoNeedlessDelay"}
+    monkeypatch.setattr(symmetry, "ESTABLISHED_SAMPLING_FACTOR", 1)
+    document = check("rst", **options).as_json()
+    assert document["symmetry"] is None and dispatch.SYMMETRY_GIVEN_UP in document["notes"]
+    assert comparable_fields(document) == comparable_fields(check("rst", **options, no_symmetry=True).as_json())
+
+
+def test_symmetry_cannot_be_both_on_and_off() -> None:
+    with pytest.raises(UsageError, match="cannot be used with"):
+        check("rst", symmetry=True, no_symmetry=True)

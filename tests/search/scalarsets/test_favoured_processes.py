@@ -1,0 +1,171 @@
+"""Tests that no model that favours a process is taken for symmetric, and that the symmetric idioms are.
+
+Each case is a few lines of `receive` (see `symmetry_models`). Renamed runs confirm that it is what it claims to be.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from precede.checker.search.scalarsets.analysis import explain_not_established
+from tests.common.fixtures.symmetry_models import build_model, has_asymmetric_run
+
+FAVOURING = {
+    "sequencer": "if me == 1: s.count += 1",
+    "last process": "if me == s.n: return None",
+    "tie broken by number": "if (c.count, src) < (s.count, me): return None",
+    "ordered messages": "if m[:2] < (me, 1): return None",
+    "ring": "s.peer = me % s.n + 1",
+    "neighbour": "if src + 1 == me: return None",
+    "lowest destination": "s.peer = min(m.dests)",
+    "first of sorted": "s.peer = sorted(m.dests)[0]",
+    "any of a set": "s.peer = next(iter(m.dests))",
+    "popped": "s.peer = set(m.dests).pop()",
+    "truth of an index": "if me - 1: return None",
+    "truth in all": "if all(k - 1 for k in m.dests): return None",
+    "truth in or": "s.peer = (me - 1 or src - 1) + 1",
+    "sum of processes": "s.count = sum(m.dests)",
+    "hash": "s.count = hash(me)",
+    "formatted": "if f'{me}' == '1': return None",
+    "percent format": "if '%d' % me == '1': return None",
+    "repetition": "s.count = len([0] * me)",
+    "range to a process": "s.count = len(range(me))",
+    "literal key": "s.clock[1] += 1",
+    "literal index": "s.count = c.vector[0]",
+    "literal in get": "s.count = c.sparse.get(2, 0)",
+    "literal set": "s.peers -= {3}",
+    "literal tuple": "if me in (1, 2): return None",
+    "counter as process": "if m.number in m.dests: return None",
+    "wrong offset": "s.vector[me - 2] += 1",
+    "short range": "for k in range(1, s.n): s.clock[k] += 1",
+    "enumerate from 0": "s.count = sum(x for k, x in enumerate(c.vector) if k == me)",
+    "prefix": "s.count = sum(c.vector[:me])",
+    "wrong splice": "v = tuple(s.vector)\ns.count = sum((*v[:me - 1], 1, *v[me + 1:]))",
+    "lexicographic vectors": "if c.vector < s.vector: return None",
+    "sorted vector": "s.vector = sorted(c.vector)",
+    "filtered vector": "if [x for x in s.vector if x] == [x for x in c.vector if x]: return None",
+    "unpacked vector": "s.count, _, _ = c.vector",
+    "rank": "for rank, d in enumerate(sorted(m.dests)): s.clock[d] += rank",
+    "order of a dict": "s.count = sum(x * y for x, y in zip(c.sparse.values(), s.vector))",
+    "order of a list": "if list(c.sparse) == sorted(c.sparse): return None",
+    "last of a loop": "for d in m.dests: s.peer = d",
+    "variable after a loop": "d = me\nfor d in m.dests: pass\ns.peer = d",
+    "running count": "i = 0\nfor d in m.dests:\n i += 1\n s.clock[d] = i",
+    "two literals": "x = 0\nfor d in m.dests:\n if d == me: x = 1\n else: x = 2\ns.count = x",
+    "two updates": "for x in c.vector:\n s.count += 1\n s.count = min(s.count, x)",
+    "two defaults": (
+        "t = {}\nfor d in m.dests:\n if d == me: t[me] = t.get(me, 0) + 1\n else: t[me] = t.get(me, 5) + 1\n"
+        "s.count = t[me]"
+    ),
+    "break": "for d in m.dests:\n s.clock[d] += 1\n break",
+    "return of the first": "for d in m.dests:\n if d == me: return None\n return Step(s, delivered=[m])",
+    "repeated keys": "s.peer = {0: d for d in m.dests}[0]",
+    "repeated keys in pairs": "s.peer = dict(sorted((me, d) for d in m.dests))[me]",
+    "reassigned key": "for k, x in c.clock.items():\n k = me\n s.clock[k] = x",
+    "alias": "other = s.clock\nfor k in c.clock: s.clock[k] += other[me] + 1",
+    "alias in a branch": "other = s.clock if m.number else c.clock\nfor k in m.dests: s.clock[k] += other[me] + 1",
+    "shared rows": "rows = [{me: 0}] * s.n\nfor k in c.clock: rows[k - 1][me] = c.clock[k]\ns.count = rows[me - 1][me]",
+    "lazy read": "t = set()\nt.update(d for d in m.dests if not t)\ns.peers = t",
+    "lazy variable": "i = 0\nfor d in (k for k in m.dests if not i):\n i += 1\n s.clock[d] += 1",
+    "stored generator": "p = me\ng = (k == p for k in m.dests)\np = 1\ns.count = sum(g)",
+    "effect in any": "s.peers = set()\nany(s.peers.add(d) or True for d in m.dests)",
+    "exception or end": "if any(c.sparse[k] > 0 for k in c.clock): return None",
+    "exception or return": "for k in c.clock:\n if 1 // c.clock[k] >= 0: return None",
+}
+FAVOURING_ELSEWHERE = {
+    "first holder of a token": ("if s.peer == me: return None", "    def start(self, me, n): return State(1, n)"),
+    "parameter": ("if me == self.leader: return None", "    leader = 2"),
+    "property": ("if me == self.leader: return None", "    @property\n    def leader(self): return 2"),
+    "global": ("if me in LEADERS: return None", "LEADERS = frozenset({1})"),
+    "default argument": ("if leads(me): return None", "def leads(p, leader=1): return p == leader"),
+    "override": ("", "    def receive(self, s, p): return None if p.to == 3 else super().receive(s, p)"),
+    "shadowed max": ("for x in c.vector: s.count = max(s.count, x)", "def max(a, b): return b"),
+    "helper with an effect": ("[note(s, d) for d in m.dests]", "def note(s, d): s.peer = d"),
+    "effect before a return": ("mark(s, m)", "def mark(s, m):\n for d in m.dests:\n  s.clock[d] += 1\n  return"),
+    "two returns": (
+        "s.count = first(m, me)",
+        "def first(m, me):\n for d in m.dests:\n  if d == me: return 1\n  return 2\n return 0",
+    ),
+    "rest of an iterator": ("s.count = rest(x for x in c.vector)", "def rest(g):\n any(g)\n return sum(g)"),
+    "special method": (
+        "if Box(me): return None",
+        "class Box:\n def __init__(self, p): self.p = p\n def __bool__(self): return self.p == 1",
+    ),
+    "generator with a set": (
+        "for d, t in grow(m): s.clock[d] = len(t)",
+        "def grow(m):\n t = set()\n for d in m.dests:\n  t.add(d)\n  yield d, t",
+    ),
+    "decorator": (
+        "if waits(me): return None",
+        "import functools\ndef wrap(f):\n @functools.wraps(f)\n def g(p): return p == 1\n return g\n"
+        "@wrap\ndef waits(p): return False",
+    ),
+}
+SYMMETRIC = {
+    "conditional merge": ("for k in s.clock:\n if c.clock[k] > s.clock[k]: s.clock[k] = c.clock[k]", ""),
+    "merge by index": ("for k in range(s.n): s.vector[k] = max(s.vector[k], c.vector[k])", ""),
+    "merge by zip": ("s.vector = [max(a, b) for a, b in zip(s.vector, c.vector)]", ""),
+    "sparse merge": ("for k, x in c.sparse.items(): s.sparse[k] = max(x, s.sparse.get(k, 0))", ""),
+    "waiting loop": ("for k in c.clock:\n if k == src: continue\n if c.clock[k] > s.clock[k] + 2: return None", ""),
+    "flag": ("ok = True\nfor k in m.dests:\n if k in s.peers: ok = False\ns.count += ok", ""),
+    "splice": ("v = tuple(s.vector)\ns.vector = list(v[:src - 1] + (7,) + v[src:])", ""),
+    "dict as record": ("r = {'to': me, 'n': 1}\nr['n'] += 1\ns.clock[r['to']] += r.get('n')", ""),
+    "unselected branch": ("if self.mode in ('b', 'c') and me == 1: return None", "    mode = 'a'"),
+    "super": ("", "    def receive(self, s, p): return super().receive(s, p)"),
+    "deep copy": ("t = copy.deepcopy(s)\nfor k in m.dests: s.clock[k] += t.clock[me]", "import copy"),
+    "dataclass": (
+        "b = replace(Box(me), p=src)\nb.seen.add(b.p)\ns.peers |= b.seen",
+        "from dataclasses import *\n@dataclass\nclass Box:\n p: int\n seen: set = field(default_factory=set)",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", [*FAVOURING, *FAVOURING_ELSEWHERE])
+def test_a_model_that_favours_a_process_is_not_established(name: str, tmp_path: Path) -> None:
+    model = build_model(tmp_path / "subject.py", *FAVOURING_ELSEWHERE.get(name) or (FAVOURING[name],))
+    assert has_asymmetric_run(model, runs=200)
+    assert re.search(r"\(subject\.py, line \d+\)$", explain_not_established(model) or "established")
+
+
+@pytest.mark.parametrize("name", SYMMETRIC)
+def test_a_symmetric_idiom_is_established(name: str, tmp_path: Path) -> None:
+    model = build_model(tmp_path / "subject.py", *SYMMETRIC[name])
+    assert not has_asymmetric_run(model, runs=5)
+    assert explain_not_established(model) is None
+
+
+@pytest.mark.parametrize(
+    "method",
+    [
+        "def state_facts(self, s): return {((s.peer, 1), 2)}",
+        "def packet_facts(self, p): return {((p.sender, p.to), p.to)}",
+        "def send(self, s, m): return Step(s, [Packet(1, d, m, s) for d in m.dests])",
+        "def receive(self, s, p): return Step(s, delivered=[p.message._replace(sender=1)])",
+        "def internal(self, s): return None",
+    ],
+)
+def test_results_that_may_name_a_process_are_not_established(method: str, tmp_path: Path) -> None:
+    assert explain_not_established(build_model(tmp_path / "subject.py", "", f"    {method}"))
+
+
+def test_the_reason_names_the_line(tmp_path: Path) -> None:
+    model = build_model(path := tmp_path / "subject.py", "s.count += 1\nif src < me: return None")
+    line = path.read_text().splitlines().index("        if src < me: return None") + 1
+    assert explain_not_established(model) == f"a comparison by size uses a process number (subject.py, line {line})"
+
+
+def test_a_file_that_was_edited_after_loading_is_not_believed(tmp_path: Path) -> None:
+    model = build_model(tmp_path / "subject.py", "if me == 1: return None")
+    build_model(tmp_path / "subject.py", "if me == src: return None")
+    assert "the source of receive is not available" in str(explain_not_established(model))
+
+
+def test_values_that_grow_without_bound_end_the_analysis(tmp_path: Path) -> None:
+    methods = (
+        "    def start(self, me, n): return None\n    def receive(self, s, p): return None\n"
+        "    def send(self, s, m): return Step((s, s, s, s), [Packet(m.sender, d, m, s) for d in m.dests])"
+    )
+    assert "too large" in str(explain_not_established(build_model(tmp_path / "subject.py", "", methods)))
