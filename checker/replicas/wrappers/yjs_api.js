@@ -3,6 +3,7 @@
 class WholeYjsReplica extends YjsReplica {
   static groups = [
     ...extendGroups(super.groups, { map_edits: ["map_calls"], text_edits: ["text_calls"], mark: ["rich_calls"], list_edits: ["list_calls"], tree_edit: ["tree_calls"] }),
+    ["list_edits", "list_insert", "list_delete"], // an array caches positions, which only many edits in a row disturb
     ["map_calls", "subdocument", "extreme"],
     ["tree_calls", "tree_delete", "observe_tree"],
     ["list_calls", "text_calls", "rich_calls", "react", "misplace"],
@@ -53,6 +54,7 @@ class WholeYjsReplica extends YjsReplica {
     ], pick);
   }
   callRichText(text, value, pick) { // Given attributes replace those that a new letter would inherit.
+    value = [...value].slice(0, 4).join(""); // the comparison goes letter by letter, which is slow for a long text
     const old = this.flatten(text.toDelta()), [at, count] = pickPart(showText(old).text, pick);
     const attributes = pick([{ bold: true }, { bold: null }, {}, { link: "a" }, { link: "b", bold: true }, { link: null }]);
     const patch = (part) => showText(patchArray(listLetters(old), [{ retain: at }, part]));
@@ -117,7 +119,7 @@ class WholeYjsReplica extends YjsReplica {
   subdocument(value, pick) {
     if (!this.doc.getSubdocGuids) return false;
     const docs = this.doc.getMap("docs"), key = pick(["x", "y"]), way = pick(["set", "set", "delete", "load", "destroy"]);
-    if (this.history) this.history.addToScope?.(docs);
+    if (this.history && !this.history.scope.includes(docs)) this.history.scope.push(docs); // older releases lack addToScope
     const update = this.edit(() => {
       if (way === "set") docs.set(key, new Y.Doc({ guid: `doc ${value}`, autoLoad: pick([false, true]) }));
       else if (way === "delete") docs.delete(key);

@@ -34,14 +34,16 @@ UNRESTRICTED_EVERY = 8
 AVOIDED_RATE = 0.4
 """The features of a known violation are always avoided if this share of the runs with them fail, and otherwise in
 proportion. A rare violation wastes few runs, and avoiding it would only hide other bugs with these features."""
-BROAD_RUNS = 32
+SHORTEST_RUN = 4
+"""The fewest operations before the closing ones. A plan with all features is as long as the bound allows."""
+BROAD_RUNS = 64
 """Of the first so many plans, half use all features, which shows the easy bugs soonest. Later only a few do."""
 FAVOURED_GENERAL = 4
 """The first so many general operations are three times as likely between the edits. A wrapper lists there the
 transfers and undo, whose moment matters, and after them many checks, which work as well at the end."""
 NARROW_SHARE = 0.55
 """The share of the other plans that repeat only two to four operations of one group, and at most two general ones."""
-CLOSING_SHARE = 0.7
+CLOSING_SHARE = 0.5
 """The share of the plans that end with several general operations, once each. Many of those check the document, and at
 the end they see all the damage without coming between the edits."""
 OPERATIONS_PER_CLOSING = 5
@@ -227,7 +229,7 @@ class Swarm:
         is_broad = self._groups and random.random() < (0.5 if number < BROAD_RUNS else 0.05)
         features = list(self._problem.bounds.operations) if is_broad else self._draw_operations(random)
         features += [feature for feature, share in self._shares.items() if random.random() < share or is_broad]
-        closing = self._draw_closing(random)
+        closing = [] if is_broad else self._draw_closing(random)
         # Remove one feature of each known violation that this plan could repeat.
         for avoided, tried in self._tried.items() if number % UNRESTRICTED_EVERY else ():
             if avoided.issubset(features + closing) and random.random() * AVOIDED_RATE < self._failed[avoided] / tried:
@@ -235,7 +237,8 @@ class Swarm:
                 features, closing = ([name for name in names if name != removed] for names in (features, closing))
         if random.random() < 0.5:  # general operations need data, so the others come twice as often
             features += [name for name in features if name in self.grouped]
-        return _PlanWriter(self._problem, random, features).write(closing)
+        shortest = self._problem.bounds.sends if is_broad else SHORTEST_RUN
+        return _PlanWriter(self._problem, random, features).write(closing, shortest)
 
     def _draw_closing(self, random: Random) -> list[str]:
         """Draw the general operations with which a plan ends."""
@@ -298,7 +301,7 @@ class _PlanWriter:
         self._made: Counter[int] = Counter()  # the operations of each replica
         self._received: list[Step] = []  # the receipts so far, one of which a duplicate repeats
 
-    def write(self, closing: Sequence[str]) -> Plan:
+    def write(self, closing: Sequence[str], shortest: int) -> Plan:
         """Return the plan: operations with random receipts between them, all other receipts, and the `closing` ones."""
         random, bounds = self._random, self._bounds
         writers = list(range(1, random.choice((1, *(2, self._processes) * 3)) + 1))[: bounds.writers]
@@ -306,7 +309,7 @@ class _PlanWriter:
         # Some checks, such as a listener for events, cover only what follows their first call.
         opening = closing if closing and random.random() < 0.35 else ()
         room = bounds.sends - len(opening) - len(closing)
-        length = random.randint(min(4, room), room) if self._names else 0
+        length = random.randint(min(shortest, room), room) if self._names else 0
         receipt_rate, catch_up_rate = random.choice((0, 0.3, 0.6)), random.choice((0.05, 0.2, 0.4))
         me = first_writer = random.choice(writers)
         stay_rate = random.choice((0.2, 0.5, 0.8))  # the probability that the same replica makes the next operation

@@ -59,6 +59,9 @@ CONFIRMATION_WORK = 1500
 """Starting a new process takes about as long as this many inputs."""
 TRIAGE_SHARE = 0.3
 """Failures of a kind that is known wait while the work on failures exceeds this share of all work."""
+PROMPT_REPORTS, EARLY_RUNS = 3, 1024
+"""After so many reports, failures of new kinds wait too: for so many runs, or a third of the time. An old release fails
+in dozens of ways at once, and shrinking them all would hold up the search for worse ones."""
 MAX_WAITING = 100
 
 
@@ -284,13 +287,16 @@ class Sampler:
 
     def _triage(self, monitor: LimitMonitor, share: float) -> None:
         """Look at each failure of a new kind, and at as many others as this share of the work allows."""
+        is_early = self.runs < EARLY_RUNS and monitor.seconds < (monitor.limits.seconds or inf) / 3
         while self._waiting and not monitor.is_interrupted():
             first, *others = sorted(self._waiting, key=self._rank)
             for signature in others[MAX_WAITING:]:
-                del self._waiting[signature]
+                if signature.kind in self._needs:
+                    del self._waiting[signature]
             # A run with all the features of a known violation seldom shows another one.
             allowed = TRIAGE_SHARE / 3 if self._is_known(first) else share
-            if first.kind in self._needs and self._triage_work > allowed * (self._triage_work + self.counts.steps):
+            may_wait = first.kind in self._needs or (is_early and len(self._found) >= PROMPT_REPORTS)
+            if may_wait and self._triage_work > allowed * (self._triage_work + self.counts.steps):
                 return
             before = self._player.work
             self._investigate(self._waiting.pop(first), monitor)
@@ -301,7 +307,9 @@ class Sampler:
         failure, needs = self._waiting[signature], self._needs.get(signature.kind, ())
         causes = (need - self._swarm.grouped - {JUMP, VALUES} for need in needs)
         is_similar = failure.name == NO_FAILURE or any(cause and cause <= signature.features for cause in causes)
-        return bool(needs), self._is_known(signature), is_similar, len(failure.plan.steps)
+        # Crashes and divergence matter most, and one cause often fails many comparisons of a wrapper.
+        is_minor = failure.error is not None and not _is_panic(failure.error)
+        return bool(needs), self._is_known(signature), is_minor, is_similar, len(failure.plan.steps)
 
     def _is_known(self, signature: _Signature) -> bool:
         """Return whether a run with some of these features has failed in the same way."""
