@@ -83,16 +83,16 @@ class Timing:
 
     @classmethod
     def from_child(cls, child: ChildResult) -> Timing:
-        """Return the timing of a run of `precede check`."""
+        """Return the timing of a run of `precede check` or `precede prove`."""
         result = child.output
-        # The default engine may count only the states of single processes, and no global states.
-        states = result["distinct_states"] or result["local_states"]
+        # The default engine may count only the states of single processes, and no global states. A proof has neither.
+        states = result.get("distinct_states") or result.get("local_states")
         return cls(result["verdict"], states, round(child.seconds, 3), child.peak_memory_bytes, result["stopped"])
 
     @property
     def is_decided(self) -> bool:
         """Whether the tool answered the question."""
-        return self.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
+        return self.verdict in (Verdict.HOLDS, Verdict.PROVED, Verdict.VIOLATED)
 
 
 class ChildFailed(PrecedeError):

@@ -1,4 +1,4 @@
-"""The benchmark suite of `precede bench`: typical uses of `precede check`, each timed as a whole process.
+"""The benchmark suite of `precede bench`: typical uses of `precede check` and `prove`, each timed as a whole process.
 
 Absolute times depend on the machine, so a case is run in turns with other *tools*, and the ratio is reported. A tool is
 precede with other arguments, another installation of it (the *baseline*), or a *peer* that visits all global states:
@@ -16,6 +16,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
+from typing import Literal
 
 from precede import models
 from precede.checker import programs
@@ -28,7 +29,7 @@ from .benchmark import PRECEDE, Measurement, Timing, run_child, run_tlc_on
 
 @dataclass(frozen=True)
 class Case:
-    """One job: the arguments of `precede check`, and what it is compared with.
+    """One job: the `arguments` of a `subcommand` of precede, and what it is compared with.
 
     `variant` is a name and other arguments to compare with. `peers` is the built-in model and the bounds with which the
     state engine and SPIN, and with `with_tlc` also TLC, answer the same question. `first_use` runs the job with an
@@ -40,6 +41,7 @@ class Case:
     peers: tuple[str, Bounds] | None = None
     with_tlc: bool = False
     first_use: bool = False
+    subcommand: Literal["check", "prove"] = "check"
 
 
 CRASH = "--sends 2 --crash 1 --partial-sends --self network " + " ".join(
@@ -57,6 +59,7 @@ CASES = {
     "four-processes": Case(
         "ks --processes 4 --sends 4", variant=("one worker", "ks --processes 4 --sends 4 --workers 1")
     ),
+    "own-four": Case("my_ks.py:KS --processes 4 --sends 4"),
     "rst": Case("rst --sends 5", peers=("rst", Bounds(3, 5))),
     "ks": Case("ks --sends 5", peers=("ks", Bounds(3, 5))),
     "six-sends": Case("ks --sends 6", peers=("ks", Bounds(3, 6)), with_tlc=True),
@@ -70,11 +73,15 @@ CASES = {
     "echo-both": Case(f"{_program_option('majority_echo.py', 'loop', 'acks')} {CRASH}"),
     "echo-merged": Case(f"{_program_option('majority_echo.py', 'loop', 'acks', 'state')} --merge-states {CRASH}"),
     "first-check": Case("ks", first_use=True),
+    "prove-clocks": Case("clocks.py:Clocks", subcommand="prove"),
+    "prove-matrix": Case("my_algorithm.py:Mine", subcommand="prove"),
 }
 USER_FILES = {
     "my_ks.py": Path(models.__file__).with_name("ks.py"),
     "resending.py": Path(programs.__file__).with_name("examples") / "resending.py",
     "majority_echo.py": Path(programs.__file__).with_name("examples") / "majority_echo.py",
+    "clocks.py": Path(__file__).with_name("benchmark_models") / "readme.txt",
+    "my_algorithm.py": Path(__file__).with_name("benchmark_models") / "tutorial.txt",
 }
 """The files that the cases find in their working folder, and what they are copies of."""
 
@@ -123,25 +130,28 @@ class Suite:
     def _list_tools(self, case: Case, folder: Path) -> Iterator[tuple[str, Callable[[], Timing]]]:
         """Yield the name of each tool, and a function that runs it once."""
         workers = f" --workers {self.workers}" if case.peers else ""
-        yield "precede", lambda: self._check(case.arguments + workers, folder, first_use=case.first_use)
+        yield "precede", lambda: self._run(replace(case, arguments=case.arguments + workers), folder)
         if variant := case.variant:
-            yield variant[0], lambda: self._check(variant[1], folder)
+            yield variant[0], lambda: self._run(replace(case, arguments=variant[1]), folder)
         if self.baseline and not case.first_use:  # another version may not know how to ignore its kernels
-            yield "baseline", lambda: self._check(case.arguments, folder, self.baseline)
+            yield "baseline", lambda: self._run(case, folder, self.baseline)
         if peers := case.peers:
-            yield "--engine states", lambda: self._check(f"{case.arguments}{workers} --engine states", folder)
+            yield "--engine states", lambda: self._run(Case(f"{case.arguments}{workers} --engine states"), folder)
             yield "SPIN", lambda: self._run_spin(*peers)
             if case.with_tlc:
                 yield "TLC", lambda: self._run_tlc(*peers)
 
-    def _check(self, arguments: str, folder: Path, command: Sequence[str] = PRECEDE, first_use: bool = False) -> Timing:
-        command = [*command, "check", *shlex.split(arguments), "--time-limit", f"{self.seconds:g}", "--json", "-"]
+    def _run(self, case: Case, folder: Path, command: Sequence[str] = PRECEDE) -> Timing:
+        """Run the job once, with the installation of precede that `command` starts."""
+        arguments = [*shlex.split(case.arguments), "--time-limit", f"{self.seconds:g}", "--json", "-"]
+        command = [*command, case.subcommand, *arguments]
         with TemporaryDirectory(dir=folder) as cache:
-            variables = {"PRECEDE_CACHE_DIR": cache} if first_use else {}
+            variables = {"PRECEDE_CACHE_DIR": cache} if case.first_use else {}
             child = run_child(command, complete=False, cwd=folder, env=os.environ | variables)
         result = child.output
-        counts = result["distinct_states"], result["transitions"]
-        self._reference = Measurement(result["model"], "precede", *counts, 0) if result["complete"] else None
+        if case.subcommand == "check":
+            counts = result["distinct_states"], result["transitions"]
+            self._reference = Measurement(result["model"], "precede", *counts, 0) if result["complete"] else None
         return Timing.from_child(child)
 
     def _run_spin(self, model: str, bounds: Bounds) -> Timing:

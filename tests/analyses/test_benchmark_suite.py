@@ -1,13 +1,15 @@
 """Tests of the suite of `precede bench`. They check what is run and how rounds are combined, never a time."""
 
 import json
+import re
 import shlex
+from pathlib import Path
 
 import pytest
 
 from precede.checker.analyses import benchmark_suite, spin
 from precede.checker.analyses.benchmark import PRECEDE, ChildFailed, ChildResult, Timing
-from precede.checker.analyses.benchmark_suite import CASES, Case, combine_rounds, table_rows
+from precede.checker.analyses.benchmark_suite import CASES, USER_FILES, Case, combine_rounds, table_rows
 from precede.checker.cli import run
 from precede.checker.cli.commands.bench import bench
 from precede.checker.core.bounds import Bounds
@@ -48,6 +50,28 @@ def test_tools_take_turns_and_a_failed_baseline_does_not_end_the_suite(monkeypat
     assert commands == ["my_ks.py:KS", "ks", "baseline", "my_ks.py:KS", "ks"]
     rows = [(t["tool"], t["verdict"], t["ratio"]) for t in json.loads(capsys.readouterr().out)["timings"]]
     assert rows == [("precede", "holds", 1), ("the built-in ks", "holds", 0.75), ("baseline", "failed", None)]
+
+
+def test_the_proofs_are_of_the_models_in_the_readme_and_the_tutorial():
+    readme, tutorial = (
+        re.findall(r"```python\n(.*?)```", (Path(__file__).parents[2] / page).read_text("utf-8"), re.DOTALL)
+        for page in ("README.md", "docs/tutorial.md")
+    )
+    assert USER_FILES["clocks.py"].read_text("utf-8") == readme[0]
+    assert USER_FILES["my_algorithm.py"].read_text("utf-8") == tutorial[0].partition("class Node")[0] + tutorial[1]
+
+
+def test_a_proof_is_compared_with_the_baseline_in_every_round(monkeypatch, capsys):
+    seconds = iter([2, 4, 2, 8])
+
+    def run_child(command, complete, cwd, env):
+        assert "prove clocks.py:Clocks" in shlex.join(command) and (cwd / "clocks.py").exists()
+        return ChildResult({"verdict": "proved", "stopped": None}, next(seconds), 9)
+
+    monkeypatch.setattr(benchmark_suite, "run_child", run_child)
+    assert run(["bench", "--case", "prove-clocks", "--rounds", "2", "--baseline", "false", "--json", "-"]) == 0
+    rows = [(t["tool"], t["verdict"], t["ratio"]) for t in json.loads(capsys.readouterr().out)["timings"]]
+    assert rows == [("precede", "proved", 1), ("baseline", "proved", 3)]
 
 
 @pytest.mark.external

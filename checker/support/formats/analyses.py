@@ -59,8 +59,8 @@ BENCH = Format(
         "timings[].case": (str, "the name of the case, or the model"),
         "timings[].tool": (str, '"precede" for its default engine, or what that is compared with'),
         "timings[].verdict": (
-            Literal[CheckVerdict, "failed", "skipped"],
-            'the verdict of the check; "failed" or "skipped" if the tool gave none',
+            Literal[CheckVerdict, "proved", "open", "outside the subset", "failed", "skipped"],
+            'the verdict of the check or proof; "failed" or "skipped" if the tool gave none',
         ),
         "timings[].states": (int | None, "global states, or else process states; null if not counted"),
         "timings[].seconds": (
