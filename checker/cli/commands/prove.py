@@ -15,6 +15,7 @@ import click
 from precede.checker.api.claim_proofs import ClaimProofOptions, run_claim_proofs, save_claim_conditions
 from precede.checker.api.proof import ProveOptions, run_proof, save_conditions
 from precede.checker.support.errors import UsageError
+from precede.checker.support.portable import reuse_freed_memory
 from ..common.declared_options import apply_options, declared_option, declared_options
 from ..common.modes import reject_options
 from ..common.options import (
@@ -62,6 +63,7 @@ def prove(
         raise UsageError(f"{' '.join(ids)}: name one model, or any number of claims")
     reject_options("claims of the papers, such as C-KS-T4", "condition_limit", "traces")
     options = ProveOptions(ids[0], seeds=seeds, smt2=smt2, formulas=formulas, **model_values)
+    reuse_freed_memory()
     outcome = run_job(run_proof, options, trace_target, json_target)
     try:
         exit_code = report(outcome, trace_target, json_target)

@@ -1,4 +1,4 @@
-"""Memoises model calls for the guided random search and the shrinker, whose many short runs repeat the same calls.
+"""Memoises model calls for the guided search, the shrinker and the prover, whose random runs repeat the same calls.
 
 The cache also keeps each call's *coverage*, by which the search recognises a run that did something new. A *label* is a
 comment that names a statement of the model, and a call leaves one byte (`_marks`) for each thing that such a statement
@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.identity import freeze
+from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 
@@ -37,7 +37,7 @@ class CachedCalls(ModelCalls):
     def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
         if self.program:  # an external program has its own cache
             return super()._call(method, validate, *arguments)
-        key = method, *map(freeze, arguments)
+        key = method, *map(freeze_snapshot, arguments)
         known = self._cache.get(key)
         if known is None:
             answer = super()._call(method, validate, *arguments)

@@ -37,6 +37,11 @@ from ...trusted.symexec.translation.model_interface import CONTROL, ME, NUMBER, 
 from ...trusted.theories.base import axioms
 from ...trusted.theories.base.axioms import CLOCK, COUNT_TO, LATEST, past_symbols
 
+RECENT_PASTS = 256
+"""For so many pasts the tables are cached. The copies of one message have the same past, and so do nearby steps."""
+_Clock = tuple[tuple[tuple[int, ...], int], ...]
+"""The items of `count_by_sender`, for the past of a send."""
+
 
 def build_interpretation(
     algorithm: SymbolicAlgorithm | SymbolicProtocol,
@@ -50,9 +55,9 @@ def build_interpretation(
 
     `state` is (process, its variables, its past), and `copy` is (packet, past). The process becomes the variable ME.
     `sent` is a message that the process is about to send. Quantifiers also range over the numbers in `results`.
+    Interpretations share the tables that describe messages and pasts: replace such a table, and never change it.
     """
-    everyone = range(1, processes + 1)
-    tables: Tables = {DEST: {}, CLOCK: {}, LATEST: {}, COUNT_TO: {}}
+    tables = Tables()
     variables: dict[Term, int] = {}
     pasts: dict[Message, Past] = {}  # every message that is mentioned, with the past of its send
     if state is not None:
@@ -69,20 +74,31 @@ def build_interpretation(
         tabulate(algorithm.control, packet.control, CONTROL, tables)
         tables |= _tabulate_past(CONTROL, past, packet.message.sender)
         pasts |= {send.message: send.past for send in past.sent} | {packet.message: past}
-    for message in sorted(pasts):
-        k, t, dests = message
-        before = count_by_sender(pasts[message])
-        for d in everyone:
-            tables[DEST][k, t, d] = d in dests
-            tables[CLOCK][k, t, d] = before.get((d,), 0)
-            tables[LATEST][k, t, d] = t if d in dests else tables[LATEST].get((k, t - 1, d), 0)
-            tables[COUNT_TO][k, t, d] = tables[COUNT_TO].get((k, t - 1, d), 0) + (1 if d in dests else 0)
+    clocks = tuple((message, tuple(count_by_sender(pasts[message]).items())) for message in sorted(pasts))
+    of_messages, message_numbers = _tabulate_messages(clocks, processes)
     if has_groups(algorithm.state, algorithm.control):  # the model uses sets of processes as keys
         tables |= axioms.tabulate_counters(pasts)
-    numbers = sorted({0} | collect_integers(tables) | collect_integers(results or {}))
-    return Interpretation(processes, numbers, tables, variables)
+    numbers = sorted({0} | message_numbers | collect_integers(tables) | collect_integers(results or {}))
+    return Interpretation(processes, numbers, of_messages | tables, variables)
 
 
+@lru_cache(maxsize=RECENT_PASTS)
+def _tabulate_messages(clocks: tuple[tuple[Message, _Clock], ...], processes: int) -> tuple[Tables, set[int]]:
+    """Return DEST, CLOCK, LATEST and COUNT_TO for messages in ascending order, and the integers in these tables."""
+    tables: Tables = {DEST: {}, CLOCK: {}, LATEST: {}, COUNT_TO: {}}
+    dest, clock, latest, count_to = tables.values()
+    for (k, t, dests), counts in clocks:
+        before = dict(counts)
+        for d in range(1, processes + 1):
+            at, previous = (k, t, d), (k, t - 1, d)
+            dest[at] = d in dests
+            clock[at] = before.get((d,), 0)
+            latest[at] = t if d in dests else latest.get(previous, 0)
+            count_to[at] = count_to.get(previous, 0) + (1 if d in dests else 0)
+    return tables, collect_integers(tables)
+
+
+@lru_cache(maxsize=RECENT_PASTS)
 def _tabulate_past(holder: str, past: Past, owner: int) -> Tables:
     """Compute the counters of `SymbolicPast` from their definitions, for a past of the process `owner`.
 
@@ -112,6 +128,9 @@ def collect_integers(tables: Tables) -> set[int]:
     """Return the integers among the arguments and the values of the tables."""
     found: set[int] = set()
     for symbol, table in tables.items():
-        found.update(table.values() if symbol.sort == INT else ())
-        found.update(key[i] for i, sort in enumerate(symbol.takes) if sort == INT for key in table)
+        if symbol.sort == INT:
+            found.update(table.values())
+        for i, sort in enumerate(symbol.takes):
+            if sort == INT:
+                found.update([key[i] for key in table])
     return found

@@ -27,10 +27,10 @@ from typing import Any
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past
 from precede.checker.core.loading import LoadedModel
-from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Event, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.local_steps import Transit
+from precede.checker.search.directed.call_cache import CachedCalls
 from precede.checker.search.failures import replay_failure
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Step
@@ -79,7 +79,8 @@ def take_walks(
 ) -> None:
     """Complete each of the random RUNS. `start` makes the walk for a new run and its seed; `tick` reports progress."""
     for seed, run_bounds in enumerate(sized_bounds(bounds, RUNS)):
-        walk = start(Run(ModelCalls(loaded, run_bounds), run_bounds), seed)
+        # Each step offers all packets in transit again, although only one process has changed its state.
+        walk = start(Run(CachedCalls(loaded, run_bounds), run_bounds), seed)
         try:
             while walk.step():
                 tick(f"comparing the formulas with Python: {walk.samples.values:,} values")

@@ -18,7 +18,9 @@ key (the sort GROUP) by a bit mask. `at` has the arguments that the enclosing ve
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 from enum import Enum
+from functools import lru_cache
 from itertools import combinations
 from logging import Logger
 from types import SimpleNamespace
@@ -47,6 +49,9 @@ from .shapes import (
 
 Arguments = tuple[tuple[int, str], ...]
 """The arguments of a function that are fixed so far, each with its sort."""
+_Writer = Callable[[Any, Tables, tuple[int, ...]], None]
+"""Enters a value of one shape into the tables, at the arguments that are fixed so far."""
+_COMMON_TYPES = frozenset({int, bool, tuple, list, dict, set, frozenset})
 
 
 class FrozenDict(frozenset[tuple[Any, Any]]):
@@ -75,7 +80,7 @@ def _is_blank(value: Any) -> bool:
 
 def field_values(value: Any) -> tuple[Any, ...]:
     """Return the items of a sequence, or the fields of a record in the order of its shape."""
-    if isinstance(value, tuple | list):
+    if isinstance(value, (tuple, list)):
         return tuple(value)
     if isinstance(value, dict | SimpleNamespace):
         return tuple(item for _, item in sorted((value if isinstance(value, dict) else vars(value)).items()))
@@ -96,6 +101,8 @@ def _make_record(kind: Any, parts: list[Any]) -> Any:
 
 def _to_plain(value: Any) -> Any:
     """Return a NumPy array as nested tuples, a NumPy scalar as Python's, and an Enum member as its stand-in string."""
+    if type(value) in _COMMON_TYPES:  # a shortcut: the tests below are slow
+        return value
     if isinstance(value, Enum):
         return EnumWord(value)
     return to_immutable(value.tolist()) if isinstance(value, np.ndarray | np.generic) else value
@@ -143,40 +150,91 @@ def _freeze(value: Any) -> Any:
 
 def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments = ()) -> None:
     """Enter a Python value of this shape into the tables of its functions."""
-    value = _to_plain(value)
+    write = _compile_writer(shape, path, tuple(sort for _, sort in at))
+    write(value, tables, tuple(x for x, _ in at))
+
+
+@lru_cache(maxsize=4096)
+def _compile_writer(shape: Shape, path: str, sorts: tuple[str, ...]) -> _Writer:
+    """Build the writer for a shape, whose enclosing vectors and entries contribute arguments of these `sorts`.
+
+    A proof tabulates thousands of values of each shape, so all that depends only on the shape is done here, once.
+    """
     if isinstance(shape, Scalar):
-        symbol = Symbol(path, tuple(sort for _, sort in at), shape.sort)
-        tables.setdefault(symbol, {})[tuple(x for x, _ in at)] = value - shape.offset
-    elif isinstance(shape, Fields) and shape.kind is Maybe:
-        # The parts are the flag "it is not None" and the value. None enters nothing into either table.
-        for (name, part), item in zip(shape.with_paths(path), () if value is None else (True, value), strict=False):
-            tabulate(part, item, name, tables, at)
-    elif isinstance(shape, Fields):
-        # A varying string is stored as one test for each word but the last, and n + 1 items as a pair (first, rest).
-        value = tuple(value == word for word in shape.kind[:-1]) if isinstance(shape.kind, Words) else value
-        value = (value[0], value[1:]) if shape.kind is Padded else value
-        for (name, part), item in zip(shape.with_paths(path), field_values(value), strict=True):
-            tabulate(part, item, name, tables, at)
-    elif isinstance(shape, Vector):
-        for p, item in enumerate(value, 1):
-            tabulate(shape.item, item, path, tables, (*at, (p, PROCESS)))
-    elif isinstance(shape, Entries) and value:
-        _tabulate_entries(shape, value, path, tables, at)
+        return _compile_scalar(shape, path, sorts)
+    if isinstance(shape, Fields):
+        return _compile_fields(shape, path, sorts)
+    if isinstance(shape, Vector):
+        return _compile_vector(shape, path, sorts)
+    if isinstance(shape, Entries):
+        return _compile_entries(shape, path, sorts)
+    return lambda value, tables, at: None
 
 
-def _tabulate_entries(shape: Entries, value: Any, path: str, tables: Tables, at: Arguments) -> None:
-    """Make the predicate `path` true at the key of each entry, and enter its other parts into functions of that key.
+def _compile_scalar(shape: Scalar, path: str, sorts: tuple[str, ...]) -> _Writer:
+    symbol = Symbol(path, sorts, shape.sort)
+
+    def write(value: Any, tables: Tables, at: tuple[int, ...]) -> None:
+        tables.setdefault(symbol, {})[at] = _to_plain(value) - shape.offset
+
+    return write
+
+
+def _compile_fields(shape: Fields, path: str, sorts: tuple[str, ...]) -> _Writer:
+    kind = shape.kind
+    writers = [_compile_writer(part, name, sorts) for name, part in shape.with_paths(path)]
+
+    def write(value: Any, tables: Tables, at: tuple[int, ...]) -> None:
+        value = _to_plain(value)
+        if kind is Maybe:  # the parts are the flag "it is not None" and the value; None enters nothing into either
+            if value is None:
+                return
+            value = True, value
+        elif kind is Padded:
+            value = value[0], value[1:]
+        elif type(kind) is Words:  # one test for each word but the last
+            value = tuple(value == word for word in kind[:-1])
+        for write_part, item in zip(writers, field_values(value), strict=True):
+            write_part(item, tables, at)
+
+    return write
+
+
+def _compile_vector(shape: Vector, path: str, sorts: tuple[str, ...]) -> _Writer:
+    write_item = _compile_writer(shape.item, path, (*sorts, PROCESS))
+
+    def write(value: Any, tables: Tables, at: tuple[int, ...]) -> None:
+        for p, item in enumerate(_to_plain(value), 1):
+            write_item(item, tables, (*at, p))
+
+    return write
+
+
+def _compile_entries(shape: Entries, path: str, sorts: tuple[str, ...]) -> _Writer:
+    """The writer makes the predicate `path` true at each key, and enters the other parts into functions of that key.
 
     For a queue, the order predicate is true for each pair of an earlier and a later entry.
     """
-    non_key, entries = non_key_shape(shape), value.items() if isinstance(value, dict) else value
-    for item in entries:
-        key = (*at, *entry_key(shape, item))
-        tabulate(Scalar(BOOL), True, path, tables, key)
-        tabulate(non_key, item, f"{path}.entry", tables, key)
-    for a, b in combinations(entries, 2) if has_order(shape) else ():
-        key_pair = at + entry_key(shape, a) + entry_key(shape, b)
-        tabulate(Scalar(BOOL), True, order_symbol(shape, path).name, tables, key_pair)
+    scalars = shape.keys()
+    key_sorts = tuple(scalar.sort for scalar in scalars.values())
+    present = Symbol(path, sorts + key_sorts, BOOL)
+    ahead = Symbol(order_symbol(shape, path).name, sorts + key_sorts * 2, BOOL) if has_order(shape) else None
+    write_rest = _compile_writer(non_key_shape(shape), f"{path}.entry", present.takes)
+
+    def write(value: Any, tables: Tables, at: tuple[int, ...]) -> None:
+        if not (value := _to_plain(value)):
+            return
+        entries = value.items() if isinstance(value, dict) else value
+        table = tables.setdefault(present, {})
+        for item in entries:
+            key = at + _read_key(scalars, item)
+            table[key] = 1
+            write_rest(item, tables, key)
+        if ahead:
+            for earlier, later in combinations([_read_key(scalars, item) for item in entries], 2):
+                tables.setdefault(ahead, {})[at + earlier + later] = 1
+
+    return write
 
 
 def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
@@ -223,14 +281,19 @@ def integers_in(value: Any) -> set[int]:
 
 def entry_key(shape: Entries, item: Any) -> Arguments:
     """Return the numbers that identify an entry of a collection."""
-    found = ((_part(item, indexes), scalar) for indexes, scalar in shape.keys().items())
-    return tuple(
-        (to_bitmask(x) if scalar.sort == GROUP else _to_plain(x) - scalar.offset, scalar.sort) for x, scalar in found
-    )
+    scalars = shape.keys()
+    return tuple((x, scalar.sort) for x, scalar in zip(_read_key(scalars, item), scalars.values(), strict=True))
 
 
-def _part(value: Any, indexes: tuple[int, ...]) -> Any:
-    return _part(field_values(value)[indexes[0]], indexes[1:]) if indexes else value
+def _read_key(scalars: dict[tuple[int, ...], Scalar], item: Any) -> tuple[int, ...]:
+    """Return the values that the `scalars` of `Entries.keys` have in an entry."""
+    key = []
+    for indexes, scalar in scalars.items():
+        part = item
+        for index in indexes:
+            part = field_values(part)[index]
+        key.append(to_bitmask(part) if scalar.sort == GROUP else _to_plain(part) - scalar.offset)
+    return tuple(key)
 
 
 class ValueReader:

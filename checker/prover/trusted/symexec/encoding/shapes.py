@@ -22,6 +22,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any
 
 from ...smt import terms as smt
@@ -162,6 +163,7 @@ def walk_shapes(*shapes: Shape | None) -> Iterator[Shape]:
         yield from walk_shapes(*shape.parts) if isinstance(shape, Fields) else walk_shapes(getattr(shape, "item", None))
 
 
+@lru_cache(maxsize=64)
 def has_groups(*shapes: Shape | None) -> bool:
     """Return whether a set of processes is the key of an entry in one of the shapes."""
     return Scalar(smt.GROUP) in walk_shapes(*shapes)
