@@ -19,6 +19,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
@@ -40,8 +41,10 @@ from ..trusted.symexec.errors import Unsupported
 from ..trusted.theories.theory import LIVENESS, Condition, Conjunct
 from ..trusted.verdict import decide_verdict
 from .explanation.diagnosis import Failure, Remedy
-from .explanation.listing import Listing
 from .induction import Induction
+
+if TYPE_CHECKING:
+    from .explanation.listing import Listing
 
 NEEDS_CAUSAL_ORDER = "its proof needs CausalOrder"
 

@@ -19,7 +19,6 @@ from rich.text import Text
 from precede.checker.core.departures import readings_suffix
 from precede.checker.render import report
 from precede.checker.render.report import describe_bounds, describe_proof_scope, format_table, warning_lines
-from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict
 from ..long_runs.result import LongRuns
@@ -69,6 +68,8 @@ def format_report(outcome: ProofRecord) -> Iterator[str | Text]:
         yield heading
         yield from _format_long_violation(outcome, outcome.long_runs)
     elif outcome.violated:
+        from precede.checker.render.run_report import counterexample_lines
+
         runs = describe_bounds(outcome.trace.bounds if outcome.trace else outcome.question.bounds)
         verdict = Text(f"violated: {', '.join(outcome.violated)}; in a run of {runs}", report.STYLES["violated"])
         shown = counterexample_lines(outcome.trace) if outcome.trace else []

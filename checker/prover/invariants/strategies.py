@@ -9,6 +9,7 @@ A strategy pairs a theory with a way to guess its invariants. Those that apply c
 
 All of these but `WeakOrderStrategy` assume causal order. If the user has not asked for that property, they prove it as
 a lemma. A direct model then gets `WeakOrderStrategy` before them, and any other `OrderFreeStrategy` after them.
+The large strategies, which a direct model rarely needs, are imported on demand.
 
 Terms:
 
@@ -35,9 +36,7 @@ from precede.checker.core.properties import UserProperty
 from precede.checker.support.errors import UsageError
 from precede.proofs.framework.solver import defer_signals
 from ..trusted.symexec.errors import Unsupported
-from ..trusted.symexec.loops.buffer_loops import translate_with_loops
 from ..trusted.symexec.translation.algorithm import SymbolicAlgorithm, translate_direct
-from ..trusted.symexec.translation.batches import translate_batch_method
 from ..trusted.symexec.translation.handlers import SymbolicProtocol
 from ..trusted.symexec.translation.protocol import translate_protocol
 from ..trusted.theories.order_free import is_order_free
@@ -45,10 +44,8 @@ from ..trusted.theories.theory import has_only_built_in_goals
 from .base.causal_pasts import CausalPastStrategy
 from .base.event_clocks import EventClockStrategy, counts_events
 from .base.strategy import Strategy
-from .ghost_counters.strategy import create_ghost_strategy
 from .network import delta_templates
 from .network.sampling import observe_traffic
-from .network.strategy import DeltaStrategy, NetworkStrategy
 from .order_free import OrderFreeStrategy
 from .weak_order.houdini import needs_causal_order
 from .weak_order.strategy import WeakOrderStrategy
@@ -90,8 +87,11 @@ def _choose_by_model(
 ) -> Iterator[Strategy[Any] | Unsupported]:
     """Yield the strategies for a problem that has CausalOrder among its properties, or a direct model."""
     weak_order = problem.calls.model.semantic or "CausalOrder" not in problem.properties
-    if not weak_order and (ghost_strategy := create_ghost_strategy(problem, on_progress)):
-        yield ghost_strategy
+    if not weak_order and not problem.calls.model.direct:
+        from .ghost_counters.strategy import create_ghost_strategy
+
+        if ghost_strategy := create_ghost_strategy(problem, on_progress):
+            yield ghost_strategy
     try:
         encoding = _translate_model(problem)
     except Unsupported as error:
@@ -103,12 +103,16 @@ def _choose_by_model(
         # These two strategies redefine states and pasts, so they cannot express the user's properties.
         # `found` is the problem, encoding and samples of a variant of the model whose copies carry the full values.
         if found := delta_templates.extend_problem(problem, encoding, on_progress):
+            from .network.strategy import DeltaStrategy
+
             yield DeltaStrategy(*found, on_progress)
             if isinstance(encoding, SymbolicProtocol):  # for a protocol, it takes the place of NetworkStrategy
                 return
         if isinstance(encoding, SymbolicAlgorithm) and problem.bounds.dests != "broadcast" and counts_events(encoding):
             yield EventClockStrategy(problem, encoding, on_progress)
     if isinstance(encoding, SymbolicProtocol):
+        from .network.strategy import NetworkStrategy
+
         yield NetworkStrategy(problem, encoding, on_progress)
     else:
         yield (WeakOrderStrategy if weak_order else CausalPastStrategy)(problem, encoding, on_progress)
@@ -120,6 +124,9 @@ def _translate_model(problem: Problem) -> SymbolicAlgorithm | SymbolicProtocol:
     if model.direct:
         with defer_signals():  # these are the operating system's: Ctrl-C must not get lost while formulas are built
             return translate_direct(model)
+    from ..trusted.symexec.loops.buffer_loops import translate_with_loops
+    from ..trusted.symexec.translation.batches import translate_batch_method
+
     # Random runs tell whether a message reaches a process in several packets, or inside that of another (`batches`).
     traffic = observe_traffic(problem.calls.loaded, problem.bounds)
     with defer_signals():

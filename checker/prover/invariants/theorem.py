@@ -27,7 +27,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import nullcontext, suppress
+from contextlib import closing, nullcontext, suppress
 from copy import copy
 from dataclasses import replace
 from itertools import tee
@@ -40,9 +40,6 @@ from precede.checker.core.properties import UserProperty, property_name, select_
 from precede.checker.core.stuck_calls import poll_stuck_calls
 from precede.checker.render.report import explain_incomplete
 from precede.checker.search.directed.blocked_senders import find_blocked_sender
-from precede.checker.search.directed.driver import find_violations
-from precede.checker.search.directed.minimization import record_found_run
-from precede.checker.search.directed.shrinking import Shrinker
 from precede.checker.search.dispatch import check_problem
 from precede.checker.search.explicit import Limits
 from precede.checker.search.outcome import CheckOutcome
@@ -52,6 +49,7 @@ from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason
 from precede.checker.support.verdicts import Verdict, require_evidence, worst_exit_code
 from precede.proofs.framework.solver import defer_signals
 from ..long_runs import run_long
+from ..long_runs.background import BackgroundRuns
 from ..long_runs.result import STUCK_CALL
 from ..smtlib import Query
 from ..trusted.proof_checker import InvalidProof, ProofChecker
@@ -136,6 +134,7 @@ def prove_model(
         with (  # the time limit must also end a call of the model that never returns
             nullcontext() if seconds is None else poll_stuck_calls(lambda _: attempt.seconds_left()),
             ignoring_bookkeeping() as attempt.bookkeeping,
+            closing(attempt.background),
         ):
             attempt.run(may_lower_sends)
     except (TimeoutError, KeyboardInterrupt) as stop:
@@ -187,6 +186,7 @@ class _ProofAttempt:
         effort: int,
         deadline: float | None,
         on_text: Callable[[str], None],
+        background: BackgroundRuns | None = None,
     ) -> None:
         self.outcome = outcome
         self.problem = outcome.question
@@ -194,6 +194,7 @@ class _ProofAttempt:
         self.effort = effort
         self.deadline = deadline
         self.on_text = on_text
+        self.background = background or BackgroundRuns(self._report_progress)
         self.loaded = self.problem.calls.loaded
         self.bounds = self.problem.bounds
         self.bookkeeping = Bookkeeping(is_enabled=False)
@@ -239,6 +240,7 @@ class _ProofAttempt:
         self._record_bounded_check(bounded)
         if not outcome.holds_within_bound:
             return
+        self.background.start(self.problem, self.effort)
         self._try_strategies(strategies)
         if self.is_lemma_refuted:
             self._explain_refuted_lemma()
@@ -339,7 +341,8 @@ class _ProofAttempt:
                 break
             # Each further strategy fills in an outcome of its own, which replaces the present one if it says more.
             other = replace(initial, reasons={}, uses={}, only_for_copies=[])
-            _ProofAttempt(other, self.hints, self.effort, self.deadline, self.on_text)._try_strategy(strategy)
+            attempt = _ProofAttempt(other, self.hints, self.effort, self.deadline, self.on_text, self.background)
+            attempt._try_strategy(strategy)
             says_more = outcome.outside or other.violated or len(other.proved) > len(outcome.proved)
             if says_more and not other.outside:
                 vars(outcome).update(vars(other))
@@ -348,8 +351,9 @@ class _ProofAttempt:
     def _search_blocked_sender(self) -> None:
         """Look beyond the bound for a blocked sender, which would make the theorem true but useless."""
         sending = self.outcome.sending
-        calls = self.problem.calls
-        if sending and not sending.blocked and (explanation := find_blocked_sender(calls, self._report_progress)):
+        if not sending or sending.blocked or self.background.has_found_no_blocked_sender():
+            return
+        if explanation := find_blocked_sender(self.problem.calls, self._report_progress):
             self.outcome.sending = sending._replace(blocked=True, explanation=explanation)
 
     def _try_strategy(self, strategy: Strategy[Any] | Unsupported) -> None:
@@ -413,6 +417,9 @@ class _ProofAttempt:
         outcome.calls, outcome.values = samples.calls, samples.values
         for name, (bounds, schedule) in samples.violations.items():
             if name in outcome.names:
+                from precede.checker.search.directed.minimization import record_found_run
+                from precede.checker.search.directed.shrinking import Shrinker
+
                 shrinker = Shrinker(self.loaded, name, lambda: False, self.on_text)
                 shortest = shrinker.shrink(shrinker.replay(bounds, schedule))
                 outcome.violated = [name]
@@ -516,7 +523,10 @@ class _ProofAttempt:
         """Check these properties in long runs, and record the runs and their violations. Z3 has `proved` some."""
         outcome, calls = self.outcome, self.problem.calls
         unproved = [name for name in outcome.names if name not in proved]
-        outcome.long_runs = runs = run_long(calls, properties, self.effort, self._report_progress, unproved)
+        runs = self.background.wait_for_clean_runs(properties)
+        if runs is None:
+            runs = run_long(calls, properties, self.effort, self._report_progress, unproved)
+        outcome.long_runs = runs
         if runs.violations.keys() - outcome.names:
             outcome.stopped = f"the lemma CausalOrder, which Z3 proved, is false in a long run; {INTERNAL_ERROR}"
             outcome.long_runs = None
@@ -540,6 +550,8 @@ class _ProofAttempt:
 
     def _search_short_runs(self, left: tuple[str | UserProperty, ...]) -> None:
         """Take guided random runs at the `SEARCH_BOUNDS`, until one violates a property in `left`."""
+        from precede.checker.search.directed.driver import find_violations
+
         outcome = self.outcome
         for processes, sends in SEARCH_BOUNDS:
             bounds = replace(self.bounds, processes=processes, sends=sends, sends_per_process=None)

@@ -6,7 +6,8 @@ open, they often find the counterexample.
 
 `run_long` is the entry point. `model_code` finds the constants in the model's code, and `workloads` plans traffic that
 exceeds them. `simulator` executes each run, `monitor` checks the properties, and `coverage` notes the lines that never
-ran. `result` has the outcome, and `counterexample` turns a violation into a trace.
+ran. `result` has the outcome, and `counterexample` turns a violation into a trace. `background` makes the runs on a
+second processor.
 
 A run is limited by its *work*, a count of executed lines, and so is the same on an idle and a busy machine. Processor
 time is only a safety net, for what lines cannot measure: a call that never returns, or long computations in C.
@@ -19,6 +20,7 @@ from collections.abc import Callable, Collection, Sequence
 
 from precede.checker.core.loading.user_code import redirect_stdout_to_stderr
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.model_calls.code_analysis.single_calls import remove_patch
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.stuck_calls import poll_stuck_calls
 from precede.checker.support.errors import ModelError, PropertyError
@@ -54,6 +56,7 @@ def run_long(
     properties. `effort` multiplies the budget of each run. `on_progress` may raise to stop the work.
     Raises ModelError or PropertyError if the user's code raises before any violation.
     """
+    remove_patch()  # the work must not depend on whether an earlier search has left its probes in the model's code
     functions = [item.function for item in properties if not isinstance(item, str)]
     code = ModelCode([calls.model, *functions])
     coverage = LineCoverage(ModelCode([calls.model]).functions)

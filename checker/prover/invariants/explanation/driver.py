@@ -1,4 +1,7 @@
-"""Adds to a finished proof attempt the formulas, if they are asked for, and a diagnosis, if it is open."""
+"""Adds to a finished proof attempt the formulas, if they are asked for, and a diagnosis, if it is open.
+
+Most proofs need neither, so the modules that do the work are imported on demand.
+"""
 
 from __future__ import annotations
 
@@ -13,9 +16,6 @@ from ..induction import Induction
 from ..outcome import Outcome
 from ..theorem import TIMED_OUT, load_hints, prove_model
 from .diagnosis import Remedy
-from .listing import list_invariant
-from .reduction import reduce_invariant
-from .remedies import FailureAnalysis, suggest_larger_bound
 
 
 def explain_outcome(outcome: Outcome, hints: Sequence[UserProperty], flags: Sequence[str], *, formulas: bool) -> None:
@@ -35,6 +35,8 @@ def explain_outcome(outcome: Outcome, hints: Sequence[UserProperty], flags: Sequ
             elif outcome.rewrite:
                 outcome.remedy = Remedy("rewrite", outcome.rewrite)
             else:
+                from .remedies import suggest_larger_bound
+
                 outcome.remedy = suggest_larger_bound(outcome, flags, "no hint changes the reason in the table")
     except TimeoutError:
         outcome.stopped = TIMED_OUT
@@ -44,6 +46,9 @@ def explain_outcome(outcome: Outcome, hints: Sequence[UserProperty], flags: Sequ
 
 
 def _add_formulas(outcome: Outcome, induction: Induction) -> None:
+    from .listing import list_invariant
+    from .reduction import reduce_invariant
+
     size, removed = len(outcome.invariant), None
     try:
         with defer_signals():
@@ -54,6 +59,8 @@ def _add_formulas(outcome: Outcome, induction: Induction) -> None:
 
 
 def _diagnose(outcome: Outcome, induction: Induction, hints: Sequence[UserProperty], flags: Sequence[str]) -> None:
+    from .remedies import FailureAnalysis
+
     solver = induction.search.solver
 
     def prove_with(more_hints: Sequence[str]) -> Outcome:
