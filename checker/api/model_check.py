@@ -419,6 +419,8 @@ class CheckOptions(LimitOptions, ProblemOptions):
             )
             if self.no_symmetry:
                 refuse_options(self, ("symmetry", "assume_symmetry"), "cannot be used with --no-symmetry")
+                if self.engine == "states" or self.search != "bfs" or self.fingerprints or self.program is not None:
+                    raise UsageError("--no-symmetry has no effect: this kind of search uses no symmetry by default")
                 search = replace(search, auto_symmetry="never")
             problem = replace(problem, search=search)
         limits = Limits(self.max_states, self.time_limit, self.memory_limit, workers=self.workers)

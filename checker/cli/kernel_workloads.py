@@ -22,7 +22,7 @@ from typing import Any
 COMMANDS = (
     "check ks --sends 2",
     "check ks --sends 2 --symmetry",
-    "check null --processes 4 --sends 3 --property Delivery",  # long enough for symmetry by default
+    "check bss --sends 6",  # long enough for symmetry by default
     "check null --sends 2 --property Delivery --property NoNeedlessDelay",
     "check ses --sends 2 --engine states",
     "check ks-lookahead --reading KS-3e --sends 2 --channel fifo",

@@ -142,7 +142,7 @@ def build_series(
         search = REDUCED_SEARCH if engine == "reduced" else replace(problem.search, engine=engine)
         # The size of a search is extrapolated from the smaller ones, so they must use the same reduction. With
         # `--sends auto`, whose bound is MAX_SENDS, each is a check of its own.
-        if engine == "histories" and problem.bounds.sends < MAX_SENDS and may_rely_on_source(problem):
+        if search.engine != "states" and problem.bounds.sends < MAX_SENDS and may_rely_on_source(problem):
             search = replace(search, auto_symmetry="always")
         calls = ModelCalls(problem.calls.loaded, bounds)
         return check(replace(problem, calls=calls, bounds=bounds, search=search, limits=limits), on_progress, series)

@@ -68,6 +68,7 @@ OBSERVED = {
         limits.seconds == 77,
         limits.memory_bytes == 7 * 2**30,
     ),
+    "precede.checker.search.dispatch:may_rely_on_source": lambda problem: problem.search.auto_symmetry,
     "precede.checker.output.stepper:Stepper.__init__": lambda self, calls, *rest: (calls.loaded.readings, rest),
     "precede.checker.search.directed.minimization:shrink_trace": lambda *_, **named: named["explore_seconds"],
     "precede.checker.simulation.compare.plan:measure": lambda task, *_: task.engine,
