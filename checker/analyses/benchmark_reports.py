@@ -107,7 +107,7 @@ class ToolBenchmark(BenchReport):
             if timing.tool == "precede":
                 case = benchmark_suite.CASES[timing.case]
                 first_use = ", without compiled kernels" if case.first_use else ""
-                yield f"  {timing.case}: precede check {case.arguments}{first_use}"
+                yield f"  {timing.case}: precede {case.subcommand} {case.arguments}{first_use}"
             if timing.note:
                 yield f"    {timing.tool}: {timing.note}"
         yield ""
