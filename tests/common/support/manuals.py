@@ -17,7 +17,7 @@ from precede.checker.cli import run
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 FILE_HEADER = re.compile(r"(?:#|//|\\\*) ([\w.-]+\.[a-z]\w*)\n")
-r"""The first line of a block that is a file: `# a.py`, `// a.js` or `\* A.tla`. It is not written to the file."""
+r"""The first line of a block that is a file: `# a.py`, `// a.js` or `\* A.tla`. Readers copy it with the rest."""
 VOLATILE = re.compile(r"(?:\d[\d,]*(\.\d+)?|\.\.\.) (?:s|x|MiB|GiB)\b| +")
 OUTPUT_OPTIONS = ("--write-spec", "--trace", "--out", "-o")
 """Options whose value is a file or folder that a command writes."""
@@ -58,7 +58,7 @@ def parse_commands(block: str) -> Iterator[Command]:
 def extract_files(text: str) -> dict[str, str]:
     """The files that a manual shows: blocks whose first line is a comment with a name."""
     blocks = (content for kind, content in BLOCK.findall(text) if kind != "console")
-    return {named[1]: content[named.end() :] for content in blocks if (named := FILE_HEADER.match(content))}
+    return {named[1]: content for content in blocks if (named := FILE_HEADER.match(content))}
 
 
 def output_matches(printed: str, expected: tuple[str, ...] | list[str]) -> bool:
