@@ -79,6 +79,13 @@ def test_the_triangle_is_reported_with_its_chain_delay_and_costs(capsys, tmp_pat
     assert execution["violations"][0]["held_events"] == 2
 
 
+@pytest.mark.parametrize(("key", "is_smallest", "words"), [(None, True, "the smallest"), ("cart", False, "an")])
+def test_an_example_is_called_the_smallest_only_if_that_is_known(tmp_path, key, is_smallest, words):
+    result = audit(write_log(tmp_path, TRIANGLE.replace("}", ', "cart": 1}')), key=key)
+    assert result.as_json()["executions"][0]["causal_pair"]["smallest"] == is_smallest
+    assert f"not causal; {words} example:" in str(result)
+
+
 @pytest.mark.parametrize("zone", ["", "Z", "+02:00"])
 def test_times_may_be_dates(capsys, tmp_path, zone):
     rows = [json.loads(line) for line in TRIANGLE.splitlines()]

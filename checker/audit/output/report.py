@@ -359,13 +359,14 @@ def format_log_duration(duration: float, is_spans: bool) -> str:
 
 
 def format_findings(document: Document, verbose: bool = True, is_spans: bool = False) -> Iterator[str]:
-    """Yield the model's conformance verdict, the smallest counterexamples, and the findings by consumer and topic."""
+    """Yield the model's conformance verdict, the counterexamples, and the findings by consumer and topic."""
     crown, causal, fifo = document["crown"], document["causal_pair"], document["fifo_pair"]
     if document.get("model"):
         yield _format_conformance(document["model"])
     if causal:
         legend = " (FILE:N is the Nth span by start time)" if is_spans else ""
-        yield f"not causal; the smallest example{legend}:"
+        example = "the smallest example" if causal["smallest"] else "an example"
+        yield f"not causal; {example}{legend}:"
         yield from (f"  {line}" for line in _format_counterexample(causal))
     if fifo and any(fifo[part] != causal[part] for part in ("early", "late", "process")):
         yield f"not FIFO: {format_violation(fifo)} ({format_location(fifo['early_delivered'])})"
