@@ -63,7 +63,8 @@ class Frame:
             with suppress(ValueError):
                 value = function.__closure__[code.co_freevars.index(name)].cell_contents
         else:
-            value = function.__globals__.get(name, function.__builtins__.get(name, MISSING))
+            builtins = function.__builtins__  # type: ignore[attr-defined, unused-ignore]  # older stubs lack it
+            value = function.__globals__.get(name, builtins.get(name, MISSING))
         if value is MISSING:
             raise NotEstablished(f"{name} is not defined")
         return sort_of(value)
