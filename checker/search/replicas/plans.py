@@ -36,8 +36,9 @@ AVOIDED_RATE = 0.4
 proportion. A rare violation wastes few runs, and avoiding it would only hide other bugs with these features."""
 SHORTEST_RUN = 4
 """The fewest operations before the closing ones. A plan with all features is as long as the bound allows."""
-BROAD_RUNS = 64
-"""Of the first so many plans, half use all features, which shows the easy bugs soonest. Later only a few do."""
+BROAD_RUNS = 48
+"""The first so many plans alternate between all features, and all operations of the next group with a few general ones.
+That shows the easy bugs soonest. Later only a few plans use all features."""
 FAVOURED_GENERAL = 4
 """The first so many general operations are three times as likely between the edits. A wrapper lists there the
 transfers and undo, whose moment matters, and after them many checks, which work as well at the end."""
@@ -226,8 +227,15 @@ class Swarm:
     def draw(self, number: int) -> Plan:
         """Return the plan with this number."""
         random = Random(f"{self._seed} {number}")
-        is_broad = self._groups and random.random() < (0.5 if number < BROAD_RUNS else 0.05)
-        features = list(self._problem.bounds.operations) if is_broad else self._draw_operations(random)
+        turn, style = divmod(number, 2)
+        is_early = bool(self._groups) and number < BROAD_RUNS
+        is_broad = style == 0 if is_early else bool(self._groups) and random.random() < 0.05
+        is_whole_group = is_early and style == 1
+        if is_whole_group:
+            features = list(self._groups[(self._seed + turn) % len(self._groups)])
+            features += self._draw_general(random, 2)
+        else:
+            features = list(self._problem.bounds.operations) if is_broad else self._draw_operations(random)
         features += [feature for feature, share in self._shares.items() if random.random() < share or is_broad]
         closing = [] if is_broad else self._draw_closing(random)
         # Remove one feature of each known violation that this plan could repeat.
@@ -237,8 +245,8 @@ class Swarm:
                 features, closing = ([name for name in names if name != removed] for names in (features, closing))
         if random.random() < 0.5:  # general operations need data, so the others come twice as often
             features += [name for name in features if name in self.grouped]
-        shortest = self._problem.bounds.sends if is_broad else SHORTEST_RUN
-        return _PlanWriter(self._problem, random, features).write(closing, shortest)
+        shortest = self._problem.bounds.sends if is_broad or is_whole_group else SHORTEST_RUN
+        return _PlanWriter(self._problem, random, features, is_uniform=is_early).write(closing, shortest)
 
     def _draw_closing(self, random: Random) -> list[str]:
         """Draw the general operations with which a plan ends."""
@@ -249,6 +257,10 @@ class Swarm:
         names = [name for name in self._general if name not in transfers]
         return random.sample(names, min(len(names), self._problem.bounds.sends // OPERATIONS_PER_CLOSING))
 
+    def _draw_general(self, random: Random, count: int) -> list[str]:
+        """Draw up to `count` general operations."""
+        return random.sample(self._general + 2 * self._general[:FAVOURED_GENERAL], min(len(self._general), count))
+
     def _draw_operations(self, random: Random) -> list[str]:
         """Draw some operations of one or two groups, and a few general ones."""
         if not self._groups:
@@ -257,8 +269,7 @@ class Swarm:
             first, *others = random.choice(self._groups)
             names = random.sample(others, min(len(others), random.choice((1, 2, 2, 3))))
             names += [first] if len(names) < 2 or random.random() < 0.6 else []
-            general = self._general + 2 * self._general[:FAVOURED_GENERAL]
-            return names + random.sample(general, min(len(self._general), random.choice((0, 1, 1, 2))))
+            return names + self._draw_general(random, random.choice((0, 1, 1, 2)))
         groups = random.sample(self._groups, min(len(self._groups), random.choice((1, 1, 1, 2))))
         names = [name for group in groups for name in _draw_subset(random, group, random.choice((0.4, 0.6, 0.9)))]
         names += [group[0] for group in groups if random.random() < 0.6]  # the first usually makes the data
@@ -273,7 +284,8 @@ def _draw_subset(random: Random, names: Sequence[str], share: float) -> list[str
 class _PlanWriter:
     """Writes one plan with the given features. The rates of its events are random too."""
 
-    def __init__(self, problem: ReplicaProblem, random: Random, features: Iterable[str]) -> None:
+    def __init__(self, problem: ReplicaProblem, random: Random, features: Iterable[str], is_uniform: bool) -> None:
+        """If the plan `is_uniform`, its choices favour nothing, and so reach the most branches of its operations."""
         bounds = self._bounds = problem.bounds
         self._random, self._is_sync, features = random, problem.interface.sync, list(features)
         self._names = [name for name in features if name in bounds.operations]
@@ -295,8 +307,8 @@ class _PlanWriter:
         self._may_be_empty = VALUES in features and random.random() < 0.3
         # Most bugs need several operations on one item. Therefore a share of the choices is 0, the usual one, and in
         # some plans an operation tends to repeat the choices that it made first (`_habits`, by its name).
-        self._usual_share = random.choice((0, 0, 0.2, 0.5, 0.8, 0.95))
-        self._habits: dict[str, tuple[int, ...]] | None = {} if random.random() < 0.2 else None
+        self._usual_share = 0 if is_uniform else random.choice((0, 0, 0.2, 0.5, 0.8, 0.95))
+        self._habits: dict[str, tuple[int, ...]] | None = {} if not is_uniform and random.random() < 0.2 else None
         self._steps: list[Step] = []
         self._made: Counter[int] = Counter()  # the operations of each replica
         self._received: list[Step] = []  # the receipts so far, one of which a duplicate repeats
