@@ -73,7 +73,7 @@ def _parse_skew(context: click.Context, parameter: click.Parameter, value: str) 
 def audit(json_target: str | None, **values: Any) -> int:
     """Check whether the logs or traces of a real system delivered messages in causal order, or in order per key.
 
-    The report has the smallest violation with its causal chain, and counts by consumer and topic. With -v: also whether
+    The report has a small violation with its causal chain, and counts by consumer and topic. With -v: also whether
     the run is synchronous, and the control information that KS, RST, SES and Jang et al. would have carried.
     """
     options = AuditOptions(json=json_target, **values)

@@ -225,7 +225,7 @@ def _explain_early_delivery(run: Run, schedule: Schedule, last: StepTaken | None
         missing = (sent.must_precede() & sent.past.to(p)) - set(order[: order.index(message)])
         if missing:
             first = min(missing)
-            link = "in the causal past of" if sent.depends_on is None else "on which depends"
+            link = "in the causal past of" if sent.depends_on is None else "as a dependency of"
             early = format_message_id(sent.id)
             text = f"process {p} delivers {early} although {format_message_id(first)}, sent to it {link} {early}"
             return Counterexample(schedule, f"{text}, is not delivered there", p, sent.id, first)

@@ -86,7 +86,7 @@ def _explain_early_delivery(schedule: Schedule, before: FullState, after: FullSt
             needed = sent.must_precede() & sent.past.to(process)
             missing = sorted(needed - new_ids) or sorted(needed - old_ids)
             if missing:
-                relation = "in the causal past of" if sent.depends_on is None else "on which depends"
+                relation = "in the causal past of" if sent.depends_on is None else "as a dependency of"
                 early, late = format_message_id(sent.id), format_message_id(missing[0])
                 text = f"process {process} delivers {early} although {late}, sent to it {relation} {early}, "
                 text += "is not delivered there"
