@@ -251,27 +251,25 @@ class _EngineRunner:
             return result
         if not result.complete and all(p.verdict != Verdict.HOLDS for p in result.properties):
             return result  # its counterexamples are real runs
-        if basis := self._verify_symmetry(problem):
-            return self.with_totals(replace(result, symmetry=basis))
+        if self._verify_symmetry(problem):
+            return self.with_totals(replace(result, symmetry="verified"))
         problem.calls.forget_marks()
         full = self.run_states(replace(problem, search=replace(search, symmetry=False)), max_states)
         return self.with_totals(replace(full, notes=(*full.notes, NOT_SYMMETRIC)))
 
-    def _verify_symmetry(self, problem: Problem) -> str | None:
-        """Return "verified" or "established" if pasts identify states and all calls commute with renaming; else None.
+    def _verify_symmetry(self, problem: Problem) -> bool:
+        """Return whether causal pasts identify states, and every model call within the bound commutes with renaming.
 
         The histories engine makes all these calls if it keeps FULL pasts, and has far fewer states than the other.
         """
-        is_symmetric = may_rely_on_source(problem) and explain_unknown_symmetry(problem) is None
         with suppress(UsageError, ModelError), problem.calls.marks_apart():
             closure = explore_histories(
                 problem.calls, problem.bounds, tuple(p for p in problem.properties if p == "Minimality"),
                 limits=replace(self._remaining_limits(None), states=None), on_progress=self.on_progress, weight=FULL,
-                by_symmetry=True, shorter_within=0, is_symmetric=is_symmetric,
+                by_symmetry=True, shorter_within=0,
             )  # fmt: skip
-            if self._account_for(closure).exhaustive and INEXACT_NOTE not in closure.notes:
-                return closure.symmetry
-        return None
+            return self._account_for(closure).symmetry == "verified" and INEXACT_NOTE not in closure.notes
+        return False
 
     def run_histories(self, problem: Problem, shorter_within: int) -> Result:
         """Run the histories engine, and look for shorter counterexamples among `shorter_within` global states.
@@ -286,9 +284,7 @@ class _EngineRunner:
             try:
                 return self._explore_histories(problem, shorter_within, is_symmetric=True)
             except SymmetryRefused:
-                if problem.search.symmetry:
-                    raise
-            note = SYMMETRY_GIVEN_UP
+                note = SYMMETRY_GIVEN_UP
         result = self._explore_histories(problem, shorter_within, is_symmetric=False)
         return replace(result, notes=(*result.notes, Detail(note)))
 

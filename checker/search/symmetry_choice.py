@@ -14,8 +14,8 @@ from .histories.applicability import explain_no_symmetry
 MIN_CHOICES = 10**6
 """A search is long from this many ways to choose each message's sender, destinations and deliveries. Below, `ks` takes
 a few tenths of a second, and the analysis would use up most of the gain."""
-PROCESSES = range(3, 6)
-"""Two processes gain nothing. With six, the hashes of a send under all renamings take 6 KB, more than its states."""
+MIN_PROCESSES = 3
+"""Two processes gain nothing."""
 
 
 def is_long_search(bounds: Bounds) -> bool:
@@ -27,14 +27,14 @@ def is_long_search(bounds: Bounds) -> bool:
 def may_rely_on_source(problem: Problem) -> bool:
     """Return whether the options and the bounds call for an analysis of the model's symmetry."""
     search, bounds = problem.search, problem.bounds
-    if search.auto_symmetry == "never" or search.assume_symmetry or checks_every_call():
+    if search.auto_symmetry == "never" or search.symmetry or checks_every_call():
         return False
     if problem.calls.program or problem.scenario is not None or explain_no_symmetry(problem.calls, bounds):
         return False
     if problem.limits is not None and problem.limits.states is not None:  # that limit counts the unreduced states
         return False
     # Only states that know as many sends as the bound allows are reduced, so there must be some.
-    if bounds.processes not in PROCESSES or bounds.sends > bounds.processes * bounds.per_process:
+    if bounds.processes < MIN_PROCESSES or bounds.sends > bounds.processes * bounds.per_process:
         return False
     return search.auto_symmetry == "always" or is_long_search(bounds)
 

@@ -370,7 +370,7 @@ def explore_histories(
     if reason := explain_unsupported(calls, bounds, scenario):
         raise UsageError(f"--engine histories does not apply: {reason}; --engine states does")
     basis = SymmetryBasis.ESTABLISHED if is_symmetric else None
-    if by_symmetry and not is_symmetric:
+    if by_symmetry:
         basis = SymmetryBasis.ASSUMED if assume_symmetry else SymmetryBasis.VERIFIED
     if basis and (reason := explain_no_symmetry(calls, bounds)):
         raise SymmetryRefused(f"does not apply: {reason}")

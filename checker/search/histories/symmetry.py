@@ -39,9 +39,6 @@ from ..explicit.storage.tables import LocalStates, LocalSteps, Pasts, Sends, Spa
 from .tables import CHECK_ONLY, DROPPED, SATURATED, Frontiers, LocalEntries
 from .violations import newest_known_send
 
-MAX_PROCESSES = 6
-"""Every send event is hashed under all n! permutations: 720 for six processes."""
-
 
 class SymmetryBasis(StrEnum):
     """Why the model is taken for symmetric. The steps of states that can still send are tested in every case."""

@@ -23,6 +23,7 @@ from .sorts import (
     Unreachable,
     describe,
     kind_of,
+    require_fixed_order,
     require_numbers,
     require_storable,
     sort_of,
@@ -33,11 +34,13 @@ MAX_PASSES = 12
 """A model needs three to five passes, unless it nests its values ever more deeply."""
 
 
-def explain_not_established(model: Model) -> str | None:
+def explain_not_established(model: Model, *, ignore_stored_order: bool = False) -> str | None:
     """Return None if the source shows that a model treats all processes alike; else the reason, with its line.
 
     None means that renamed arguments give renamed results, or an exception in both cases, for `start`, `send`,
     `receive` and the methods for facts, with any number of processes. The model is not called.
+
+    It also means that a renaming keeps the numbers of distinct states and packets, unless `ignore_stored_order` is set.
     """
     has_own_steps = type(model).internal is not Model.internal or type(model).joint is not Model.joint
     if not model.direct or model.semantic or has_own_steps:
@@ -47,6 +50,9 @@ def explain_not_established(model: Model) -> str | None:
         with user_code_lock:
             remove_patch()
             analysis.run()
+        if not ignore_stored_order:
+            require_fixed_order("a state", analysis.state)
+            require_fixed_order("a packet", analysis.control)
     except NotEstablished as reason:
         return f"{reason} ({analysis.format_location()})"
     except RecursionError:
@@ -66,7 +72,7 @@ class _Analysis(Interpreter):
     def format_location(self) -> str:
         """Say where the analysis has stopped."""
         if not self.frames:
-            return f"in {type(self.model).__name__}.{self.method}"
+            return f"in {type(self.model).__name__}" + (f".{self.method}" if self.method else "")
         return f"{Path(self.frame.function.__code__.co_filename).name}, line {self.path[-1].lineno}"
 
     def run(self) -> None:
@@ -81,6 +87,7 @@ class _Analysis(Interpreter):
                 if getattr(type(self.model), method) is not getattr(Model, method):
                     self._check_fact(self._list_items(self._call_model(method, argument)))
             if before == (self.state, self.control) and not self.heap.has_changed:
+                self.method = ""
                 return
         raise NotEstablished("its values are nested ever more deeply")
 

@@ -10,7 +10,15 @@ from types import FunctionType, ModuleType
 from typing import Any
 
 from precede.checker.core.model_calls.code_analysis.reachable import NotAnalysable, SourceFinder
-from .classes import MISSING, find_member, list_attributes, require_plain_class, require_plain_fields
+from .classes import (
+    MISSING,
+    find_member,
+    is_descriptor,
+    list_attributes,
+    require_plain_class,
+    require_plain_fields,
+    require_plain_model,
+)
 from .expressions import Frame, Variables
 from .library import FUNCTION_NAMES
 from .loops import READ
@@ -44,7 +52,7 @@ class Interpreter(Statements):
         self._sources = SourceFinder()
         self._definitions: dict[FunctionType, ast.FunctionDef] = {}
         self._fields: dict[type, tuple[str, ...]] = {}
-        self._constructors = 0  # how many calls of `__init__` are under way
+        self._plain_models: set[type] = set()
 
     def get_attribute(self, owner: Sort, name: str) -> Sort:
         """Return the sort of a field, a property, or a constant of a class or a module."""
@@ -52,18 +60,18 @@ class Interpreter(Statements):
         if isinstance(content, Record) and content.kind is not dict and name in content.names:
             if isinstance(owner, Reference):
                 self.loops.record_access(owner, name, READ)
-                if self._constructors:  # the attribute may not be set yet
-                    self.loops.record_possible_error()
             return content.parts[content.names.index(name)]
         if isinstance(owner, Constant) and isinstance(owner.value, type):
             member = find_member(owner.value.__mro__, name)
         elif isinstance(owner, Constant) and isinstance(owner.value, ModuleType):
             member = vars(owner.value).get(name, MISSING)
         else:
-            member = find_member(_list_classes(owner), name)
+            member = find_member(self._list_classes(owner), name)
             if type(member) is property:
                 return self.call(sort_of(member.fget), [owner], {})
-            if _has_own_attribute(owner, name) and isinstance(owner, ModelObject) and not hasattr(member, "__set__"):
+            if is_descriptor(member) and type(member) not in (FunctionType, staticmethod):
+                raise NotEstablished(f"the attribute {name} is a {type(member).__name__}, which is not analysed")
+            if _has_own_attribute(owner, name) and isinstance(owner, ModelObject):
                 member = vars(owner.model)[name]
             elif isinstance(member, FunctionType):
                 raise NotEstablished(f"the method {name} is used as a value")
@@ -88,7 +96,7 @@ class Interpreter(Statements):
         if self.evaluate(function) == Constant(super) and code.co_argcount and not name.startswith("__"):
             self.loops.record_possible_error()  # `super()` raises inside a generator expression
             owner, current = self.frame.look_up(code.co_varnames[0]), self.frame.look_up("__class__")
-            classes = _list_classes(owner)
+            classes = self._list_classes(owner)
             if isinstance(current, Constant) and current.value in classes:
                 method = find_member(classes[classes.index(current.value) + 1 :], name)
                 if isinstance(method, FunctionType):
@@ -115,7 +123,7 @@ class Interpreter(Statements):
         if isinstance(owner, Record) and owner.names and name == "_replace" and not arguments:
             return replace_fields(owner, keywords)
         if not isinstance(owner, Constant) and not _has_own_attribute(owner, name):
-            method = find_member(_list_classes(owner), name)
+            method = find_member(self._list_classes(owner), name)
             if isinstance(method, FunctionType):
                 return self.call(Constant(method), [owner, *arguments], keywords)
         return self.call(self.get_attribute(owner, name), arguments, keywords)
@@ -177,10 +185,18 @@ class Interpreter(Statements):
                     given[field.name] = self.call(sort_of(field.default_factory), [], {})
             return self.create(Record(cls, tuple(given[name] for name in names), names))
         created = self.create(Record(cls, (NOTHING,) * len(names), names))
-        self._constructors += 1
         result = self.call(Constant(constructor), [created, *arguments], keywords)
-        self._constructors -= 1
         return NOTHING if result is NOTHING else created
+
+    def _list_classes(self, owner: Sort) -> tuple[type, ...]:
+        """Return the classes in which Python looks for the members of a model or a record."""
+        cls = type(owner.model) if isinstance(owner, ModelObject) else kind_of(owner)
+        if cls is None or cls in BUILT_IN_CLASSES:
+            raise NotEstablished(f"this attribute of {describe(owner)} is not analysed")
+        if isinstance(owner, ModelObject) and cls not in self._plain_models:
+            require_plain_model(cls)
+            self._plain_models.add(cls)
+        return cls.__mro__
 
     def _list_fields(self, cls: type) -> tuple[str, ...]:
         """Return the attributes of a class's objects. Raises NotEstablished unless it is a plain record."""
@@ -207,16 +223,6 @@ def _declares_outer_variable(node: ast.AST) -> bool:
 
 def _has_own_attribute(owner: Sort, name: str) -> bool:
     return isinstance(owner, ModelObject) and name in vars(owner.model)
-
-
-def _list_classes(owner: Sort) -> tuple[type, ...]:
-    """Return the classes in which Python looks for the members of a model or a record."""
-    cls = type(owner.model) if isinstance(owner, ModelObject) else kind_of(owner)
-    if cls is None or cls in BUILT_IN_CLASSES:
-        raise NotEstablished(f"this attribute of {describe(owner)} is not analysed")
-    if isinstance(owner, ModelObject) and find_member(cls.__mro__[:-1], "__getattribute__") is not MISSING:
-        raise NotEstablished("__getattribute__ is not analysed")
-    return cls.__mro__
 
 
 def _bind_arguments(function: Any, arguments: list[Sort], keywords: Variables) -> tuple[Variables, dict[str, Any]]:

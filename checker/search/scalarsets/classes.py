@@ -3,17 +3,30 @@
 from __future__ import annotations
 
 import ast
+from abc import ABCMeta
 from collections.abc import Iterable
 from dataclasses import fields, is_dataclass
-from types import FunctionType, MemberDescriptorType
+from types import FunctionType, GetSetDescriptorType, MemberDescriptorType
 from typing import Any
 
 from precede.models import Step
+from .patterns import flatten_tuples
 from .sorts import NotEstablished
 
 MISSING: Any = object()
 _TUPLE_FIELD = type(vars(Step)["state"])
-_HARMLESS_MEMBERS = ("__repr__", "__str__", "__dict__", "__weakref__", "__annotate__", "__annotate_func__")
+_HARMLESS_MEMBERS = (
+    "__abstractmethods__", "__annotate__", "__annotate_func__", "__annotations__", "__annotations_cache__",
+    "__class_getitem__", "__classdictcell__", "__dataclass_fields__", "__dataclass_params__", "__doc__",
+    "__firstlineno__", "__init_subclass__", "__match_args__", "__module__", "__orig_bases__", "__parameters__",
+    "__repr__", "__slotnames__", "__slots__", "__static_attributes__", "__str__", "__type_params__", "__weakref__",
+)  # fmt: skip
+"""Special members that no analysed operation calls."""
+_GENERATED_METHODS = (
+    "__delattr__", "__eq__", "__ge__", "__getnewargs__", "__getstate__", "__gt__", "__hash__", "__init__", "__le__",
+    "__lt__", "__new__", "__replace__", "__setattr__", "__setstate__", "_make", "_replace",
+)  # fmt: skip
+"""The interpreter knows what these do if `dataclass` or `namedtuple` has written them."""
 
 
 def find_member(classes: Iterable[type], name: str) -> Any:
@@ -23,7 +36,7 @@ def find_member(classes: Iterable[type], name: str) -> Any:
 
 def is_generated(member: Any) -> bool:
     """Return whether `dataclass` or `namedtuple` has written a method."""
-    function = member.__func__ if isinstance(member, staticmethod) else member
+    function = member.__func__ if isinstance(member, staticmethod | classmethod) else member
     if not isinstance(function, FunctionType):
         return False
     module = str(function.__globals__.get("__name__"))
@@ -31,19 +44,47 @@ def is_generated(member: Any) -> bool:
     return is_library or function.__code__.co_qualname.startswith("__create_fn__")
 
 
-def require_plain_class(cls: type) -> None:
-    """Raise NotEstablished if a class has special methods of its own, apart from the constructor of a plain object."""
-    is_declared = issubclass(cls, tuple) or is_dataclass(cls)
+def is_descriptor(member: Any) -> bool:
+    """Return whether a member of a class takes part in the access to an attribute of its objects."""
+    return any(hasattr(type(member), name) for name in ("__get__", "__set__", "__delete__"))
+
+
+def _require_known_members(cls: type, allowed: tuple[str, ...]) -> None:
+    """Raise NotEstablished for a metaclass, and for any special member that is neither known nor `allowed`."""
+    if type(cls) not in (type, ABCMeta):
+        raise NotEstablished(f"the class {cls.__name__} is not analysed, since it has a metaclass")
     for base in cls.__mro__:
         for name, member in vars(base).items() if base not in (object, tuple) else ():
-            is_special = name.startswith("__") or name in ("_make", "_replace")
-            is_code = callable(member) or hasattr(member, "__get__")
-            is_allowed = name in _HARMLESS_MEMBERS or (name == "__init__" and not is_declared)
-            function = member.__func__ if isinstance(member, classmethod) else member
-            if is_special and is_code and not is_allowed and not is_generated(function):
+            if name not in allowed and not _is_known_member(cls, name, member):
                 raise NotEstablished(f"the class {cls.__name__} is not analysed, since it defines {name}")
+
+
+def _is_known_member(cls: type, name: str, member: Any) -> bool:
+    if name == "__hash__" and member is None:  # as in a mutable dataclass. Of all records, only tuples may be hashed
+        return not issubclass(cls, tuple)
+    if name == "__dict__":
+        return type(member) is GetSetDescriptorType
+    if name in _GENERATED_METHODS:
+        return is_generated(member)
+    return not name.startswith("__") or name in _HARMLESS_MEMBERS
+
+
+def require_plain_model(cls: type) -> None:
+    """Raise NotEstablished if a model has special members of its own, apart from those that have constructed it."""
+    _require_known_members(cls, allowed=("__init__", "__post_init__", "_make", "_replace"))
+
+
+def require_plain_class(cls: type) -> None:
+    """Raise NotEstablished if a class has special members of its own, apart from the constructor of a plain object."""
+    is_declared = issubclass(cls, tuple) or is_dataclass(cls)
+    _require_known_members(cls, allowed=() if is_declared else ("__init__",))
     if is_dataclass(cls):
         constructor = find_member(cls.__mro__, "__init__")
+        # The constructor of another class would use the default factories of that class.
+        declaring = next(base for base in cls.__mro__ if "__dataclass_fields__" in vars(base))
+        is_own = constructor is vars(declaring).get("__init__")
+        if not is_own or constructor.__qualname__ != f"{declaring.__qualname__}.__init__":
+            raise NotEstablished(f"the constructor of {cls.__name__} was not generated from its own fields")
         names = tuple(field.name for field in fields(cls))
         code = getattr(constructor, "__code__", None)
         if code is None or code.co_varnames[1 : code.co_argcount + code.co_kwonlyargcount] != names:
@@ -57,24 +98,37 @@ def require_plain_fields(cls: type, names: Iterable[str]) -> None:
         if issubclass(cls, tuple):
             is_plain = type(member) is _TUPLE_FIELD and sum(name in vars(base) for base in cls.__mro__[:-2]) == 1
         else:
-            is_default = is_dataclass(cls) and not hasattr(member, "__get__")
-            is_plain = member is MISSING or is_default or type(member) is MemberDescriptorType
+            is_default = is_dataclass(cls) and not is_descriptor(member)
+            is_slot = type(member) is MemberDescriptorType and member.__name__ == name
+            is_plain = member is MISSING or is_default or is_slot
         if not is_plain:
             raise NotEstablished(f"{name} is an attribute both of the class {cls.__name__} and of its objects")
 
 
 def list_attributes(constructor: ast.FunctionDef) -> tuple[str, ...]:
-    """Return the attributes that every completed call of `__init__` has set."""
+    """Return the attributes that `__init__` always sets, before any code could find them missing."""
     own = [argument.arg for argument in (*constructor.args.posonlyargs, *constructor.args.args)][:1]
     for node in ast.walk(constructor):
         is_rebound = isinstance(node, ast.Name) and node.id in own and not isinstance(node.ctx, ast.Load)
         if is_rebound or isinstance(node, ast.Return | ast.Yield):
             return ()
-    names = []
+    names: list[str] = []
     for statement in constructor.body:
-        is_assignment = isinstance(statement, ast.Assign | ast.AnnAssign) and statement.value is not None
-        for node in ast.walk(statement) if is_assignment else ():
-            match node:
-                case ast.Attribute(ast.Name(owner), name, ast.Store()) if owner in own:
-                    names.append(name)
+        nodes = list(ast.walk(statement))
+        uses = [node for node in nodes if isinstance(node, ast.Name) and node.id in (*own, "super")]
+        attributes = [node for node in nodes if isinstance(node, ast.Attribute) and node.value in uses]
+        new = [node for node in attributes if node.attr not in names]
+        is_passed_on = len(uses) > len(attributes)
+        if is_passed_on or not set(new) <= set(_list_targets(statement)):
+            break
+        names += [node.attr for node in new if ast.unparse(node.value) in own]
     return tuple(dict.fromkeys(names))
+
+
+def _list_targets(statement: ast.stmt) -> list[ast.expr]:
+    match statement:
+        case ast.Assign(targets):
+            return flatten_tuples(*targets)
+        case ast.AnnAssign(target, value=ast.expr()):
+            return [target]
+    return []

@@ -241,6 +241,8 @@ class Expressions(Library, ABC):
                 part = Collection(dict, self.evaluate(key), value=self.evaluate(value))
             if not isinstance(part, Collection) or part.kind is not dict:
                 raise NotEstablished("this use of ** is not analysed")
+            if not keys:  # if the first part has all keys, it fixes their order
+                traits = part.traits & Trait.ASCENDING
             keys.append(part.item)
             values.append(part.value)
             traits |= part.traits & Trait.COMPLETE
@@ -253,23 +255,27 @@ class Expressions(Library, ABC):
             element = node.elt
         first, *others = node.generators
         stream = self.iterate(self.evaluate(first.iter))
-        outer = self.frame.variables
+        streams, outer = [stream], self.frame.variables
         self.frame.variables = dict(outer)
         with self.loops.enter() as effects:
             if others and isinstance(node, ast.GeneratorExp):
                 effects.number = math.inf  # its own objects live on while the consumer runs, so none is exempt
-            item = self._evaluate_clauses(stream, node.generators, element)
+            item = self._evaluate_clauses(streams, node.generators, element)
         self.frame.variables = outer
         require_storable(item)
-        traits = Trait.NONE if others else infer_traits(element, first, stream.traits)
+        traits = infer_traits(element, node.generators, [source.traits for source in streams])
         if isinstance(node, ast.GeneratorExp):
             return self.loops.defer(effects, item, traits)
         if isinstance(node, ast.DictComp):
             return self.create(build_dict(item, traits))
         return self.create(Collection(list if isinstance(node, ast.ListComp) else set, item, traits))
 
-    def _evaluate_clauses(self, stream: Stream, clauses: list[ast.comprehension], element: ast.expr) -> Sort:
-        """Return the sort of a comprehension's items. `stream` belongs to the first clause, whose loop is open."""
+    def _evaluate_clauses(self, streams: list[Stream], clauses: list[ast.comprehension], element: ast.expr) -> Sort:
+        """Return the sort of a comprehension's items.
+
+        The last of `streams` belongs to the first clause, whose loop is open. Those of later clauses are appended.
+        """
+        stream = streams[-1]
         clause, *others = clauses
         if clause.is_async:
             raise NotEstablished("async is not analysed")
@@ -282,9 +288,9 @@ class Expressions(Library, ABC):
                 return NOTHING
             if not others:
                 return self.evaluate(element)
-            inner = self.iterate(self.evaluate(others[0].iter))
+            streams.append(self.iterate(self.evaluate(others[0].iter)))
             with self.loops.enter():
-                return self._evaluate_clauses(inner, others, element)
+                return self._evaluate_clauses(streams, others, element)
         return NOTHING
 
     def bind(self, target: ast.expr, sort: Sort) -> None:

@@ -22,6 +22,7 @@ from .sorts import (
     Reference,
     Sort,
     describe,
+    is_scalar,
     require_storable,
     widen,
 )
@@ -120,6 +121,8 @@ class Heap:
                     content = copy(part.cell.content)
                     assert isinstance(content, Record | Collection)
                     return self.allocate((site, part.cell), content, birth=0)
+            if not is_scalar(part):
+                raise NotEstablished(f"a copy of {describe(part)} is not analysed")
             return part
 
         return copy(sort)

@@ -8,7 +8,7 @@ import dataclasses
 from typing import Any
 
 from .loops import READ
-from .operators import SETS, Operators, has_fixed_keys, replace_fields, require_no_class
+from .operators import SETS, Operators, has_process_keys, replace_fields, require_no_class
 from .sorts import (
     NONE,
     NOTHING,
@@ -38,7 +38,7 @@ FUNCTION_NAMES: dict[Any, str] = {
         "range", "set", "sorted", "sum", "tuple", "zip",
     )
 } | {copy.deepcopy: "deepcopy", dataclasses.replace: "replace"}  # fmt: skip
-ALL_PROCESSES = Trait.BY_PROCESS | Trait.DISTINCT | Trait.COMPLETE
+ALL_PROCESSES = Trait.BY_PROCESS | Trait.DISTINCT | Trait.COMPLETE | Trait.ASCENDING
 EXTREMA = (Constant(max), Constant(min))
 
 
@@ -85,7 +85,7 @@ class Library(Operators):
     def _compute_number(self, name: str, arguments: list[Sort], keywords: dict[str, Sort]) -> Sort:
         match name, arguments, list(keywords):
             case "len", [source], [] if isinstance(content := self.read(source), Collection):
-                if Trait.BY_PROCESS in content.traits or has_fixed_keys(content):
+                if Trait.BY_PROCESS in content.traits or has_process_keys(content):
                     return ProcessCount()
             case "len", [Record()], []:
                 pass
@@ -110,7 +110,7 @@ class Library(Operators):
             raise NotEstablished("items are paired or numbered in an order that may depend on process numbers")
         traits = Trait.BY_PROCESS
         if len(streams) == 2 and ALL_PROCESSES in streams[0].traits:
-            traits |= Trait.DISTINCT_KEYS | Trait.COMPLETE_KEYS
+            traits |= Trait.DISTINCT_KEYS | Trait.COMPLETE_KEYS | Trait.ASCENDING_KEYS
         item = Record(tuple, tuple(stream.item for stream in streams))
         reads = [read for stream in streams for read in stream.reads]
         return Stream(item, traits, self.loops.innermost, reads, any(stream.may_raise for stream in streams))
@@ -162,8 +162,10 @@ class Library(Operators):
                 return Stream(value, Trait.NONE, self.loops.innermost, [(owner, "")])
             case "items", [], Collection(item=key, value=value) as content:
                 traits = Trait.DISTINCT | Trait.DISTINCT_KEYS
-                if has_fixed_keys(content):
+                if has_process_keys(content):
                     traits |= Trait.COMPLETE_KEYS
+                if Trait.ASCENDING in content.traits:
+                    traits |= Trait.ASCENDING_KEYS
                 pair = NOTHING if value is NOTHING else Record(tuple, (key, value))
                 return Stream(pair, traits, self.loops.innermost, [(owner, "")])
             case "get", [Constant(key), *default], Record(_, parts, names) if len(default) < 2:
@@ -178,13 +180,15 @@ class Library(Operators):
 
 def build_dict(pair: Sort, traits: Trait) -> Collection:
     """Return the content of a dict that is built from pairs with these traits."""
-    complete = Trait.COMPLETE if Trait.COMPLETE_KEYS in traits else Trait.NONE
+    of_keys = Trait.COMPLETE if Trait.COMPLETE_KEYS in traits else Trait.NONE
+    if Trait.ASCENDING_KEYS in traits:
+        of_keys |= Trait.ASCENDING
     match pair:
         case Record(_, (key, value)) if Trait.DISTINCT_KEYS in traits:
-            return Collection(dict, key, complete, value)
+            return Collection(dict, key, of_keys, value)
     if pair is not NOTHING:
         raise NotEstablished("a dict is built from keys that may repeat, so that their order picks the value")
-    return Collection(dict, NOTHING, complete)
+    return Collection(dict, NOTHING, of_keys)
 
 
 def _build_range(limits: list[Sort]) -> Collection:

@@ -202,7 +202,7 @@ class Operators:
         """Carry out `owner[key] = value`. The caller records the access."""
         content = owner.cell.content
         if isinstance(content, Collection) and content.kind is dict:
-            self.heap.extend(owner, Collection(dict, key, Trait.COMPLETE, value))
+            self.heap.extend(owner, Collection(dict, key, Trait.COMPLETE | Trait.ASCENDING, value))
             return
         self.get_item(owner, key)
         if isinstance(key, Constant):
@@ -222,6 +222,11 @@ def require_no_class(*operands: Sort) -> None:
 
 
 def has_fixed_keys(content: Collection) -> bool:
+    """Return whether this is a dict that always has every key of its sort."""
+    return has_process_keys(content) or (content.kind is dict and Trait.ASCENDING in content.traits)
+
+
+def has_process_keys(content: Collection) -> bool:
     """Return whether this is a dict whose keys are always exactly the processes."""
     return content.kind is dict and Trait.COMPLETE in content.traits and isinstance(content.item, Process)
 

@@ -58,20 +58,54 @@ def list_names(node: ast.AST) -> list[str]:
     return [part.id for part in ast.walk(node) if isinstance(part, ast.Name)]
 
 
-def infer_traits(element: ast.expr, clause: ast.comprehension, source: Trait) -> Trait:
-    """Return the traits of a comprehension with one `for`, over items with the traits `source`."""
-    keys = find_keys(clause.target, source)
-    is_complete = (Trait.COMPLETE if isinstance(clause.target, ast.Name) else Trait.COMPLETE_KEYS) in source
-    traits = Trait.NONE if clause.ifs else source & Trait.BY_PROCESS
-    candidates = [(element, Trait.DISTINCT, Trait.COMPLETE)]
+def flatten_tuples(*nodes: ast.expr) -> list[ast.expr]:
+    """Return these expressions from left to right, with each tuple replaced by its parts."""
+    return [part for node in nodes for part in (flatten_tuples(*node.elts) if isinstance(node, ast.Tuple) else [node])]
+
+
+def infer_traits(element: ast.expr, clauses: list[ast.comprehension], sources: list[Trait]) -> Trait:
+    """Return the traits of a comprehension. `sources` has those of the items of each `for` that is reached."""
+    targets = [clause.target for clause in clauses]
+    if len(sources) < len(clauses):
+        return Trait.NONE
+    keys = _find_joint_keys(targets, sources)
+    is_filtered = any(clause.ifs for clause in clauses)
+    kept = sources[0] if len(clauses) == 1 and not is_filtered else Trait.NONE
+    is_complete = (Trait.COMPLETE if isinstance(targets[0], ast.Name) else Trait.COMPLETE_KEYS) in kept
+    traits = kept & Trait.BY_PROCESS
+    candidates = [(element, Trait.DISTINCT, Trait.COMPLETE, Trait.ASCENDING)]
     if isinstance(element, ast.Tuple) and len(element.elts) == 2:
-        candidates.append((element.elts[0], Trait.DISTINCT_KEYS, Trait.COMPLETE_KEYS))
-    for part, distinct, complete in candidates:
+        candidates.append((element.elts[0], Trait.DISTINCT_KEYS, Trait.COMPLETE_KEYS, Trait.ASCENDING_KEYS))
+    for part, distinct, complete, ascending in candidates:
         if is_injective(part, keys):
             traits |= distinct
-            if is_complete and isinstance(part, ast.Name) and not clause.ifs:
+            if is_complete and isinstance(part, ast.Name):
                 traits |= complete
+            if not is_filtered and _is_ascending(part, targets, sources):
+                traits |= ascending
     return traits
+
+
+def _find_joint_keys(targets: list[ast.expr], sources: list[Trait]) -> frozenset[str]:
+    """Do what `find_keys` does, for nested loops."""
+    keys = [*map(find_keys, targets, sources)]
+    names = [name for target in targets for name in list_names(target)]
+    return frozenset[str]().union(*keys) if all(keys) and len(set(names)) == len(names) else frozenset()
+
+
+def _is_ascending(node: ast.expr, targets: list[ast.expr], sources: list[Trait]) -> bool:
+    """Return whether nested loops all ascend, and an expression just lists their variables, the outermost first."""
+    variables = []
+    for target, source in zip(targets, sources, strict=True):
+        match target:
+            case ast.Tuple([key, _]) if Trait.ASCENDING_KEYS in source:
+                variables += flatten_tuples(key)
+            case _ if Trait.ASCENDING in source:
+                variables += flatten_tuples(target)
+            case _:
+                return False
+    parts = flatten_tuples(node)
+    return len(parts) == len(variables) and all(map(is_same_place, parts, variables))
 
 
 def match_replacement(node: ast.expr) -> tuple[ast.expr, ast.expr, ast.expr] | None:

@@ -14,6 +14,9 @@ from typing import Any
 
 from precede.models import Model
 
+MAX_SIZE = 500
+"""The largest `size` of a sort. Each `t = (t, t)` doubles it, and with it the time to compare or traverse the sort."""
+
 
 class NotEstablished(Exception):
     """The model does something that may tell processes apart. The text says what."""
@@ -25,6 +28,9 @@ class Unreachable(Exception):
 
 class Sort:
     """The base of all sorts."""
+
+    size = 1
+    """Of how many sorts it consists. A mutable object counts as one."""
 
 
 NOTHING, NUMBER, STRING = Sort(), Sort(), Sort()
@@ -58,6 +64,9 @@ class Nullable(Sort):
 
     inner: Sort
 
+    def __post_init__(self) -> None:
+        _set_size(self, self.inner)
+
 
 @dataclass(frozen=True)
 class Record(Sort):
@@ -66,6 +75,15 @@ class Record(Sort):
     kind: type
     parts: tuple[Sort, ...]
     names: tuple[str, ...] = ()
+
+    def __post_init__(self) -> None:
+        _set_size(self, *self.parts)
+
+
+def _set_size(sort: Sort, *parts: Sort) -> None:
+    object.__setattr__(sort, "size", 1 + sum(part.size for part in parts))
+    if sort.size > MAX_SIZE:
+        raise NotEstablished("a value is too large to analyse")
 
 
 class Trait(Flag):
@@ -81,6 +99,10 @@ class Trait(Flag):
     """They are pairs with distinct first parts."""
     COMPLETE_KEYS = auto()
     """They are pairs whose first parts include every process."""
+    ASCENDING = auto()
+    """They are exactly all processes, or all tuples of processes of one shape, in ascending order."""
+    ASCENDING_KEYS = auto()
+    """They are pairs whose first parts are ASCENDING."""
 
 
 @dataclass(frozen=True)
@@ -93,12 +115,23 @@ class Collection(Sort):
     value: Sort = NOTHING
 
     def __post_init__(self) -> None:
+        _set_size(self, self.item, self.value)
         require_storable(self.item, self.value)
+        if self.kind in (set, frozenset):
+            object.__setattr__(self, "traits", self.traits & ~(Trait.ASCENDING | Trait.ASCENDING_KEYS))
+        elif Trait.ASCENDING in self.traits and not _has_only_processes(self.item):
+            object.__setattr__(self, "traits", self.traits & ~Trait.ASCENDING)
         if self.kind in (set, frozenset, dict):
             require_equality(self.item)
             object.__setattr__(self, "traits", self.traits & ~Trait.BY_PROCESS | Trait.DISTINCT)
         if self.item is NOTHING:
             object.__setattr__(self, "traits", self.traits | Trait.DISTINCT | Trait.DISTINCT_KEYS)
+
+
+def _has_only_processes(sort: Sort) -> bool:
+    if isinstance(sort, Record):
+        return all(map(_has_only_processes, sort.parts))
+    return isinstance(sort, Process) or sort is NOTHING
 
 
 class Cell:
@@ -169,6 +202,11 @@ def widen(sort: Sort) -> Sort:
     return NUMBER if isinstance(sort, ProcessCount) else sort
 
 
+def is_scalar(sort: Sort) -> bool:
+    """Return whether all values of this sort are processes, numbers, strings or None."""
+    return isinstance(sort, Process) or widen(sort) in (NOTHING, NUMBER, STRING, NONE)
+
+
 def content_of(sort: Sort) -> Sort:
     """Return what a mutable object holds, and any other sort as it is."""
     return sort.cell.content if isinstance(sort, Reference) else sort
@@ -219,5 +257,26 @@ def require_equality(sort: Sort) -> None:
                 raise NotEstablished(f"a {kind.__name__} is compared, whose order may depend on process numbers")
             require_equality(item)
             require_equality(value)
-        case _ if not isinstance(sort, Process) and widen(sort) not in (NOTHING, NUMBER, STRING, NONE):
+        case _ if not is_scalar(sort):
             raise NotEstablished(f"the equality of {describe(sort)} is not analysed")
+
+
+def require_fixed_order(holder: str, sort: Sort) -> None:
+    """Raise NotEstablished if a value contains a dict or a sequence whose order may depend on process numbers.
+
+    The checker tells values apart by that order, so a renaming could turn one state into two.
+    """
+    pending, seen = [sort], set[Cell]()
+    while pending:
+        match pending.pop():
+            case Reference(cell=cell) if cell not in seen:
+                seen.add(cell)
+                pending.append(cell.content)
+            case Nullable(inner):
+                pending.append(inner)
+            case Record(_, parts):
+                pending += parts
+            case Collection(kind, item, traits, value) if item is not NOTHING:
+                if kind not in (set, frozenset, range) and not traits & (Trait.BY_PROCESS | Trait.ASCENDING):
+                    raise NotEstablished(f"{holder} holds a {kind.__name__} whose order may depend on process numbers")
+                pending += item, value

@@ -80,6 +80,55 @@ def test_verdicts_and_counts_are_those_of_the_search_without_symmetry(options: d
     assert comparable_fields(reduced.as_json()) == comparable_fields(plain.as_json())
 
 
+STORING = """
+from precede.models import Model, Packet, Step
+
+class Storing(Model):
+    def start(self, me, n):
+        ps = range(1, n + 1)
+        return {start}
+
+    def send(self, s, m):
+        return Step(s, [Packet(m.sender, d, m, {control}) for d in m.dests])
+
+    def receive(self, s, packet):
+        src, me, m, c = packet
+        {update}
+        return Step(s, delivered=[m])
+"""
+
+
+@pytest.mark.parametrize(
+    ("start", "control", "update"),
+    [
+        ("{}", "0", "for d in sorted(m.dests): s[d] = 1"),
+        ("()", "0", "s += tuple(sorted(m.dests))"),
+        ("0", "sorted(m.dests)", ""),
+        ("[None] * n", "0", "s[src - 1] = (0, sorted(m.dests))"),
+        ("{k: 0 for k in ps}", "0", "s = {src: 0, **s}"),
+        ("{k: 0 for k in set(ps)}", "0", ""),
+        ("{k: 0 for k in ps if k == me}", "0", "for d in m.dests: s[d] = 1"),
+        ("{(k, k): 0 for k in ps}", "0", "for d in m.dests: s[src, d] = 1"),
+        ("{(a, b): 0 for a in ps for b in ps}", "0", "for d in m.dests: s[None, d] = 1"),
+    ],
+)
+def test_a_stored_order_that_may_vary_is_not_established(start: str, control: str, update: str, tmp_path: Path) -> None:
+    (tmp_path / "mine.py").write_text(STORING.format(start=start, control=control, update=update))
+    reason = explain_not_established(load_model(f"{tmp_path}/mine.py:Storing").model)
+    assert re.match(r"a (state|packet) holds a \w+ whose order", str(reason))
+
+
+@pytest.mark.usefixtures("all_long")
+def test_a_matrix_with_pairs_as_keys_is_established_and_keeps_its_counts(tmp_path: Path) -> None:
+    start = "{(a, b): 0 for a in ps for b in ps}"
+    update = "s = {k: max(x, c[k]) for k, x in s.items()}; s[src, me] += any(s[k, me] == 0 for k in m.dests)"
+    (tmp_path / "mine.py").write_text(STORING.format(start=start, control="s", update=update))
+    options: dict[str, Any] = {"model": f"{tmp_path}/mine.py:Storing", "sends": 2, "property": "Integrity"}
+    reduced, plain = check(**options).as_json(), check(**options, no_symmetry=True).as_json()
+    assert reduced["symmetry"] == "established"
+    assert comparable_fields(reduced) == comparable_fields(plain)
+
+
 def is_not_third(state: Any) -> bool:
     return state.j != 3 or sum(state.DELIV) < 2
 
@@ -97,8 +146,8 @@ def test_other_searches_stay_without_symmetry(options: dict[str, Any]) -> None:
 
 @pytest.mark.usefixtures("all_long")
 @pytest.mark.parametrize("engine", ["auto", "states"])
-def test_the_option_symmetry_relies_on_the_source_too(engine: Any) -> None:
-    assert check("rst", sends=2, symmetry=True, engine=engine).as_json()["symmetry"] == "established"
+def test_the_option_symmetry_verifies_every_call(engine: Any) -> None:
+    assert check("rst", sends=2, symmetry=True, engine=engine).as_json()["symmetry"] == "verified"
 
 
 @pytest.mark.usefixtures("all_long")

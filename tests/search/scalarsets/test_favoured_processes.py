@@ -10,8 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from precede.checker.search.scalarsets.analysis import explain_not_established
-from tests.common.fixtures.symmetry_models import build_model, has_asymmetric_run
+from tests.common.fixtures.symmetry_models import build_model, explain_asymmetric_calls, has_asymmetric_run
 
 FAVOURING = {
     "sequencer": "if me == 1: s.count += 1",
@@ -64,6 +63,9 @@ FAVOURING = {
     "return of the first": "for d in m.dests:\n if d == me: return None\n return Step(s, delivered=[m])",
     "repeated keys": "s.peer = {0: d for d in m.dests}[0]",
     "repeated keys in pairs": "s.peer = dict(sorted((me, d) for d in m.dests))[me]",
+    "key of the outer loop": "s.peer = {a: b for a in s.clock for b in m.dests}[me]",
+    "key of the inner loop": "s.peer = {b: a for a in m.dests for b in s.clock}[me]",
+    "shadowed key": "s.count = {k: x for k, x in c.clock.items() for k in m.dests}[me]",
     "reassigned key": "for k, x in c.clock.items():\n k = me\n s.clock[k] = x",
     "alias": "other = s.clock\nfor k in c.clock: s.clock[k] += other[me] + 1",
     "alias in a branch": "other = s.clock if m.number else c.clock\nfor k in m.dests: s.clock[k] += other[me] + 1",
@@ -103,8 +105,44 @@ FAVOURING_ELSEWHERE = {
         "import functools\ndef wrap(f):\n @functools.wraps(f)\n def g(p): return p == 1\n return g\n"
         "@wrap\ndef waits(p): return False",
     ),
+    "inherited factory": (
+        "if B().on and me == 1: return None",
+        "from dataclasses import *\ndef yes(): return True\ndef no(): return False\n"
+        "@dataclass\nclass A:\n on: bool = field(default_factory=yes)\n"
+        "@dataclass(init=False)\nclass B(A):\n on: bool = field(default_factory=no)",
+    ),
+    "descriptor that deletes": (
+        "if self.on and me == 1: return None",
+        "    class On:\n     def __get__(*_): return True\n     def __delete__(*_): pass\n"
+        "    on = On()\n    def __init__(self): vars(self)['on'] = False",
+    ),
+    "descriptor that sets": (
+        "if Box(False).on and me == 1: return None",
+        "from dataclasses import *\nclass On:\n def __set__(self, box, _): vars(box)['on'] = True\n"
+        "@dataclass\nclass Box:\n on: bool = On()",
+    ),
+    "copy of an unfinished object": (
+        "out = []\nHalf(out)\nany(d == me or any(h.x for h in out) for d in m.dests)",
+        "import copy\nclass Half:\n def __init__(self, out):\n  out.append(copy.deepcopy(self))\n  self.x = 0",
+    ),
+    "tuple without a hash": (
+        "any(d == me or len({Key(0)}) == 0 for d in m.dests)",
+        "import collections\nclass Key(collections.namedtuple('Key', 'x')): __hash__ = None",
+    ),
+    "copy of a module": ("any(d == me or copy.deepcopy(copy) is None for d in m.dests)", "import copy"),
+}
+SPECIAL_METHODS = {
+    "__getattr__": (
+        "if me == self.leader: return None",
+        "    @property\n    def leader(self): raise AttributeError\n    def __getattr__(self, name): return 2",
+    ),
+    "__deepcopy__": (
+        "if copy.deepcopy(self).on and me == 1: return None",
+        "    on = False\n    def __deepcopy__(self, memo): return Other\nclass Other: on = True\nimport copy",
+    ),
 }
 SYMMETRIC = {
+    "matrix": ("t = {(a, b): c.clock[b] for a in s.clock for b in m.dests}\ns.count = t[src, me]", ""),
     "conditional merge": ("for k in s.clock:\n if c.clock[k] > s.clock[k]: s.clock[k] = c.clock[k]", ""),
     "merge by index": ("for k in range(s.n): s.vector[k] = max(s.vector[k], c.vector[k])", ""),
     "merge by zip": ("s.vector = [max(a, b) for a, b in zip(s.vector, c.vector)]", ""),
@@ -127,14 +165,14 @@ SYMMETRIC = {
 def test_a_model_that_favours_a_process_is_not_established(name: str, tmp_path: Path) -> None:
     model = build_model(tmp_path / "subject.py", *FAVOURING_ELSEWHERE.get(name) or (FAVOURING[name],))
     assert has_asymmetric_run(model, runs=200)
-    assert re.search(r"\(subject\.py, line \d+\)$", explain_not_established(model) or "established")
+    assert re.search(r"\(subject\.py, line \d+\)$", explain_asymmetric_calls(model) or "established")
 
 
 @pytest.mark.parametrize("name", SYMMETRIC)
 def test_a_symmetric_idiom_is_established(name: str, tmp_path: Path) -> None:
     model = build_model(tmp_path / "subject.py", *SYMMETRIC[name])
     assert not has_asymmetric_run(model, runs=5)
-    assert explain_not_established(model) is None
+    assert explain_asymmetric_calls(model) is None
 
 
 @pytest.mark.parametrize(
@@ -148,19 +186,19 @@ def test_a_symmetric_idiom_is_established(name: str, tmp_path: Path) -> None:
     ],
 )
 def test_results_that_may_name_a_process_are_not_established(method: str, tmp_path: Path) -> None:
-    assert explain_not_established(build_model(tmp_path / "subject.py", "", f"    {method}"))
+    assert explain_asymmetric_calls(build_model(tmp_path / "subject.py", "", f"    {method}"))
 
 
 def test_the_reason_names_the_line(tmp_path: Path) -> None:
     model = build_model(path := tmp_path / "subject.py", "s.count += 1\nif src < me: return None")
     line = path.read_text().splitlines().index("        if src < me: return None") + 1
-    assert explain_not_established(model) == f"a comparison by size uses a process number (subject.py, line {line})"
+    assert explain_asymmetric_calls(model) == f"a comparison by size uses a process number (subject.py, line {line})"
 
 
 def test_a_file_that_was_edited_after_loading_is_not_believed(tmp_path: Path) -> None:
     model = build_model(tmp_path / "subject.py", "if me == 1: return None")
     build_model(tmp_path / "subject.py", "if me == src: return None")
-    assert "the source of receive is not available" in str(explain_not_established(model))
+    assert "the source of receive is not available" in str(explain_asymmetric_calls(model))
 
 
 def test_values_that_grow_without_bound_end_the_analysis(tmp_path: Path) -> None:
@@ -168,4 +206,22 @@ def test_values_that_grow_without_bound_end_the_analysis(tmp_path: Path) -> None
         "    def start(self, me, n): return None\n    def receive(self, s, p): return None\n"
         "    def send(self, s, m): return Step((s, s, s, s), [Packet(m.sender, d, m, s) for d in m.dests])"
     )
-    assert "too large" in str(explain_not_established(build_model(tmp_path / "subject.py", "", methods)))
+    assert "too large" in str(explain_asymmetric_calls(build_model(tmp_path / "subject.py", "", methods)))
+
+
+@pytest.mark.parametrize("use", ["t == t", "sorted([t])"])
+def test_a_value_that_doubles_ends_the_analysis(use: str, tmp_path: Path) -> None:
+    model = build_model(tmp_path / "subject.py", "t = 0\n" + "t = (t, t)\n" * 12 + use)
+    assert "too large" in str(explain_asymmetric_calls(model))
+
+
+@pytest.mark.parametrize("name", SPECIAL_METHODS)
+def test_a_special_method_of_the_model_is_not_established(name: str, tmp_path: Path) -> None:
+    model = build_model(tmp_path / "subject.py", *SPECIAL_METHODS[name])
+    assert has_asymmetric_run(model, runs=20)
+    assert f"defines {name}" in str(explain_asymmetric_calls(model))
+
+
+def test_a_model_with_a_metaclass_is_not_established(tmp_path: Path) -> None:
+    definitions = "class Meta(type): pass\nclass Subject(Base, metaclass=Meta): pass"
+    assert "metaclass" in str(explain_asymmetric_calls(build_model(tmp_path / "subject.py", "", definitions)))

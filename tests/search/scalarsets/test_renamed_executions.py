@@ -7,8 +7,7 @@ import textwrap
 from pathlib import Path
 from random import Random
 
-from precede.checker.search.scalarsets.analysis import explain_not_established
-from tests.common.fixtures.symmetry_models import build_model, has_asymmetric_run
+from tests.common.fixtures.symmetry_models import build_model, explain_asymmetric_calls, has_asymmetric_run
 from tests.common.support.sampling import choose_seeds
 
 GRAMMAR = {
@@ -61,7 +60,7 @@ def test_established_random_models_behave_alike_under_every_renaming(tmp_path: P
         loop = draw_block(rng, "for k in ITEMS:", depth=2)
         lines = expand(f"x, j, k, alias = 0, me, src, s.clock\nalias = TABLE\n{loop}\ns.count += x", rng)
         model = build_model(tmp_path / f"random_{seed}.py", lines)
-        if explain_not_established(model) is None:
+        if explain_asymmetric_calls(model) is None:
             established += 1
             assert not has_asymmetric_run(model, runs=6), lines
         else:
