@@ -233,7 +233,7 @@ class Expressions(Library, ABC):
         names = tuple(key.value for key in node.keys if isinstance(key, ast.Constant) and isinstance(key.value, str))
         if names and len(set(names)) == len(node.keys):
             return self.create(Record(dict, tuple(map(self.evaluate, node.values)), names))
-        keys, values, traits = [], [], Trait.NONE
+        keys, values, traits = list[Sort](), list[Sort](), Trait.NONE
         for key, value in zip(node.keys, node.values, strict=True):
             if key is None:
                 part = self.read(self.evaluate(value))
