@@ -24,7 +24,7 @@ from precede.models import Model, Packet, Signal, State, Step
 from ..explicit.state_space import StateSpace
 from ..explicit.steps.abstraction_levels import FULL, LIGHT
 from ..explicit.steps.causal_pasts import MULTI_DEPENDENCY
-from ..explicit.symmetry.process_symmetry import MAX_PROCESSES
+from .symmetry import MAX_PROCESSES
 
 MIN_SENDS_TO_MERGE = 4
 """Smaller bounds are fast without merging, and their counts then match those of the explicit-state engine."""

@@ -36,8 +36,12 @@ from precede.checker.support.native.kernels import kernel
 from ..explicit.steps.abstraction_levels import LIGHT, previous_send
 from ..explicit.steps.causal_pasts import has_bit
 from ..explicit.storage.tables import LocalStates, LocalSteps, Pasts, Sends, SpaceTables, mix
+from ..explicit.symmetry import process_symmetry
 from .tables import CHECK_ONLY, DROPPED, SATURATED, Frontiers, LocalEntries
 from .violations import newest_known_send
+
+MAX_PROCESSES = process_symmetry.MAX_PROCESSES
+"""As in the state engine. Every send event is hashed under all n! permutations: 6 KB with six processes."""
 
 
 class SymmetryBasis(StrEnum):
