@@ -179,7 +179,7 @@ ENDINGS = {
         *[send(1, 2)] * 2,
         send(1, 2)._replace(alternative=2),
         receive(2, 1, 3),
-        CausalOrder=too_early(2, (1, 3), (1, 2), "on which depends"),
+        CausalOrder=too_early(2, (1, 3), (1, 2), "as a dependency of"),
         FifoOrder=overtakes(2, (1, 3), (1, 1)),
     ),
     "the higher process completes an inversion": ending(
