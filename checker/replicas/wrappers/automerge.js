@@ -292,6 +292,10 @@ class AutomergeReplica {
       if (A.spans) same("spans", showText(letters), showText(A.spans(this.doc, ["text"]).map((span) => ({ insert: span.value, attributes: span.marks }))));
       if (A.marksAt) same("marksAt", listRuns([letters[index]]), listRuns([{ ...letters[index], attributes: A.marksAt(this.doc, ["text"], index) }]));
     }
+    if (!A.Text && A.spans && view.text?.includes("\ufffc")) { // a block has no marks in the spans
+      const texts = A.spans(this.doc, ["text"]).filter((span) => span.type === "text").map((span) => ({ insert: span.value, attributes: span.marks }));
+      same("spans around blocks", showText(readLetters(view).filter((letter) => letter.insert !== "\ufffc")), showText(texts));
+    }
     const { list } = this.doc, index = pick(list.length + 1);
     // Automerge does not say whether a search for a number finds a counter with that value.
     const isAmbiguous = list.some((one) => one instanceof A.Counter && one.value === list[index]);

@@ -6,7 +6,7 @@ class WholeAutomergeReplica extends AutomergeReplica {
     ["map_calls", "list_calls", "extreme", "read_draft"],
     ["rich_calls", "text_calls", "mark", "embed", "set_spans", "cursors", "misplace"],
   ];
-  static moreOperations = [...new Set([...super.moreOperations, ...this.groups.flat(), "rename", "empty_change", "old_calls", "replay", "inspect"])];
+  static moreOperations = [...new Set([...super.moreOperations, ...this.groups.flat(), "rename", "empty_change", "old_calls", "replay", "inspect", "long_history"])];
   static async setup() {
     await super.setup();
     if (!A.loadIncremental) [this.groups, this.moreOperations] = [super.groups, super.moreOperations];
@@ -185,6 +185,24 @@ class WholeAutomergeReplica extends AutomergeReplica {
       requireSame("applyPatches gives another document", omitKey(view, "marks"), this.show(patched));
       A.free(patched);
     }
+  }
+  long_history(_, pick) { // Builds a history of another document that outgrows the nodes of trees, and caches.
+    const more = extendPicks(pick), keys = 1 + more(4), branches = more([0, 2, 20]);
+    let doc = A.init("aa"), count = 0;
+    const write = (one, prefix) => A.change(one, { time: 0 }, (draft) => { for (let key = 0; key < keys; key++) draft[prefix + key] = count++; });
+    const overwrite = () => { for (let left = more(30); left > 0; left--) doc = write(doc, "k"); };
+    overwrite();
+    for (const branch of Array.from({ length: branches }, (_, i) => write(write(A.clone(doc, `bb${10 + i}`), `b${i}-`), `c${i}-`))) {
+      doc = A.merge(doc, branch);
+      A.free(branch);
+    }
+    if (branches) overwrite();
+    const heads = A.getHeads(doc), old = this.toData(doc), stored = A.load(A.save(doc), { actor: "cc" });
+    doc = write(doc, "k");
+    const [follower] = A.applyChanges(stored, [A.getLastLocalChange(doc)]), copy = A.load(A.save(follower));
+    requireResult("copying a long history", this.toData(doc), this.toData(copy));
+    if (A.view && heads.length) requireResult("viewing a version of a long history", old, this.toData(A.view(doc, heads)));
+    for (const one of [doc, follower, copy]) A.free(one);
   }
   inspect(_, pick) { // Uses the functions that describe the history and its versions.
     if (!this.versions.length) return false;

@@ -40,7 +40,7 @@ function pickDelta(string, value, pick) {
   for (let left = 1 + pick(4, 1); left > 0; left--) {
     const kind = rest.length ? pick(["retain", "insert", "retain", "delete"]) : "insert";
     const size = kind === "insert" ? value + left : rest.splice(0, 1 + pick(rest.length)).join("").length;
-    const attributes = kind !== "delete" && pick([{ bold: true }, null, null, { bold: null }, { link: value + left }, { bold: true, link: null }]);
+    const attributes = kind !== "delete" && pick([{ bold: true }, null, { bold: true, link: "x" }, { bold: null }, { link: value + left }, { bold: true, link: null }]);
     delta.push(attributes ? { [kind]: size, attributes } : { [kind]: size });
   }
   return delta;

@@ -185,6 +185,8 @@ class Sampler:
         cause = self._find_cause(simple)
         if len({self._identify(one.name, one.kind, one.features) for one in (simple, other)}) == 1:
             return simple.name not in WRONG_VIEW or name_symptom(simple.trace) == name_symptom(other.trace)
+        if self._swarm.grouped and _fail_alike(simple, other):
+            return True
         if not cause or not self._swarm.grouped:
             return False
         if {simple.name, other.name} <= WRONG_VIEW:
@@ -194,19 +196,12 @@ class Sampler:
             return False
         if simple.name != NO_FAILURE or simple.kind == other.kind:
             return cause <= self._find_cause(other)
-        # The errors differ, so it takes more: the same general operations, related data if that is only one operation,
-        # and the same comparison.
+        # The errors differ, so it takes more: the same general operations, and the same comparison.
         return (
             cause == self._find_cause(other)
             and cause.issubset(self.problem.bounds.operations)
-            and (len(cause) > 1 or not self._list_related(simple).isdisjoint(self._list_related(other)))
             and simple.kind.partition(", in ")[0] == other.kind.partition(", in ")[0]
         )
-
-    def _list_related(self, counterexample: Counterexample) -> set[str]:
-        """Return the operations of all groups that a violation touches."""
-        groups = self.problem.interface.groups
-        return {name for group in groups if counterexample.features.intersection(group) for name in group}
 
     def _identify(self, name: str, kind: str, features: frozenset[str]) -> object:
         """Return the kind of a violation: its error, or its general features with the group of its data."""
@@ -448,6 +443,15 @@ class Sampler:
             reloads=kinds.count("reload"), duplicates=kinds.count("duplicate"), losses=kinds.count("lose"),
             jumps=len([move for move in finding.moves if move.jump]),
         )  # fmt: skip
+
+
+def _fail_alike(simple: Counterexample, other: Counterexample) -> bool:
+    """Return whether two runs of the same features end with a wrong result of the same operation."""
+    if simple.features != other.features or not all(
+        " instead of " in (one.failure.error or "") for one in (simple, other)
+    ):
+        return False
+    return simple.failure.plan.steps[-1].name == other.failure.plan.steps[-1].name
 
 
 def _describe_features(features: frozenset[str]) -> str:

@@ -184,10 +184,11 @@ def _report_sample(sampler: Sampler, stopped: Stopped | None, seconds: float) ->
     }
     runs = {one.name: one.trace for one in reversed([*found, *variants.values()])}
     notes = [f"violation {number}: {one.describe()}" for number, one in enumerate(found[1:], 2)]
-    notes += [
-        f"variant {number}.{index}, probably the same bug as violation {number}: {other.summarize()}"
-        for (number, index), other in variants.items()
-    ]
+    for (number, index), other in variants.items():
+        # The grouping is only a guess, so it must not hide another error.
+        has_other_error = other.failure.error and other.kind != found[number - 1].kind
+        text = other.describe() if has_other_error else other.summarize()
+        notes.append(f"variant {number}.{index}, probably the same bug as violation {number}: {text}")
     notes += sampler.describe_symptoms()
     notes += sampler.describe_nondeterministic()
     notes += [f"{counted(sampler.runs, 'random run')} were tried; a random search never shows that a property holds"]
