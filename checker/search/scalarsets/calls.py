@@ -32,6 +32,7 @@ from .sorts import (
     Record,
     Reference,
     Sort,
+    Stream,
     Trait,
     content_of,
     describe,
@@ -141,6 +142,8 @@ class Interpreter(Statements):
             raise NotEstablished("recursion is not analysed")
         body = self._find_definition(function).body
         given, defaults = _bind_arguments(function, arguments, keywords)
+        if any(isinstance(sort, Stream) and sort.reads for sort in given.values()):
+            self.loops.record_possible_error()  # an iterator raises if the function first resizes its set or dict
         frame = Frame(function, given | {name: sort_of(value) for name, value in defaults.items()})
         self.frames.append(frame)
         if not isgeneratorfunction(function):

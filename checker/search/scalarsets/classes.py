@@ -78,6 +78,8 @@ def require_plain_class(cls: type) -> None:
     """Raise NotEstablished if a class has special members of its own, apart from the constructor of a plain object."""
     is_declared = issubclass(cls, tuple) or is_dataclass(cls)
     _require_known_members(cls, allowed=() if is_declared else ("__init__",))
+    if issubclass(cls, tuple):
+        _require_own_tuple_methods(cls)
     if is_dataclass(cls):
         constructor = find_member(cls.__mro__, "__init__")
         # The constructor of another class would use the default factories of that class.
@@ -91,12 +93,22 @@ def require_plain_class(cls: type) -> None:
             raise NotEstablished(f"the constructor of {cls.__name__} does not take exactly its fields")
 
 
+def _require_own_tuple_methods(cls: type) -> None:
+    """Raise NotEstablished if a named tuple has methods that were generated for another kind of record."""
+    for base in cls.__mro__[:-2]:
+        for name in vars(base).keys() & _GENERATED_METHODS:
+            is_own = "_fields" in vars(base) and getattr(base, name).__qualname__.startswith(f"{base.__name__}.")
+            if is_dataclass(cls) or not is_own:
+                raise NotEstablished(f"the class {cls.__name__} is not analysed, since it replaces {name}")
+
+
 def require_plain_fields(cls: type, names: Iterable[str]) -> None:
     """Raise NotEstablished if a property or another member of the class may stand in for one of these attributes."""
-    for name in names:
+    for position, name in enumerate(names):
         member = find_member(cls.__mro__, name)
         if issubclass(cls, tuple):
             is_plain = type(member) is _TUPLE_FIELD and sum(name in vars(base) for base in cls.__mro__[:-2]) == 1
+            is_plain = is_plain and member.__reduce__()[1][0] == position  # the index that it reads
         else:
             is_default = is_dataclass(cls) and not is_descriptor(member)
             is_slot = type(member) is MemberDescriptorType and member.__name__ == name

@@ -129,6 +129,18 @@ FAVOURING_ELSEWHERE = {
         "any(d == me or len({Key(0)}) == 0 for d in m.dests)",
         "import collections\nclass Key(collections.namedtuple('Key', 'x')): __hash__ = None",
     ),
+    "swapped fields": (
+        "if Pair(0, me).a == 1: return None",
+        "import collections\nPair = collections.namedtuple('Pair', 'a b')\nPair.a, Pair.b = Pair.b, Pair.a",
+    ),
+    "method of another tuple": (
+        "if Pair(0, 0)._replace(a=me).b == 1: return None",
+        "from collections import *\nclass Pair(namedtuple('P', 'a b')): _replace = namedtuple('Q', 'b a')._replace",
+    ),
+    "resized set": (
+        "any(d == me or resize() for d in m.dests)",
+        "def grow(items, t):\n t.add(0)\n return sum(items)\ndef resize():\n t = {1}\n return grow((x for x in t), t)",
+    ),
     "copy of a module": ("any(d == me or copy.deepcopy(copy) is None for d in m.dests)", "import copy"),
 }
 SPECIAL_METHODS = {
