@@ -309,8 +309,10 @@ def _judge_again(trace: Trace, run: Execution, is_same: bool) -> str:
     if trace.violation.property == LOCAL_EFFECT:  # the repair may be in the stated effect, and leave the views alone
         if any(step.reply.expected for history in run.histories.values() for step in history.prefixes()):
             return "there"
-        if run.interface.local_effects and len(run.steps) == len(trace.steps) and not has_failed:
-            return "gone"
+        if trace.steps and len(run.steps) == len(trace.steps) and not has_failed:
+            operation = json.loads(run.histories[trace.steps[-1].processes[0]].line).get("name")
+            if operation in run.interface.local_effects:
+                return "gone"
     if is_same:
         return "there"
     if len(run.steps) == len(trace.steps):
@@ -318,6 +320,8 @@ def _judge_again(trace: Trace, run: Execution, is_same: bool) -> str:
             return "there" if has_failed else "gone"
         if trace.violation.property == STABLE_RELOAD and not has_failed and trace.steps:
             last = run.histories[trace.steps[-1].processes[0]]
+            if last.reply.refused is not None:
+                return "not judged"
             return "there" if last.parent and last.reply.view != last.parent.reply.view else "gone"
         if trace.violation.property == CONVERGENCE and not has_failed and (run.is_quiescent or not run.interface.sync):
             return "there" if len({run.histories[me].reply.view for me in trace.compared}) > 1 else "gone"

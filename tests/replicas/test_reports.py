@@ -186,3 +186,84 @@ def test_varying_updates_are_an_error_if_no_violation_is_confirmed():
 def test_sends_auto_does_not_hold_after_an_unconfirmed_violation():
     result = check(replica=f"{CASES}/varying_bytes.py:WearsOut", sends="auto", sends_per_process=1, walks=64, workers=1)
     assert result.exit_code == 3 and "a violation in a random run could not be confirmed" in result, result
+
+
+class Described:
+    def __init__(self, items):
+        self.items = items
+
+    def __repr__(self):
+        return f"<{len(self.items)} items>"
+
+
+class Tags(TwoCauses):
+    operations, groups = ("tag",), ()
+
+
+class ShowsDescription(Tags):
+    def view(self):
+        return Described(self.items)
+
+
+class ShowsLongArray(Tags):
+    def view(self):
+        import numpy as np
+
+        return np.pad([ord(item) for item in self.items], 600)
+
+
+@pytest.mark.parametrize("replica", [ShowsDescription, ShowsLongArray])
+def test_views_that_print_alike_may_differ(replica):
+    assert check(replica=replica, processes=2, sends=2).properties["Convergence"].trace_length == 4
+
+
+class ForgetsInSecret(Tags):
+    def __init__(self):
+        self.items, self.more_operations = [], ["forget"]
+
+    def forget(self):
+        self.items = []
+        return False
+
+
+def test_an_operation_that_is_not_possible_must_not_change_the_view():
+    result = check(replica=ForgetsInSecret, operations="all", sends=2)
+    assert "forget has returned False" in result.trace.violation.explanation
+
+
+class HangsLate(Tags):
+    def view(self):
+        import time
+
+        time.sleep(1000 if len(self.items) > 7 else 0)
+        return sorted(self.items)
+
+
+def test_a_random_run_that_outlasts_the_time_limit_does_not_hold():
+    result = check(replica=HangsLate, sends="auto", processes=2, time_limit=4, answer_limit=100, workers=1)
+    assert result.exit_code == 3
+
+
+@pytest.mark.parametrize(
+    ("broken", "changed", "options", "code"),
+    [
+        ("LosesAtReload", "RefusesReload", {"reload": 1, "property": "StableReload"}, 3),
+        ("StatesNoChange", "StatesAnotherEffect", {}, 12),
+    ],
+)
+def test_a_bug_is_not_fixed_by_evading_its_check(broken, changed, options, code):
+    check(replica=f"{CASES}/evasions.py:{broken}", sends=1, trace="bug.json", **options)
+    assert run(["trace", "replay", "bug.json", "--model", f"{CASES}/evasions.py:{changed}", "--expect-fixed"]) == code
+
+
+class StoresWrongly(Tags):
+    operations, groups = ("tag", "store"), (("tag", "store"),)
+
+    def store(self, _, pick):
+        raise AssertionError(f"storing {pick(['an integer', 'a float'])} gives a map instead of a number")
+
+
+def test_wrong_results_of_one_operation_get_one_report_that_names_all():
+    result = check(replica=StoresWrongly, search="random", sends=2, walks=64, trace="t.json")
+    assert sorted(path.name for path in Path().glob("t*.json")) == ["t-1.2.json", "t.json"]
+    assert "storing an integer" in result and "storing a float" in result

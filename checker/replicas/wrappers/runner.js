@@ -116,7 +116,8 @@ class Server {
     const { Replica } = this, reply = { reload: this.has("reload"), sync: this.has("sync"), runs: true };
     for (const field of ["snapshots", "batches", "differences", "groups", "channel", "sends", "jumps", "idempotent"]) reply[field] = Replica[field];
     reply.operations = Replica.operations ?? this.replica.operations ?? [];
-    reply.more_operations = Replica.moreOperations;
+    reply.more_operations = Replica.moreOperations ?? this.replica.moreOperations;
+    if (this.replica.localEffects) throw new TypeError("localEffects must be static");
     if (Replica.localEffects) {
       if (Object.values(Replica.localEffects).some((one) => typeof one !== "function")) throw new TypeError("localEffects must map names of operations to functions");
       reply.local_effects = Object.keys(Replica.localEffects);
@@ -150,6 +151,10 @@ class Server {
       if (input.type === "init" || !isRefusal(this.Replica, error)) throw error;
       return { refused: String(error), skip: input.type === "operation" };
     });
+    // An exhaustive search, which makes no choices, does not go on after a skip, and so would not see a change.
+    if (reply.skip && !reply.refused && !input.choices?.length && canonical(pack(await replica.view())) !== canonical(this.view)) {
+      throw new Error(`${input.name} has returned false for "not possible", but has changed the view`);
+    }
     if (reply.skip) return reply;
     if (this.has("sync") && input.type !== "init") {
       reply.packets = [];

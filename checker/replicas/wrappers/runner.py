@@ -16,6 +16,7 @@
 
 import base64
 import dataclasses
+import enum
 import functools
 import inspect
 import io
@@ -55,7 +56,13 @@ def pack_view(value):
         return sorted((pack(item, False) for item in value), key=json.dumps)
     if dataclasses.is_dataclass(value) or type(value).__repr__ is object.__repr__:
         return pack_view(get_fields(value))
-    return repr(value)
+    if hasattr(type(value), "tolist"):  # NumPy abbreviates a long array
+        return pack(value.tolist(), False)
+    text, has_fields = repr(value), hasattr(value, "__dict__") or hasattr(value, "__slots__")
+    # By convention, a text in angle brackets only describes its object, as in <Doc of 2 items>.
+    if text.startswith("<") and has_fields and not isinstance(value, enum.Enum) and not callable(value):
+        return {**pack_view(get_fields(value)), "$repr": text}
+    return text
 
 
 def pack_exactly(value):
@@ -226,9 +233,10 @@ class Server:
         self.peers = [peer for peer in range(1, processes + 1) if peer != me]
         # The operations. Besides the usual ones, a class may name more for longer searches, and those that only send
         # earlier updates again (snapshots, batches, differences).
-        lists = ("more_operations", "snapshots", "batches", "differences")
+        lists = ("snapshots", "batches", "differences")
         reply = {name: list_names(getattr(replica_class, name, ())) for name in lists}
         reply["operations"] = list_names(getattr(replica_class, "operations", getattr(replica, "operations", ())))
+        reply["more_operations"] = list_names(getattr(replica, "more_operations", ()))
         self.effects = getattr(replica, "local_effects", {})
         if not isinstance(self.effects, Mapping) or not all(map(callable, self.effects.values())):
             raise TypeError("local_effects must be a dict from names of operations to functions")
@@ -288,6 +296,10 @@ class Server:
                 raise
             reply = {"refused": f"{type(error).__name__}: {error}", "skip": kind == "operation"}
         if reply.get("skip"):
+            # An exhaustive search, which makes no choices, does not go on from here, and so would not see a change.
+            is_checked = "refused" not in reply and not event.get("choices")
+            if is_checked and pack(self.call("view", self.replica.view), False) != self.view:
+                raise RuntimeError(f'{event["name"]} has returned False for "not possible", but has changed the view')
             return reply
         replica, syncs = self.replica, self.offers["sync"]
         if syncs and kind != "init":

@@ -91,6 +91,9 @@ def check_within_limits(
     outcome = build_outcome(stage)  # this raises if it finds that the replicas share state
     if sampler.unconfirmed and outcome.result.verdict == Verdict.HOLDS:
         outcome = build_outcome(replace(stage, stopped=Stopped("a violation in a random run could not be confirmed")))
+    if first.reason and first.reason.is_aborted and outcome.result.verdict == Verdict.HOLDS:
+        hanging = "a random run had not ended at the time limit; a longer limit shows whether the replica hangs"
+        outcome = build_outcome(replace(stage, stopped=Stopped(hanging, StopReason.TIME_LIMIT)))
     runs = f"{counted(sampler.runs, 'random run')} of up to {sampled.bounds.sends} operations"
     if sampled.bounds.operations != exhaustive.bounds.operations:
         runs += f" of {len(sampler.counts.operations)} kinds"
