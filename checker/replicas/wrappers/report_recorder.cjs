@@ -10,7 +10,8 @@ const statements = [], phases = [{ replica: 0, kind: "start" }], obstacles = [];
 const reals = new Map(), proxies = new Map(), arrays = new Map(), callbacks = new Map(), literals = new Set();
 let codes = new Map(); // for each value that came from the library, the code that gives it
 let returned = new Set(); // the numbers and strings that the library has returned in this phase
-let block = 0, running = null, format;
+const computed = new Map(); // for each object that a reader has returned: its statement, and its JSON at that time
+let block = 0, running = null, mismatch = null, format;
 
 const refer = (statement) => `\0${statement.id}\0`;
 const isObject = (value) => Object(value) === value;
@@ -193,7 +194,53 @@ function copy(update) {
   return Array.isArray(update) ? update.map(copy) : isObject(update) && isRecord(update) ? mapValues(update, copy) : update;
 }
 
+// Returns the JSON of a value as a wrapper compares it, without recording anything.
+function writeJson(value) {
+  const convert = (_, one) => (typeof one === "bigint" ? Number(one) : typeof one === "number" && !Number.isFinite(one) ? String(one) : one);
+  return JSON.stringify(unwrap(value), convert) ?? "null";
+}
+
+// Tells whether a value has no container of the library in it. Reading one might fill a cache, and so hide the bug.
+function isDetached(value) {
+  if (!isObject(value) || isBytes(value)) return true;
+  const real = isTracked(value) ? reals.get(value) : value;
+  return !types.isProxy(real) && (Array.isArray(real) || isRecord(real)) && Object.values(real).every(isDetached);
+}
+
+// Returns the statement that gives an object, unless the class has made or changed that object itself.
+function findSource(value) {
+  if (isObject(value) && isTracked(value)) return statements[/^\0(\d+)\0$/.exec(codes.get(value))?.[1] - 1];
+  const known = computed.get(value);
+  return known && isDetached(value) && known.json === writeJson(value) ? known.statement : undefined;
+}
+
+function findOrigin(value, depth = 2) {
+  const hasFields = depth > 0 && isObject(value) && !isTracked(value) && isRecord(value);
+  return { id: findSource(value)?.id ?? 0, parts: hasFields ? mapValues(value, (item) => findOrigin(item, depth - 1)) : {} };
+}
+
+const isInEvent = (id) => id > 0 && (statements[id - 1].kind === "event" || isInEvent(statements[id - 1].parent));
+
 globalThis.recorder = {
+  // `listGlobals` gives the variables of the wrapper that the reader uses. A script has only the library's module.
+  watchReader: (name, reader, listGlobals) => function (...values) {
+    const sources = values.map(findSource), start = statements.length + 1, result = reader.apply(this, values);
+    const isRepeatable = sources.every(Boolean) && listGlobals().every((one) => findSource(one)?.kind === "import");
+    if (!isRepeatable || isInEvent(block) || result === undefined || (isObject(result) && isTracked(result)) || !isDetached(result)) return result;
+    const statement = Object.assign(add("reader", `${name}(${sources.map(refer).join(", ")})`, name), { start });
+    if (isObject(result)) computed.set(result, { statement, json: writeJson(result) });
+    else statement.value = format(result);
+    return result;
+  },
+  watchComparison: (compare) => (complaint, expected, actual) => {
+    const after = statements.length, origins = [expected, actual].map((value) => findOrigin(value));
+    try {
+      compare(complaint, expected, actual);
+    } catch (error) {
+      mismatch = { expected: [JSON.parse(writeJson(expected)), origins[0]], actual: [JSON.parse(writeJson(actual)), origins[1]], after };
+      throw error;
+    }
+  },
   install(formatView) {
     format = formatView;
     return copy;
@@ -222,12 +269,13 @@ globalThis.recorder = {
   async observe(me, replica) {
     const closeScope = openScope();
     this.begin(me, "view");
-    phases.at(-1).view = format(await replica.view());
+    const view = await replica.view();
+    Object.assign(phases.at(-1), { origin: findOrigin(view), view: format(view) });
     closeScope();
     return phases.at(-1).view;
   },
   save(declared) {
     const refusals = [declared ?? []].flat().map((one) => (typeof one === "string" ? one : null));
-    require("fs").writeFileSync(process.env.PRECEDE_RECORDING, JSON.stringify({ statements, phases, obstacles, refusals, path: [] }));
+    require("fs").writeFileSync(process.env.PRECEDE_RECORDING, JSON.stringify({ statements, phases, obstacles, mismatch, refusals, path: [] }));
   },
 };

@@ -55,7 +55,8 @@ class Recorder:
     def __init__(self):
         self.statements, self.phases, self.obstacles = [], [{"replica": 0, "kind": "start"}], []
         self.tracked = {}  # by the id of a value that the class has got: that value, its items, the real one, its code
-        self.callbacks = {}
+        self.computed = {}  # by the id of a result of a reader: that result, its repr at that time, its statement's id
+        self.callbacks, self.mismatch = {}, None
         self.literals, self.returned = set(), set()  # scalars: given to the library, and returned in this phase
         self.blocks, self.running = [0], [""]
 
@@ -177,18 +178,68 @@ class Recorder:
             return module
         return self.expose(module, self.add("import", f"import {name}", module.__name__))
 
+    def find_source(self, value):
+        """Return the id of the statement that gives an object; 0 if the class has made or changed it itself."""
+        if type(value) in SCALARS:
+            return 0
+        if known := self.find(value):
+            return int(known.code[1:-1]) if known.code[1:-1].isdigit() else 0
+        _, text, source = self.computed.get(id(value), (None, None, 0))
+        return source if source and _is_data(value) and repr(value) == text else 0
+
+    def find_origin(self, value, depth=2):
+        fields = value if depth and type(value) is dict and not self.find(value) else {}
+        parts = {key: self.find_origin(item, depth - 1) for key, item in fields.items() if type(key) is str}
+        return {"id": self.find_source(value), "parts": parts}
+
+    def watch_reader(self, name, reader, skipped):
+        """Return a reader of a wrapper that notes its calls, without the first `skipped` arguments."""
+
+        @functools.wraps(reader)
+        def watched(*values, **named):
+            sources, start = [*map(self.find_source, values[skipped:])], len(self.statements) + 1
+            result = reader(*values, **named)
+            is_in_event = any(self.statements[block - 1]["kind"] == "event" for block in self.blocks[1:])
+            if named or not all(sources) or is_in_event or result is None or self.find(result) or not _is_data(result):
+                return result
+            listed = ", ".join(_refer(self.statements[source - 1]) for source in sources)
+            statement = self.add("reader", f"{name}({listed})", name)
+            statement["start"] = start
+            if type(result) in SCALARS:
+                statement["value"] = json.dumps(test["to_data"](result))
+            self.computed[id(result)] = result, repr(result), statement["id"]
+            return result
+
+        return watched
+
+    def watch_comparison(self, compare):
+        """Return a wrapper's `require_same` that notes the values with which it fails."""
+
+        def describe(value):
+            return test["to_data"](self.unwrap(value)), self.find_origin(value)
+
+        def watched(complaint, expected, actual):
+            after = len(self.statements)
+            try:
+                compare(complaint, expected, actual)
+            except AssertionError:
+                self.mismatch = {"expected": describe(expected), "actual": describe(actual), "after": after}
+                raise
+
+        return watched
+
     def begin(self, replica, kind):
         self.phases.append({"replica": replica, "kind": kind})
         self.returned = set()
 
     def observe(self, me, read_view):
         self.begin(me, "view")
-        read_view()
+        self.phases[-1]["origin"] = self.find_origin(read_view())
         self.phases[-1]["view"] = test["host"].view
 
     def save(self, declared):
         declared = [declared] if isinstance(declared, (str, type)) else declared
-        fields = {name: getattr(self, name) for name in ("statements", "phases", "obstacles")}
+        fields = {name: getattr(self, name) for name in ("statements", "phases", "obstacles", "mismatch")}
         fields["refusals"] = [one if isinstance(one, str) else None for one in declared]
         fields["path"] = [folder for folder in sys.path if folder not in usual_path]
         with open(os.environ["PRECEDE_RECORDING"], "w", encoding="utf-8") as file:

@@ -2,7 +2,8 @@
 
 1. `recording` runs the class once more, with proxies that note each use of the library as a statement.
 2. `callbacks` gives transactions and listeners their bodies.
-3. `assertions` finds the reads of the library in which the bug shows.
+3. `assertions` finds the reads of the library in which the bug shows. If a wrapper has computed the wrong value,
+   `origins` does, and the script gets the functions for that from `readers`.
 4. `slicing` leaves out the statements that can safely go, and tries the result.
 5. `ordering`, `printing` and `layout` write the text.
 
@@ -41,12 +42,14 @@ from .assertions import Comparisons, Ending, is_part, may_sort_view
 from .callbacks import resolve_callbacks
 from .layout import WANTED_LINES, Script, lay_out
 from .ordering import advance_receipts
+from .origins import OriginComparisons
 from .printing import Printer
+from .readers import Readers
 from .recording import Recording, Statement, UnsupportedRun, record_calls
 from .slicing import Slicer
 
 MAX_ASSERTIONS = 3
-"""How many of the possible assertions are tried."""
+"""How many of the possible assertions are tried, of each of the two kinds."""
 _SUMMARIES = {
     CONVERGENCE: "two replicas have the same updates, but differ",
     STABLE_RELOAD: "saving and loading changes a document",
@@ -86,15 +89,17 @@ class _Writer:
         """For each probe that has been run, whether it has shown the bug."""
 
     def write(self, source: ClassSource, may_sort: bool) -> BugTest:
+        readers = Readers(source.text if source.is_wrapper else "", source.is_javascript)
+        if source.is_wrapper:
+            source = source._replace(text=readers.instrument())
         test = write_bug_test(self._trace, source, Detail.RECORDED)
         recording = record_calls(test, self._folder)
         self._align(recording)
         failing = self._remove_caught_errors(recording)
         resolve_callbacks(recording)
-        endings = iter([Ending(failing)]) if failing else self._list_assertions(Comparisons(recording, may_sort))
         reason = "no single result of the library shows the bug"
-        for ending in islice(endings, MAX_ASSERTIONS):
-            if script := self._shrink(recording, ending, test):
+        for ending in [Ending(failing)] if failing else self._list_endings(recording, may_sort):
+            if script := self._shrink(recording, ending, test, readers):
                 return test._replace(text=script.text, detail=Detail.MINIMAL)
             reason = "the calls of the library alone do not show the bug each time"
         raise UnsupportedRun(reason)
@@ -124,9 +129,14 @@ class _Writer:
         # What follows the failure at the top level is the class's cleanup.
         caught |= {one.id for one in recording.statements if fatal and one.id > fatal[-1].id and not one.parent}
         recording.statements = [one for one in recording.statements if one.id not in caught]
-        return fatal[-1] if fatal else None
+        # A comparison that fails within a transaction is no failure of the library's call.
+        return fatal[-1] if fatal and not recording.mismatch else None
 
-    def _list_assertions(self, comparisons: Comparisons) -> Iterator[Ending]:
+    def _list_endings(self, recording: Recording, may_sort: bool) -> Iterator[Ending]:
+        for comparisons in (Comparisons(recording, may_sort), OriginComparisons(recording)):
+            yield from islice(self._list_assertions(comparisons), MAX_ASSERTIONS)
+
+    def _list_assertions(self, comparisons: Comparisons | OriginComparisons) -> Iterator[Ending]:
         trace = self._trace
         if len(trace.compared) == 2:
             return comparisons.compare_replicas(*trace.compared)
@@ -136,7 +146,7 @@ class _Writer:
             return comparisons.compare_with_expected(trace.steps[-1].processes[0], read_expected_view(trace))
         return comparisons.compare_as_in_error(self._error or "")
 
-    def _shrink(self, recording: Recording, ending: Ending, test: BugTest) -> Script | None:
+    def _shrink(self, recording: Recording, ending: Ending, test: BugTest, readers: Readers) -> Script | None:
         """Return the shortest script with this ending that was found; None if none shows the bug each time."""
         slicer = Slicer(recording, ending)
         slicer.require_receipts()
@@ -147,7 +157,7 @@ class _Writer:
         header = to_comment_text(f"{', '.join(test.libraries) or 'A bug'}: {summary}. Found by {TOOL}.")
 
         def write(statements: list[Statement]) -> Script:
-            return lay_out(recording, Printer(recording, statements, slicer.is_query).write(), ending, header)
+            return lay_out(recording, Printer(recording, statements, slicer.is_query).write(), ending, header, readers)
 
         def fails(statements: list[Statement]) -> bool:
             probe = write(statements).probe

@@ -59,7 +59,8 @@ def _is_sorted_plainly(items: list[Any], is_javascript: bool) -> bool:
     return items == (sorted(items, key=str) if is_javascript else sorted(items))
 
 
-def _get_part(view: Any, keys: Keys) -> Any:
+def get_part(view: Any, keys: Keys) -> Any:
+    """Return a part of a view; None if it has no such part."""
     with suppress(LookupError, TypeError):
         for key in keys:
             view = view[key]
@@ -67,7 +68,7 @@ def _get_part(view: Any, keys: Keys) -> Any:
     return None
 
 
-def _list_differences(one: Any, other: Any, keys: Keys = ()) -> Iterator[tuple[Keys, Any, Any]]:
+def list_differences(one: Any, other: Any, keys: Keys = ()) -> Iterator[tuple[Keys, Any, Any]]:
     """Yield the parts in which two views differ, each before its own parts. Whole maps of fields come last."""
     if one == other:
         return
@@ -76,12 +77,12 @@ def _list_differences(one: Any, other: Any, keys: Keys = ()) -> Iterator[tuple[K
         yield keys, one, other
     if are_maps:
         for key in one | other:
-            yield from _list_differences(one.get(key), other.get(key), (*keys, key))
+            yield from list_differences(one.get(key), other.get(key), (*keys, key))
         if not keys:
             yield keys, one, other
     elif isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
         for index, items in enumerate(zip(one, other, strict=True)):
-            yield from _list_differences(*items, keys=(*keys, index))
+            yield from list_differences(*items, keys=(*keys, index))
 
 
 class _Reads:
@@ -93,6 +94,7 @@ class _Reads:
     def __init__(self, recording: Recording, phase: int) -> None:
         self.phase, self.view = phase, json.loads(recording.phases[phase].view or "null")
         own = {one.id: one for one in recording.statements if one.phase == phase and not one.parent}
+        own = {id: one for id, one in own.items() if one.kind != "reader"}
         ids = dict.fromkeys(id for one in own.values() for id in one.operands if id not in own)
         self.roots = {f"\1{n} {recording.by_id[id].type}\1": f"\0{id}\0" for n, id in enumerate(ids)}
         labels = {reference: label for label, reference in self.roots.items()}
@@ -121,7 +123,7 @@ class Comparisons:
     def compare_with_expected(self, me: int, expected: Any) -> Iterator[Ending]:
         """Yield assertions that a replica shows the view `expected` in the end."""
         reads, is_javascript = self._list_views(me)[-1], self._recording.is_javascript
-        for keys, actual, wanted in _list_differences(reads.view, expected):
+        for keys, actual, wanted in list_differences(reads.view, expected):
             # How the library shows a part that should be missing is known only for a list or a text that it has.
             if wanted is None and not isinstance(actual, list):
                 continue
@@ -141,18 +143,18 @@ class Comparisons:
 
         This is how a wrapper reports that, say, an old version of a document has changed.
         """
+        if " goes wrong, in result: " in error:  # the expected value comes from plain data, and from no earlier read
+            return
         phases, last = self._recording.phases, len(self._recording.phases) - 1
         own = [one for one in self._recording.statements if phases[one.phase].replica == phases[last].replica]
-        if " goes wrong, in result: " in error:
-            yield from self._compare_result([one for one in own if one.phase == last and not one.parent], error)
-            return
+        own = [one for one in own if one.kind != "reader"]
         usual = {self._describe(one) for one in own if phases[one.phase].view}
         # The actual value counts only if the class has read it like a view, after its last other call. A value that
         # the class has computed from that call may equal an earlier read by chance.
         others = [one for one in own if one.kind == "call" and one.phase == last and self._describe(one) not in usual]
         reads = [one for one in own if one.value is not None and not one.parent and self._describe(one) in usual]
         latest = {self._describe(one): one for one in reads if others and one.id > others[-1].id}
-        for _, actual, expected in _list_differences(*_parse_quoted_values(error)):
+        for _, actual, expected in list_differences(*_parse_quoted_values(error)):
             if actual is None and isinstance(expected, list):  # of an empty list, a view reads only the length
                 actual, expected = 0, len(expected)
             for early in reversed(reads) if expected is not None else ():
@@ -161,22 +163,6 @@ class Comparisons:
                     yield self._assert(late.reference, early.reference, (actual, expected))
                     break
 
-    def _compare_result(self, statements: list[Statement], error: str) -> Iterator[Ending]:
-        """Yield the assertion of a wrapper's `requireResult`, which compares the latest read with plain data."""
-        is_javascript = self._recording.is_javascript
-        actual, expected = (_get_part(one, ("result" if is_javascript else 0,)) for one in _parse_quoted_values(error))
-        if expected is None or re.search('NaN"|Infinity"', error):  # the message does not have the exact value
-            return
-        for read in reversed(statements):
-            if read.value is not None and json.loads(read.value) == actual:
-                is_converted = is_javascript and isinstance(expected, list | dict)  # it may have bytes or a counter
-                side = f"JSON.parse(JSON.stringify({read.reference}))" if is_converted else read.reference
-                literal = json.dumps(expected, ensure_ascii=False) if is_javascript else repr(expected)
-                yield self._assert(side, literal, (actual, expected))
-                return
-            if read.kind == "call":
-                return
-
     def _describe(self, read: Statement) -> str:
         return REFERENCE.sub(lambda match: self._recording.by_id[int(match[1])].type, read.code)
 
@@ -184,7 +170,7 @@ class Comparisons:
         return [reads for reads in self._views if self._recording.phases[reads.phase].replica == me]
 
     def _compare(self, one: _Reads, other: _Reads) -> Iterator[Ending]:
-        for keys, *parts in _list_differences(one.view, other.view):
+        for keys, *parts in list_differences(one.view, other.view):
             for form in self._list_forms(keys):
                 left, right = self._write_read(one, form, keys), self._write_read(other, form, keys)
                 if left and right:
@@ -192,7 +178,7 @@ class Comparisons:
 
     def _is_sorted(self, keys: Keys) -> bool:
         """Return whether the class may have sorted this part of its views. Then the library's order means nothing."""
-        parts = [part for reads in self._views if (part := _get_part(reads.view, keys)) is not None]
+        parts = [part for reads in self._views if (part := get_part(reads.view, keys)) is not None]
         return self._may_sort and all(isinstance(part, list) for part in parts)
 
     def _list_forms(self, keys: Keys) -> Iterator[str]:
@@ -200,12 +186,12 @@ class Comparisons:
         if any(self._is_sorted(keys[:length]) for length in range(len(keys))):
             return
         is_sorted = self._is_sorted(keys)
-        items = (item for reads in self._views for item in _get_part(reads.view, keys) or ())
+        items = (item for reads in self._views for item in get_part(reads.view, keys) or ())
         if is_sorted and any(isinstance(item, dict) for item in items):  # sorting these takes a key
             return
 
         def agrees(reads: _Reads, form: str) -> bool:
-            part = _get_part(reads.view, keys)
+            part = get_part(reads.view, keys)
             if form not in reads.by_form:
                 return part is None
             value = json.loads(reads.by_form[form].value or "")
@@ -213,7 +199,7 @@ class Comparisons:
                 return sorted(value, key=json.dumps) == sorted(part, key=json.dumps)
             return is_part(value, part)
 
-        having = (reads for reads in self._views if _get_part(reads.view, keys) is not None)
+        having = (reads for reads in self._views if get_part(reads.view, keys) is not None)
         for form in dict.fromkeys(form for reads in having for form in reads.by_form):
             if all(agrees(reads, form) for reads in self._views):
                 yield form

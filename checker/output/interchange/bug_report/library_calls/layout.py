@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from ..calls import write_probe
 from .assertions import SEPARATOR, Ending
+from .readers import Readers
 from .recording import Recording, Statement, UnsupportedRun
 
 MAX_COLUMNS = 120
@@ -28,7 +29,9 @@ class Script(NamedTuple):
     probe: str
 
 
-def lay_out(recording: Recording, printed: list[tuple[Statement, str]], ending: Ending, header: str) -> Script:
+def lay_out(
+    recording: Recording, printed: list[tuple[Statement, str]], ending: Ending, header: str, readers: Readers
+) -> Script:
     """Return the script with these statements. `header` is the text of its comment. Raises UnsupportedRun."""
     is_javascript = recording.is_javascript
     imports = list(dict.fromkeys(text for one, text in printed if one.kind == "import"))
@@ -48,7 +51,9 @@ def lay_out(recording: Recording, printed: list[tuple[Statement, str]], ending: 
     for shorten in (_roll_loops, _join_declarations):
         if count_lines() > WANTED_LINES:
             body = shorten(body, is_javascript)
-    start = "\n".join([*head, *([""] if count_lines() != WANTED_LINES else []), *body])
+    if definitions := readers.list_definitions("\n".join([*body, last])):
+        head += ["", *definitions] if is_javascript else [f"\n{one}" for one in definitions]
+    start = "\n".join([*head, *([""] if definitions or count_lines() != WANTED_LINES else []), *body])
     return Script(f"{start}\n{last}\n", f"{start}\n{write_probe(sides, is_javascript)}\n{last}\n")
 
 

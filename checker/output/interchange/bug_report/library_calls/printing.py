@@ -15,7 +15,7 @@ MAX_CALLBACK_COLUMNS = 75
 """A longer body of a callback gets a line for each statement."""
 MAX_NESTED_COLUMNS = 100
 """An expression moves into another only if that stays so short, which leaves room for a variable."""
-_EXPRESSIONS = "get", "item", "call", "new"
+_EXPRESSIONS = "get", "item", "call", "new", "reader"
 _PLAIN_TYPES = "", "bytes", "string", "number", "data"
 
 
@@ -143,7 +143,9 @@ class Printer:
             return words[0][0].upper() if words else "library"
         if statement.kind == "parameter":
             return statement.name or "d"
-        word = {"function": "callback", "subscribe": "subscription"}.get(statement.kind, statement.type)
+        word = {"function": "callback", "subscribe": "subscription", "reader": "shown"}.get(
+            statement.kind, statement.type
+        )
         if word == "bytes":
             word = "state" if re.search(r"(?:state|vector)$", statement.name, re.IGNORECASE) else "update"
         elif word in _PLAIN_TYPES:

@@ -12,7 +12,7 @@ import tempfile
 from collections.abc import Container, Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple, TypedDict
 
 from precede.checker.replicas.scripts import FOLDER
 from precede.checker.support.subprocesses import TimeoutExpired
@@ -39,7 +39,9 @@ class Statement:
     - "function": a callback. Its children are its runs: an "invocation" by the call that was given the function, or a
       later "event". The children of a run start with one "parameter" for each argument;
     - "opaque": an object of the replica class, for which there is no code;
-    - "list", "item" and "subscribe", which `callbacks` adds, and "assert", which `assertions` adds.
+    - "reader": a call of one of the wrapper's `readers`, which has made the statements from the id `start` on;
+    - "list", "item" and "subscribe", which `callbacks` adds, and "assert", which `assertions` adds;
+    - "store", by which `origins` appends a result to a "list".
 
     `name` is that of the method, attribute or module. `type` is the class of the result, or "bytes", "string", "number"
     (also a Boolean), "data" (a built-in container) or "" (nothing). `value` is the result as JSON, if it is plain data.
@@ -54,6 +56,7 @@ class Statement:
     type: str = ""
     value: str | None = None
     error: str | None = None
+    start: int = 0
 
     @property
     def reference(self) -> str:
@@ -66,6 +69,21 @@ class Statement:
         return [int(id) for id in REFERENCE.findall(self.code)]
 
 
+class Origin(TypedDict):
+    """The `id` of the statement that gives an object (0: none), and the origins of its fields."""
+
+    id: int
+    parts: dict[str, Origin]
+
+
+class Mismatch(NamedTuple):
+    """A comparison of a wrapper that has failed, `after` the statement with that id. Both values are JSON data."""
+
+    actual: tuple[Any, Origin]
+    expected: tuple[Any, Origin]
+    after: int
+
+
 class Phase(NamedTuple):
     """One call of the replica class: "start", "operation", "receive", "reload", or "view" with that `view` as JSON.
 
@@ -76,6 +94,7 @@ class Phase(NamedTuple):
     kind: str
     view: str | None = None
     jump: int = 0
+    origin: Origin | None = None
 
 
 @dataclass
@@ -91,6 +110,7 @@ class Recording:
     is_javascript: bool
     refusals: list[str | None]
     path: list[str]
+    mismatch: Mismatch | None = None
 
     def __post_init__(self) -> None:
         self.by_id = {one.id: one for one in self.statements}
@@ -135,4 +155,5 @@ def record_calls(test: BugTest, folder: Path) -> Recording:
     if len(data["statements"]) > MAX_STATEMENTS:
         raise UnsupportedRun("it makes too many calls of the library")
     statements, phases = [Statement(**one) for one in data["statements"]], [Phase(**one) for one in data["phases"]]
-    return Recording(statements, phases, is_javascript, data["refusals"], data["path"])
+    mismatch = Mismatch(**data["mismatch"]) if data["mismatch"] else None
+    return Recording(statements, phases, is_javascript, data["refusals"], data["path"], mismatch)

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from dataclasses import replace
 
 from .assertions import Ending
@@ -22,7 +22,7 @@ MAX_TRIALS = 40
 MAX_DIFFERENT_CHARACTERS = 12
 _QUERY = re.compile(
     r"(?:get|is|has|can|to|from|encode|decode|export|save)(?![a-z]).*"
-    r"|keys|values|items|entries|length|size|kind|children|roots|parent|snapshot|value|marks|diff|view"
+    r"|keys|values|items|entries|length|size|kind|children|roots|parent|snapshot|value|marks|spans|diff|view"
     r"|\w*(?:[vV]ersion|[fF]rontiers)"
 )
 """Usual names of methods that change nothing. A name that is missing here only makes a script longer."""
@@ -34,6 +34,16 @@ _COMMAND = re.compile(
 _CONVERSION = re.compile(r"(?:from|encode|decode|export|save)(?![a-z])")
 """Such a method is a query only if it returns data. A number or a Boolean is the status of something that it did."""
 _LIST_OF_REFERENCES = re.compile(r"\[\x00\d+\x00(?:, \x00\d+\x00)+\]")
+
+
+def is_named_as_query(statement: Statement, more_names: Container[str] = ()) -> bool:
+    """Return whether a statement presumably changes nothing. `more_names` are those of further queries."""
+    if statement.kind == "call" and statement.name:
+        if _COMMAND.match(statement.name) or (_CONVERSION.match(statement.name) and statement.type == "number"):
+            return False
+        is_named_so = _QUERY.fullmatch(statement.name) and (statement.type or statement.name in ("get", "children"))
+        return statement.name in more_names or bool(is_named_so)
+    return statement.kind in ("get", "item", "reader")
 
 
 class Slicer:
@@ -51,6 +61,8 @@ class Slicer:
         for one in self._statements:
             if one.id in self._attachments:
                 self._implied[one.operands[-1]].append(one.id)
+            elif one.kind == "store":
+                self._implied[one.operands[0]].append(one.id)
             elif one.kind in ("parameter", "return") and not self._is_needless_result(one):
                 self._implied[one.parent].append(one.id)
             for id in one.operands:
@@ -63,12 +75,7 @@ class Slicer:
 
     def is_query(self, statement: Statement) -> bool:
         """Return whether a statement presumably changes nothing."""
-        if statement.kind == "call" and statement.name:
-            if _COMMAND.match(statement.name) or (_CONVERSION.match(statement.name) and statement.type == "number"):
-                return False
-            is_named_so = _QUERY.fullmatch(statement.name) and (statement.type or statement.name in ("get", "children"))
-            return statement.name in self._queries or bool(is_named_so)
-        return statement.kind in ("get", "item")
+        return is_named_as_query(statement, self._queries)
 
     def _is_optional(self, statement: Statement) -> bool:
         if statement.kind == "call":
