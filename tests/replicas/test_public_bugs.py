@@ -286,6 +286,34 @@ def test_a_bug_is_exported_as_at_most_20_lines_of_library_calls(install, bug):
     assert not fixed or run_beside(install(fixed, wrapper), test.text, name) == 0
 
 
+COMPUTED_RUNS = {
+    "yjs-marks": ("yjs@13.5.52", "1.rich_edits:4:0:0:0:0:2 1.reload 1.mark:3", "LocalEffect"),
+    "loro-tree": ("loro-crdt@1.8.0", "1.tree_create 1.tree_create:2 1.undo_group:0:14:2", "NoFailure"),
+    "loro-lost-mark": ("loro-crdt@1.10.4", "1.rich_edits:4:2:2:2", "LocalEffect"),
+    "automerge-abort": ("@automerge/automerge@2.2.1", "2.abort", "NoFailure"),
+    "automerge-patches": ("@automerge/automerge@2.2.1", "1.insert 1.mark 1.rich_calls:8:0:4:0:0:0:0:0:0:0:0:2 1.diff", "NoFailure"),
+}
+"""The faulty release, the steps and the violated property. The newest release has none of these bugs."""
+
+
+@pytest.mark.parametrize("bug", COMPUTED_RUNS)
+def test_a_script_takes_along_only_the_functions_of_the_wrapper_that_it_needs(install, bug):
+    (faulty, steps, name), wrapper = COMPUTED_RUNS[bug], bug.partition("-")[0]
+    command = install(faulty, wrapper)
+    test = export_verified_test(play_run(command, steps, name), None, None, Path(command[-1]).parent)
+    assert "class " not in test.text and test.text.count("\n") <= (100 if "patches" in bug else 45), test.message
+    assert [run_beside(one, test.text, "bug.js") for one in (command, install(NEWEST[wrapper], wrapper))] == [1, 0]
+
+
+def test_a_script_in_python_compares_marks_letter_by_letter(install):
+    command = install(NEWEST["pycrdt"], "pycrdt")
+    trace = play_run(command, "1.text_calls:3:0:2 1.rich_calls:0:0:2 2<1 2<0")
+    text = export_verified_test(trace, None, None, Path(command[-1]).parent, "bug.py").text
+    assert re.findall(r"(?:def|class) (\w+)", text) == ["show_marks"]
+    in_order = re.sub(r"for update in .*:", "for update in updates1:", text)
+    assert [run_beside(command, one, "bug.py") for one in (text, in_order)] == [1, 0]
+
+
 EXPORTED = [
     ("@automerge/automerge@3.5.0", "automerge_change_at.cjs", 1),
     ("@automerge/automerge@3.6.0-alpha.0", "automerge_change_at.cjs", 0),

@@ -236,13 +236,17 @@ class AutomergeReplica {
     this.followPatches("a diff", from.view, to.view, A.diff(this.doc, from.version, to.version));
   }
   followPatches(source, from, to, patches) {
+    const patched = this.patchView(from, patches);
+    if (to.text.includes("\ufffc")) patched.marks = to.marks; // no patch gives the marks of a block
+    requireSame(`the patches of ${source} give another document`, to, patched);
+  }
+  patchView(from, patches) {
     const data = structuredClone({ ...from.map, list: from.list ?? [] }), letters = readLetters(from);
     for (const patch of JSON.parse(JSON.stringify(patches))) {
       if (patch.path[0] === "text") this.patchText(letters, patch);
       else this.patchData(data, patch);
     }
-    const unknown = to.text.includes("\ufffc") && { marks: to.marks }; // no patch gives the marks of a block
-    requireSame(`the patches of ${source} give another document`, to, { ...this.show(data), ...showText(letters), ...unknown });
+    return { ...this.show(data), ...showText(letters) };
   }
   patchText(letters, { action, path: [, retain, inBlock], value, values, length = 1, marks, ...unmarked }) {
     const format = ({ start, end, name, value = null }) => patchArray(letters, [{ retain: start }, { retain: end - start, attributes: { [name]: value } }]);

@@ -120,18 +120,19 @@ class WholeAutomergeReplica extends AutomergeReplica {
     };
     return this.edit((draft) => draft.list[method] && requireSame("a list inside a change differs from an array", { [method]: use([...list]) }, { [method]: use(draft.list) }));
   }
+  showSpans(spans) {
+    const hasMarks = A.updateSpans.length > 3;
+    const delta = spans.map((span) => (span.type === "text" ? { insert: span.value, attributes: hasMarks && span.marks } : { insert: "\ufffc" }));
+    return { ...showText(delta), blocks: spans.filter((span) => span.type === "block").map((span) => span.value) };
+  }
   set_spans(value, pick) { // Rewrites the spans, with their marks and the attributes of blocks.
     if (A.Text || !A.updateSpans) return false;
     const spans = this.toData(A.spans(this.doc, ["text"])), hasMarks = A.updateSpans.length > 3;
     const block = { type: "block", value: { level: pick(3), parents: pick([[], ["a"], ["a", "b"]]), attrs: pick([{}, { x: value }]) } };
     const text = { type: "text", value: pickString(value, pick) || "-", ...(hasMarks && pick(2) && { marks: { bold: true } }) };
     spans.splice(...pickPart(spans, pick), ...pick([[text], [block], [block, text], []]));
-    const flatten = (all) => ({
-      ...showText(all.map((span) => (span.type === "text" ? { insert: span.value, attributes: hasMarks && span.marks } : { insert: "\ufffc" }))),
-      blocks: all.filter((span) => span.type === "block").map((span) => span.value),
-    });
     const update = this.edit((draft) => A.updateSpans(draft, ["text"], spans));
-    requireSame("updateSpans gives other spans", flatten(spans), flatten(A.spans(this.doc, ["text"])));
+    requireSame("updateSpans gives other spans", this.showSpans(spans), this.showSpans(A.spans(this.doc, ["text"])));
     return update;
   }
   cursors(_, pick) { // Cursors keep their order, and mean the same in a loaded copy.

@@ -10,7 +10,7 @@ const statements = [], phases = [{ replica: 0, kind: "start" }], obstacles = [];
 const reals = new Map(), proxies = new Map(), arrays = new Map(), callbacks = new Map(), literals = new Set();
 let codes = new Map(); // for each value that came from the library, the code that gives it
 let returned = new Set(); // the numbers and strings that the library has returned in this phase
-const computed = new Map(); // for each object that a reader has returned: its statement, and its JSON at that time
+const computed = new Map(); // for each object that a reader has returned, its statement
 let block = 0, running = null, mismatch = null, format;
 
 const refer = (statement) => `\0${statement.id}\0`;
@@ -115,7 +115,7 @@ function openScope() {
 
 function wrapCallback(callback) {
   if (callbacks.has(callback)) return callbacks.get(callback);
-  const statement = add("function", "");
+  const statement = Object.assign(add("function", ""), { text: String(callback) });
   function wrapped(...values) {
     const outer = block, closeScope = openScope();
     block = add(running?.code.includes(refer(statement)) ? "invocation" : "event", "", "", statement.id).id;
@@ -123,6 +123,9 @@ function wrapCallback(callback) {
       const result = callback(...values.map((value) => expose(value, add("parameter", ""))));
       if (result !== undefined) add("return", `return ${write(result)}`);
       return unwrap(result);
+    } catch (error) {
+      if (statements.at(-1).error !== String(error)) add("throw", `throw new Error(${JSON.stringify(error?.message)})`).error = String(error);
+      throw error;
     } finally {
       block = outer;
       closeScope();
@@ -211,12 +214,18 @@ function isDetached(value) {
 function findSource(value) {
   if (isObject(value) && isTracked(value)) return statements[/^\0(\d+)\0$/.exec(codes.get(value))?.[1] - 1];
   const known = computed.get(value);
-  return known && isDetached(value) && known.json === writeJson(value) ? known.statement : undefined;
+  return known && isDetached(value) && known.value === writeJson(value) ? known : undefined;
 }
 
 function findOrigin(value, depth = 2) {
   const hasFields = depth > 0 && isObject(value) && !isTracked(value) && isRecord(value);
   return { id: findSource(value)?.id ?? 0, parts: hasFields ? mapValues(value, (item) => findOrigin(item, depth - 1)) : {} };
+}
+
+// Returns the way from the library's module to a variable of the wrapper: "", a member such as ".next", or else null.
+function findNamespace(value) {
+  const source = findSource(value), [, owner, path] = /^\0(\d+)\0(\.\w+)$/.exec(source?.code) ?? [];
+  return source?.kind === "import" ? "" : statements[owner - 1]?.kind === "import" ? path : null;
 }
 
 const isInEvent = (id) => id > 0 && (statements[id - 1].kind === "event" || isInEvent(statements[id - 1].parent));
@@ -225,11 +234,11 @@ globalThis.recorder = {
   // `listGlobals` gives the variables of the wrapper that the reader uses. A script has only the library's module.
   watchReader: (name, reader, listGlobals) => function (...values) {
     const sources = values.map(findSource), start = statements.length + 1, result = reader.apply(this, values);
-    const isRepeatable = sources.every(Boolean) && listGlobals().every((one) => findSource(one)?.kind === "import");
+    const namespaces = listGlobals().map(findNamespace), isRepeatable = sources.every(Boolean) && !namespaces.includes(null);
+    computed.delete(result); // with a repaired library, this reader may add a field to the result of an inner one
     if (!isRepeatable || isInEvent(block) || result === undefined || (isObject(result) && isTracked(result)) || !isDetached(result)) return result;
-    const statement = Object.assign(add("reader", `${name}(${sources.map(refer).join(", ")})`, name), { start });
-    if (isObject(result)) computed.set(result, { statement, json: writeJson(result) });
-    else statement.value = format(result);
+    const statement = Object.assign(add("reader", `${name}(${sources.map(refer).join(", ")})`, name), { start, text: namespaces[0], value: writeJson(result) });
+    if (isObject(result)) computed.set(result, statement);
     return result;
   },
   watchComparison: (compare) => (complaint, expected, actual) => {

@@ -199,14 +199,13 @@ class Recorder:
         def watched(*values, **named):
             sources, start = [*map(self.find_source, values[skipped:])], len(self.statements) + 1
             result = reader(*values, **named)
+            self.computed.pop(id(result), None)  # after a repair, it may add a field to the result of an inner reader
             is_in_event = any(self.statements[block - 1]["kind"] == "event" for block in self.blocks[1:])
             if named or not all(sources) or is_in_event or result is None or self.find(result) or not _is_data(result):
                 return result
             listed = ", ".join(_refer(self.statements[source - 1]) for source in sources)
             statement = self.add("reader", f"{name}({listed})", name)
-            statement["start"] = start
-            if type(result) in SCALARS:
-                statement["value"] = json.dumps(test["to_data"](result))
+            statement.update(start=start, value=json.dumps(test["to_data"](result)))
             self.computed[id(result)] = result, repr(result), statement["id"]
             return result
 

@@ -39,7 +39,7 @@ from ..calls import (
 from ..coverage import run_test
 from ..pruning import drop_lines_for_others
 from .assertions import Comparisons, Ending, is_part, may_sort_view
-from .callbacks import resolve_callbacks
+from .callbacks import copy_closed_callbacks, resolve_callbacks
 from .layout import WANTED_LINES, Script, lay_out
 from .ordering import advance_receipts
 from .origins import OriginComparisons
@@ -95,6 +95,12 @@ class _Writer:
         test = write_bug_test(self._trace, source, Detail.RECORDED)
         recording = record_calls(test, self._folder)
         self._align(recording)
+        if source.is_wrapper:
+            self._mark_attempts(recording)
+            subscriptions = copy_closed_callbacks(recording)
+            # These keep the library from making updates that nobody would send, which matters only for convergence.
+            for one in subscriptions if self._property != CONVERGENCE else ():
+                one.kind = "subscribe"
         failing = self._remove_caught_errors(recording)
         resolve_callbacks(recording)
         reason = "no single result of the library shows the bug"
@@ -118,8 +124,25 @@ class _Writer:
         recording.statements = [one for one in recording.statements if phases[one.phase].replica in used]
         recording.phases = [phase if phase.replica in used else phase._replace(view=None) for phase in phases]
 
+    def _mark_attempts(self, recording: Recording) -> None:
+        """Let the script catch what an operation of a wrapper provokes, as when it aborts a transaction."""
+        for call in recording.statements:
+            error, is_operation = call.error, recording.phases[call.phase].kind == "operation"
+            if error is None or call.parent or call.kind not in ("call", "set") or not is_operation:
+                continue
+            if error.partition("\n")[0] == self._error or any(
+                one is None or one in error for one in recording.refusals
+            ):
+                continue
+            call.kind, call.error = "attempt", None
+            for one in recording.statements:
+                if one.parent and (one.phase, one.error) == (call.phase, error):
+                    one.error = None
+
     def _remove_caught_errors(self, recording: Recording) -> Statement | None:
         """Remove the statements that only test for a feature. Return the one that raises the run's error, if any."""
+        # A script that threw the class's own complaint would fail whatever the library does.
+        recording.statements = [one for one in recording.statements if one.kind != "throw" or one.error is None]
         raising = [one for one in recording.statements if one.error is not None]
         last = [one for one in raising if one.phase == len(recording.phases) - 1]
         fatal = [one for one in last if (one.error or "").partition("\n")[0] == self._error]

@@ -123,7 +123,10 @@ class Comparisons:
     def compare_with_expected(self, me: int, expected: Any) -> Iterator[Ending]:
         """Yield assertions that a replica shows the view `expected` in the end."""
         reads, is_javascript = self._list_views(me)[-1], self._recording.is_javascript
+        is_assembled = any(one.kind == "reader" and one.phase == reads.phase for one in self._recording.statements)
         for keys, actual, wanted in list_differences(reads.view, expected):
+            if is_assembled and not keys:  # the expected view may have a field that only the wrapper adds
+                continue
             # How the library shows a part that should be missing is known only for a list or a text that it has.
             if wanted is None and not isinstance(actual, list):
                 continue
@@ -154,7 +157,10 @@ class Comparisons:
         others = [one for one in own if one.kind == "call" and one.phase == last and self._describe(one) not in usual]
         reads = [one for one in own if one.value is not None and not one.parent and self._describe(one) in usual]
         latest = {self._describe(one): one for one in reads if others and one.id > others[-1].id}
-        for _, actual, expected in list_differences(*_parse_quoted_values(error)):
+        reads = [one for one in reads if others and one.id < others[-1].id]
+        for keys, actual, expected in list_differences(*_parse_quoted_values(error)):
+            if self._recording.mismatch and len(keys) > 1:  # a small part may equal a read of something else
+                continue
             if actual is None and isinstance(expected, list):  # of an empty list, a view reads only the length
                 actual, expected = 0, len(expected)
             for early in reversed(reads) if expected is not None else ():

@@ -7,13 +7,19 @@ other is a *listener*. If later statements use what a listener has got, it colle
     doc.observe(lambda event: updates.append(event.update))
     ...
     other.apply_update(updates[0])
+
+A listener of a wrapper in JavaScript that uses only its parameters and the library is copied as it is.
 """
 
 from __future__ import annotations
 
+import re
+import textwrap
 from dataclasses import dataclass
 
 from .recording import Recording, Statement, UnsupportedRun
+
+_KEYWORDS = {"const", "let", "if", "else", "for", "in", "of", "return", "true", "false", "null", "undefined", "Object"}
 
 
 @dataclass
@@ -32,7 +38,7 @@ class _Collector:
 def resolve_callbacks(recording: Recording) -> None:
     """Replace the statements "invocation" and "event" of a recording. Raises UnsupportedRun."""
     collectors: dict[tuple[str, str], _Collector] = {}
-    for function in [one for one in recording.statements if one.kind == "function"]:
+    for function in [one for one in recording.statements if one.kind == "function" and not one.code]:
         runs = recording.list_children(function)
         if [run.kind for run in runs] == ["invocation"]:
             for one in recording.list_children(runs[0]):
@@ -40,6 +46,33 @@ def resolve_callbacks(recording: Recording) -> None:
         else:
             _Listener(recording, function, runs).resolve(collectors)
         _remove(recording, runs)
+
+
+def copy_closed_callbacks(recording: Recording) -> list[Statement]:
+    """Give each listener that needs nothing of its wrapper its own source. Return the calls that subscribe one."""
+    copied = set()
+    for function in [one for one in recording.statements if one.kind == "function" and _is_closed(one.text)]:
+        if [run.kind for run in recording.list_children(function)] == ["invocation"]:
+            continue
+        inner: dict[int, Statement] = {}
+        for one in recording.statements:
+            if one.parent == function.id or one.parent in inner:
+                inner[one.id] = one
+        if not any(id in inner for one in recording.statements if one.id not in inner for id in one.operands):
+            head, newline, body = function.text.partition("\n")
+            function.code = head + newline + textwrap.dedent(body)
+            _remove(recording, list(inner.values()))
+            copied.add(function.id)
+    return [one for one in recording.statements if one.name == "on" and copied.intersection(one.operands)]
+
+
+def _is_closed(text: str) -> bool:
+    """Return whether an arrow function has no free variable, except the capital letter that names the library."""
+    code = re.sub(r'"[^"]*"|//.*|(?<!\.)\.\w+|\w+:', "", text)
+    if not (head := re.match(r"\(([\w, ]+)\) =>", code)):
+        return False
+    declared = {*head[1].split(", "), *re.findall(r"\b(?:const|let) (\w+)", code)}
+    return {*re.findall(r"\b(?![A-Z]\b)[A-Za-z_]\w*", code)} <= declared | _KEYWORDS
 
 
 def _remove(recording: Recording, statements: list[Statement]) -> None:

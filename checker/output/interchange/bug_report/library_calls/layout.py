@@ -52,6 +52,8 @@ def lay_out(
         if count_lines() > WANTED_LINES:
             body = shorten(body, is_javascript)
     if definitions := readers.list_definitions("\n".join([*body, last])):
+        namespace = max((one.text for one in recording.statements if one.kind == "reader"), default="")
+        definitions = [re.sub(r"\b[A-Z](?=\.)", rf"\g<0>{namespace}", one) for one in definitions]
         head += ["", *definitions] if is_javascript else [f"\n{one}" for one in definitions]
     start = "\n".join([*head, *([""] if definitions or count_lines() != WANTED_LINES else []), *body])
     return Script(f"{start}\n{last}\n", f"{start}\n{write_probe(sides, is_javascript)}\n{last}\n")

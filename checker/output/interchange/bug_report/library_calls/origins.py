@@ -9,12 +9,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
-from itertools import chain
 from typing import Any, NamedTuple
 
 from .assertions import SEPARATOR, Ending, Keys, get_part, list_differences
-from .recording import Origin, Recording, Statement
+from .recording import REFERENCE, Origin, Recording, Statement
 from .slicing import is_named_as_query
+
+_ITEM = re.compile(r"\[\d+\]")
 
 
 class _Access(NamedTuple):
@@ -57,7 +58,7 @@ class OriginComparisons:
         before = [one for one in self._recording.statements if one.id <= mismatch.after]
         for keys in _list_fields(actual, expected):
             if f", in {keys[0]}: " in error:
-                found = self._list_accesses(actual, keys) or self._find_last_read(before, get_part(actual.value, keys))
+                found = self._list_accesses(actual, keys) or self._find_last_read(before, actual.value)
                 found = [one for one in found if self._is_current(one.source, before)]
                 yield from self._compare(actual, expected, keys, found)
 
@@ -79,25 +80,44 @@ class OriginComparisons:
             if origin and origin["id"]:
                 accesses.insert(0, _Access(self._recording.by_id[origin["id"]], keys[depth:]))
             origin = origin["parts"].get(str(keys[depth])) if origin and keys[depth:] else None
-        if accesses and accesses[0].keys and part and (read := self._find_inner_read(accesses[0].source, part)):
-            accesses.insert(0, _Access(read))
+        if accesses and accesses[0].keys and part:
+            accesses[:0] = self._find_inner_read(accesses[0].source, keys[-1], part)
         return accesses
 
-    def _find_inner_read(self, reader: Statement, part: Any) -> Statement | None:
-        """Return the only read within the call of a reader that gives this part. Strings and copies have no origin."""
+    def _list_inner_reads(self, reader: Statement) -> dict[str, Statement]:
+        """Return the reads within the call of a reader, each under its expression in terms of the arguments."""
         inner = {one.id: one for one in self._recording.statements if 0 < reader.start <= one.id < reader.id}
-        equal = (one for one in inner.values() if one.value is not None and json.loads(one.value) == part)
-        forms = {self._recording.expand(one.code, inner): one for one in equal}
+        labels = {id: self._recording.by_id[id].code for one in inner.values() for id in one.operands}
+        labels |= {id: f"\1{position}\1" for position, id in enumerate(reader.operands)}
+        reads = {
+            REFERENCE.sub(lambda match: labels[int(match[1])], self._recording.expand(one.code, inner)): one
+            for one in inner.values()
+            if one.value is not None
+        }
         # An item of a list, such as the only part of a delta, may be just a piece after the repair.
-        reads = [one for form, one in forms.items() if not re.search(r"\[\d+\]", form)]
-        return reads[0] if len(reads) == 1 else None
+        return {form: one for form, one in reads.items() if not _ITEM.search(form)}
 
-    def _find_last_read(self, statements: list[Statement], part: Any) -> list[_Access]:
-        """Return the last statement if it gives this string or number, as when it is an argument of the comparison."""
-        if isinstance(part, list | dict):
+    def _find_inner_read(self, reader: Statement, key: str | int, part: Any) -> list[_Access]:
+        """Return the only read within the call of a reader that gives a field. Strings and copies have no origin."""
+        reads = [(one, json.loads(one.value or "")) for one in self._list_inner_reads(reader).values()]
+        found = [_Access(one) for one, value in reads if value == part]
+        found = found or [_Access(one, (key,)) for one, value in reads if one.kind == "reader" and value == {key: part}]
+        return found if len(found) == 1 else []
+
+    def _find_omitted_read(self, accesses: list[_Access], others: list[_Access]) -> list[_Access]:
+        """Return the read of a field that one value omits as empty. `others` lead to it in the other value."""
+        if not accesses or not others or accesses[-1].source.name != others[-1].source.name:
             return []
-        last = (one for one in statements[-1:] if one.value is not None and not re.search(r"\[\d+\]$", one.code))
-        return [_Access(one) for one in last if json.loads(one.value or "") == part and not self._is_in_reader(one)]
+        own, other = (self._list_inner_reads(ways[-1].source) for ways in (accesses, others))
+        return [_Access(own[form], others[0].keys) for form in own if other.get(form) is others[0].source]
+
+    def _find_last_read(self, statements: list[Statement], fields: dict[str, Any]) -> list[_Access]:
+        """Return the last statement if it gives the only compared field, a scalar, as in `{ text: doc.text }`."""
+        values, last = list(fields.values()), statements[-1]
+        if len(values) != 1 or not isinstance(values[0], str | int | float) or self._is_in_reader(last):
+            return []
+        is_equal = last.value is not None and json.loads(last.value) == values[0]
+        return [_Access(last)] if is_equal and not _ITEM.search(last.code) else []
 
     def _is_in_reader(self, statement: Statement) -> bool:
         return any(0 < one.start <= statement.id < one.id for one in self._recording.statements)
@@ -107,8 +127,10 @@ class OriginComparisons:
 
         An older value is a mirror that an event or a patch should have changed. No repair would change it in a script.
         """
-        readers = (one for one in self._recording.list_sources(read) if one.kind == "reader")
-        if any(one.phase != len(self._recording.phases) - 1 for one in chain([read], readers)):
+        last, sources = len(self._recording.phases) - 1, list(self._recording.list_sources(read))
+        is_from_old_view = any(one.kind == "reader" and one.phase < last for one in sources)
+        has_new_input = any(one.kind == "call" and one.phase == last for one in sources)
+        if read.phase < last or (is_from_old_view and not has_new_input):
             return False
         later = (one for one in statements if one.id > read.id and not self._is_in_reader(one))
         return all(is_named_as_query(one) for one in later if one.kind in ("call", "set"))
@@ -116,6 +138,10 @@ class OriginComparisons:
     def _compare(self, one: _Side, other: _Side, keys: Keys, accesses: list[_Access]) -> Iterator[Ending]:
         actual, expected = get_part(one.value, keys), get_part(other.value, keys)
         others = self._list_accesses(other, keys)
+        if actual is None:
+            accesses = self._find_omitted_read(accesses, others) + accesses
+        elif expected is None:
+            others = self._find_omitted_read(others, accesses) + others
         for access in accesses:
             # A view omits what is empty, and the library does not. So both sides must be read in the same way.
             if alike := next((way for way in others if bool(way.keys) == bool(access.keys)), None):
@@ -134,7 +160,8 @@ class OriginComparisons:
         code = self._write(access)
         if self._is_javascript and None in (actual, expected):
             code += " ?? null"
-        if expected and isinstance(expected, list | dict):  # the library may give a tuple, bytes or a counter
+        # The library may give a tuple, bytes or a counter.
+        if expected and isinstance(expected, list | dict) and not access.source.code.startswith("JSON.parse("):
             code = f"JSON.parse(JSON.stringify({code}))" if self._is_javascript else f"json.loads(json.dumps({code}))"
         yield self._assert(code, literal.encode(errors="backslashreplace").decode(), (actual, expected))
 
@@ -142,7 +169,7 @@ class OriginComparisons:
         code = self._pass_out(access.source) if access.source.parent else access.source.reference
         for key in map(str, access.keys):
             if not self._is_javascript:
-                code += f".get({key!r})"
+                code += f".get({json.dumps(key)})"
             else:
                 code += f".{key}" if key.isidentifier() else f"[{json.dumps(key)}]"
         return code

@@ -63,7 +63,7 @@ class Printer:
     def _can_nest(self, source: Statement, user: Statement, block: list[Statement]) -> bool:
         if source.kind not in _EXPRESSIONS or self._uses[source.id] != 1:
             return False
-        if re.match(rf"{source.reference} [-+|]=", user.code):
+        if user.kind == "attempt" or re.match(rf"{source.reference} [-+|]=", user.code):
             return False
         is_part = user.kind == "with" or re.fullmatch(rf"{source.reference}(?:\[\d+\]|\.\w+)", user.code)
         if not is_part and self._estimate_width(user.code.replace(source.reference, source.code)) > MAX_NESTED_COLUMNS:
@@ -95,6 +95,7 @@ class Printer:
     def _list_used(self, statement: Statement) -> list[int]:
         """Return the ids that a statement uses, also within its callbacks and its block."""
         functions = [self._by_id[id] for id in statement.operands if self._by_id[id].kind == "function"]
+        functions = [one for one in functions if one.id != statement.parent]  # a listener may unsubscribe itself
         inner = (id for one in (*functions, *self._blocks[statement.id]) for id in self._list_used(one))
         return [*statement.operands, *inner]
 
@@ -108,7 +109,7 @@ class Printer:
         free_from: dict[str, int] = {}
         for one in (one for block in list(self._blocks.values()) for one in block if self._needs_name(one)):
             is_view, me = phases[one.phase].kind == "view", self._get_replica(one)
-            is_document = one.type == "data" and one.id in viewed and not is_view and one.kind != "import"
+            is_document = one.type == "data" and one.id in viewed and not is_view and me > 0 and one.kind != "import"
             word = "doc" if is_document else "shown" if is_view and one.value else self._choose_word(one)
             is_object = one.id in positions and me and (is_document or one.type not in _PLAIN_TYPES)
             if one.kind == "import" and not self._is_javascript:
@@ -170,6 +171,8 @@ class Printer:
     def _write_javascript(self, statement: Statement) -> str:
         name = self._names.get(statement.id)
         code = self._write_function(statement.id) if statement.kind == "function" else self._fill(statement.code)
+        if statement.kind == "attempt":
+            return f"try {{\n{textwrap.indent(code, '  ')};\n}} catch {{}}"
         if name is None:
             return f"{code};"
         keyword = "" if name in self._declared else "let " if [*self._names.values()].count(name) > 1 else "const "
@@ -178,6 +181,8 @@ class Printer:
 
     def _write_python(self, statement: Statement) -> str:
         name, code = self._names.get(statement.id), self._fill(statement.code)
+        if statement.kind == "attempt":
+            return f"try:\n    {code}\nexcept Exception:\n    pass"
         if statement.kind == "function":
             head = f"def {name}({self._write_parameters(statement.id)}):"
         elif statement.kind == "with":
@@ -194,6 +199,8 @@ class Printer:
         return ", ".join(self._names[id] for id in ids)
 
     def _write_function(self, function: int) -> str:
+        if code := self._by_id[function].code:
+            return code
         parameters, lines = self._write_parameters(function), [text for _, text in self._write_block(function)]
         body = " ".join(lines)
         if not self._is_javascript:

@@ -60,7 +60,8 @@ class Readers:
         texts = [code]
         for text in texts:
             for name in map("".join, _CALL.findall(text)):
-                if name in self._functions and self._functions[name].text not in texts:
+                is_local = re.search(rf"const {name} = \(|\A(?:function|def) \w+\([^()]*\b{name}[,)]", text)
+                if name in self._functions and not is_local and self._functions[name].text not in texts:
                     texts.append(self._functions[name].text)
         return [re.sub(r" +(?://|#) only for .*", "", text).rstrip() for text in texts[1:]]
 
@@ -77,7 +78,7 @@ class Readers:
                 yield f"{name} = recorder.watchComparison({name})"
             elif name == "require_same":
                 yield f"{name} = recorder.watch_comparison({name})"
-            elif re.search(r"\b(?:this|self|super|pick|throw|raise)\b", code):
+            elif re.search(r"\b(?:this|self|super|pick|requireSame|require_same)\b", code):
                 continue
             elif self._is_javascript:
                 variables = ", ".join(one for one in declared if re.search(rf"\b{one}\b", code))

@@ -34,12 +34,15 @@ class Statement:
 
     The `kind` is one of:
 
-    - "import", "call", "new", "return" and "with", as in the language;
+    - "import", "call", "new", "return", "throw" and "with", as in the language;
     - "get", which reads an attribute, an item or a length, and "set", which has no result;
     - "function": a callback. Its children are its runs: an "invocation" by the call that was given the function, or a
-      later "event". The children of a run start with one "parameter" for each argument;
+      later "event". The children of a run start with one "parameter" for each argument. In JavaScript it has its
+      source as `text`, which becomes its code if the script copies it;
+    - "attempt": a call whose exception a wrapper catches;
     - "opaque": an object of the replica class, for which there is no code;
-    - "reader": a call of one of the wrapper's `readers`, which has made the statements from the id `start` on;
+    - "reader": a call of one of the wrapper's `readers`, which has made the statements from the id `start` on. If
+      the wrapper uses a namespace of the library in place of its module, `text` leads there, as ".next" does;
     - "list", "item" and "subscribe", which `callbacks` adds, and "assert", which `assertions` adds;
     - "store", by which `origins` appends a result to a "list".
 
@@ -57,6 +60,7 @@ class Statement:
     value: str | None = None
     error: str | None = None
     start: int = 0
+    text: str = ""
 
     @property
     def reference(self) -> str:

@@ -80,7 +80,7 @@ class Slicer:
     def _is_optional(self, statement: Statement) -> bool:
         if statement.kind == "call":
             return self.is_query(statement) or statement.name == "free"
-        return statement.kind not in ("set", "with") or statement.id in self._attachments
+        return statement.kind not in ("set", "with", "attempt", "throw") or statement.id in self._attachments
 
     def _is_needless_result(self, statement: Statement) -> bool:
         """Return whether a statement is the `return` of an arrow function that only passes on what an edit returns."""
