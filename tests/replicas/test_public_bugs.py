@@ -289,18 +289,22 @@ def test_a_bug_is_exported_as_at_most_20_lines_of_library_calls(install, bug):
 COMPUTED_RUNS = {
     "yjs-marks": ("yjs@13.5.52", "1.rich_edits:4:0:0:0:0:2 1.reload 1.mark:3", "LocalEffect"),
     "loro-tree": ("loro-crdt@1.8.0", "1.tree_create 1.tree_create:2 1.undo_group:0:14:2", "NoFailure"),
-    "loro-lost-mark": ("loro-crdt@1.10.4", "1.rich_edits:4:2:2:2", "LocalEffect"),
+    "loro-lost-mark": ("loro-crdt@1.10.4", "1.rich_edits:4:2:2:2", "LocalEffect", ["a😀"]),
     "automerge-abort": ("@automerge/automerge@2.2.1", "2.abort", "NoFailure"),
-    "automerge-patches": ("@automerge/automerge@2.2.1", "1.insert 1.mark 1.rich_calls:8:0:4:0:0:0:0:0:0:0:0:2 1.diff", "NoFailure"),
+    "automerge-patches": (
+        "@automerge/automerge@2.2.1",
+        "1.insert 1.mark 1.rich_calls:8:0:4:0:0:0:0:0:0:0:0:2 1.diff",
+        "NoFailure",
+    ),
 }
-"""The faulty release, the steps and the violated property. The newest release has none of these bugs."""
+"""The faulty release, and the arguments of `play_run`. The newest release has none of these bugs."""
 
 
 @pytest.mark.parametrize("bug", COMPUTED_RUNS)
 def test_a_script_takes_along_only_the_functions_of_the_wrapper_that_it_needs(install, bug):
-    (faulty, steps, name), wrapper = COMPUTED_RUNS[bug], bug.partition("-")[0]
+    (faulty, *run), wrapper = COMPUTED_RUNS[bug], bug.partition("-")[0]
     command = install(faulty, wrapper)
-    test = export_verified_test(play_run(command, steps, name), None, None, Path(command[-1]).parent)
+    test = export_verified_test(play_run(command, *run), None, None, Path(command[-1]).parent)
     assert "class " not in test.text and test.text.count("\n") <= (100 if "patches" in bug else 45), test.message
     assert [run_beside(one, test.text, "bug.js") for one in (command, install(NEWEST[wrapper], wrapper))] == [1, 0]
 
