@@ -104,7 +104,7 @@ class _Writer:
         failing = self._remove_caught_errors(recording)
         resolve_callbacks(recording)
         reason = "no single result of the library shows the bug"
-        for ending in [Ending(failing)] if failing else self._list_endings(recording, may_sort):
+        for ending in [Ending(failing)] if failing else self._list_endings(recording, source, may_sort):
             if script := self._shrink(recording, ending, test, readers):
                 return test._replace(text=script.text, detail=Detail.MINIMAL)
             reason = "the calls of the library alone do not show the bug each time"
@@ -155,9 +155,11 @@ class _Writer:
         # A comparison that fails within a transaction is no failure of the library's call.
         return fatal[-1] if fatal and not recording.mismatch else None
 
-    def _list_endings(self, recording: Recording, may_sort: bool) -> Iterator[Ending]:
-        for comparisons in (Comparisons(recording, may_sort), OriginComparisons(recording)):
-            yield from islice(self._list_assertions(comparisons), MAX_ASSERTIONS)
+    def _list_endings(self, recording: Recording, source: ClassSource, may_sort: bool) -> Iterator[Ending]:
+        yield from islice(self._list_assertions(Comparisons(recording, may_sort)), MAX_ASSERTIONS)
+        if source.is_wrapper:
+            may_sort = may_sort and not recording.mismatch  # only views are sorted in place
+            yield from islice(self._list_assertions(OriginComparisons(recording, may_sort)), MAX_ASSERTIONS)
 
     def _list_assertions(self, comparisons: Comparisons | OriginComparisons) -> Iterator[Ending]:
         trace = self._trace

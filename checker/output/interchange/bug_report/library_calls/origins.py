@@ -35,7 +35,8 @@ class _Side(NamedTuple):
 class OriginComparisons:
     """Proposes assertions for a recording, like `Comparisons`. Those that need less of the wrapper come first."""
 
-    def __init__(self, recording: Recording) -> None:
+    def __init__(self, recording: Recording, may_sort: bool) -> None:
+        self._may_sort = may_sort
         self._recording, self._is_javascript = recording, recording.is_javascript
 
     def compare_replicas(self, one: int, other: int) -> Iterator[Ending]:
@@ -82,6 +83,8 @@ class OriginComparisons:
             origin = origin["parts"].get(str(keys[depth])) if origin and keys[depth:] else None
         if accesses and accesses[0].keys and part:
             accesses[:0] = self._find_inner_read(accesses[0].source, keys[-1], part)
+        if self._may_sort and isinstance(part, list):  # sorting in place may have changed nothing by chance
+            return [one for one in accesses if one.source.kind == "reader"]
         return accesses
 
     def _list_inner_reads(self, reader: Statement) -> dict[str, Statement]:
