@@ -127,6 +127,8 @@ class Replicas:
         self.spurious: list[str] = []
         self.refusals: set[str] = set()
         self.remarks: set[str] = set()
+        self.printed: set[str] = set()
+        """The classes that replies have named in `Reply.printed`."""
         self._replies: dict[bytes, Reply] = {}
         self._instances: list[tuple[ChildProcess, deque[History]]] = []
         """Each instance, with the histories whose last inputs it has yet to answer, in order."""
@@ -294,6 +296,8 @@ class Replicas:
             if reply.refused is not None:
                 history.has_refused = True
                 self.refusals.add(reply.refused)
+            if reply.printed:
+                self.printed.add(reply.printed)
             if history.line.startswith(b'{"type":"receive"'):
                 self.receipts += 1
         elif not is_same_json(history.reply.line, line):

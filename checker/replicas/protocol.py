@@ -24,7 +24,7 @@ from precede.checker.programs.protocol import LOGGING_ADVICE, MAX_ITEMS, Malform
 from precede.checker.support.errors import SpecificationError
 
 RELOAD_LINE = b'{"type":"reload"}'
-REPLY_FIELDS = ("view", "update", "skip", "packets", "state", "error", "refused", "expected", "picks")
+REPLY_FIELDS = ("view", "update", "skip", "packets", "state", "error", "refused", "expected", "picks", "printed")
 INIT_FIELDS = (
     "operations", "more_operations", "groups", "snapshots", "batches", "differences", "reload", "sync", "channel",
     "sends", "jumps", "idempotent", "runs", "misspelt", "local_effects",
@@ -42,6 +42,7 @@ class Reply(NamedTuple):
     `skip` says that the operation was not possible. `error` describes an exception, or the end of the process.
     `refused` describes an exception that the replica has declared as a documented refusal. `expected` is the view
     that an operation should have given, if that is another one. `picks` are the indexes that it has picked.
+    `printed` names a class of whose objects the view has only a text, which may leave something out.
     """
 
     line: bytes
@@ -54,6 +55,7 @@ class Reply(NamedTuple):
     refused: str | None = None
     expected: str | None = None
     picks: tuple[int, ...] = ()
+    printed: str = ""
 
 
 class Interface(NamedTuple):
@@ -144,6 +146,7 @@ def parse_reply(line: bytes) -> Reply:
             refused=None if fields.get("refused") is None else excerpt(" ".join(str(fields["refused"]).split()), 200),
             expected=None if expected == view else expected,
             picks=tuple(picks),
+            printed=excerpt(str(fields["printed"]), 60) if fields.get("printed") else "",
         )
     except TypeError as error:
         raise MalformedReply(f"answered {excerpt(line)}", str(error)) from None

@@ -212,9 +212,9 @@ class ShowsLongArray(Tags):
         return np.pad([ord(item) for item in self.items], 600)
 
 
-@pytest.mark.parametrize("replica", [ShowsDescription, ShowsLongArray])
-def test_views_that_print_alike_may_differ(replica):
-    assert check(replica=replica, processes=2, sends=2).properties["Convergence"].trace_length == 4
+def test_views_that_print_alike_may_differ():
+    assert check(replica=ShowsLongArray, processes=2, sends=2).properties["Convergence"].trace_length == 4
+    assert "Described were compared only by their repr" in check(replica=ShowsDescription, processes=2, sends=2)
 
 
 class ForgetsInSecret(Tags):

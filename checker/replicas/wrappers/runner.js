@@ -116,8 +116,8 @@ class Server {
     const { Replica } = this, reply = { reload: this.has("reload"), sync: this.has("sync"), runs: true };
     for (const field of ["snapshots", "batches", "differences", "groups", "channel", "sends", "jumps", "idempotent"]) reply[field] = Replica[field];
     reply.operations = Replica.operations ?? this.replica.operations ?? [];
-    reply.more_operations = Replica.moreOperations ?? this.replica.moreOperations;
-    if (this.replica.localEffects) throw new TypeError("localEffects must be static");
+    reply.more_operations = Replica.moreOperations ?? [this.replica.moreOperations].find(Array.isArray);
+    if (reply.operations.some?.((name) => Object.hasOwn(this.replica.localEffects ?? {}, name))) throw new TypeError("localEffects must be static");
     if (Replica.localEffects) {
       if (Object.values(Replica.localEffects).some((one) => typeof one !== "function")) throw new TypeError("localEffects must map names of operations to functions");
       reply.local_effects = Object.keys(Replica.localEffects);

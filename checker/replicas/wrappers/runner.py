@@ -22,6 +22,7 @@ import inspect
 import io
 import json
 import math
+import numbers
 import os
 import pickle
 import random
@@ -29,6 +30,8 @@ import sys
 import traceback
 from collections import OrderedDict
 from collections.abc import Iterator, Mapping, Set
+
+printed_classes = set()  # those of which the current view shows only the `repr`, which may leave something out
 
 
 def pack(value, exact):
@@ -56,13 +59,12 @@ def pack_view(value):
         return sorted((pack(item, False) for item in value), key=json.dumps)
     if dataclasses.is_dataclass(value) or type(value).__repr__ is object.__repr__:
         return pack_view(get_fields(value))
-    if hasattr(type(value), "tolist"):  # NumPy abbreviates a long array
-        return pack(value.tolist(), False)
-    text, has_fields = repr(value), hasattr(value, "__dict__") or hasattr(value, "__slots__")
-    # By convention, a text in angle brackets only describes its object, as in <Doc of 2 items>.
-    if text.startswith("<") and has_fields and not isinstance(value, enum.Enum) and not callable(value):
-        return {**pack_view(get_fields(value)), "$repr": text}
-    return text
+    if not isinstance(value, (enum.Enum, numbers.Number)) and type(value).__module__ not in ("datetime", "uuid"):
+        printed_classes.add(type(value).__name__)
+    if type(value).__module__ == "numpy":
+        with sys.modules["numpy"].printoptions(threshold=sys.maxsize):  # else it abbreviates a long array
+            return repr(value)
+    return repr(value)
 
 
 def pack_exactly(value):
@@ -307,7 +309,10 @@ class Server:
             reply["packets"] = [{"to": peer, "body": body} for peer, body in bodies if body is not None]
         if syncs and callable(getattr(replica, "state", None)):
             reply["state"] = pack(self.call("state", replica.state), False)
+        printed_classes.clear()
         reply["view"] = pack(self.call("view", replica.view), False)
+        if printed_classes:
+            reply["printed"] = min(printed_classes)
         if kind == "operation" and event["name"] in self.effects:
             reply.update(self.check_effect(event, reply["view"]))
         self.view = reply["view"]

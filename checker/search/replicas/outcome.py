@@ -245,6 +245,11 @@ def list_notes(problem: ReplicaProblem, findings: Findings, is_complete: bool) -
         jumps = ", apart from jumps" if bounds.jumps else " and never jumped"
         yield f"the replica reads the clock, which advanced by 10 ms with each of its inputs{jumps}"
     yield from note_refusals(replicas)
+    if replicas.printed:
+        yield (
+            f"objects of the class {min(replicas.printed)} were compared only by their repr; if that leaves something "
+            "out, let view() return lists and dicts"
+        )
     yield from sorted(remark.partition(" ")[2] for remark in replicas.remarks if remark.startswith((NOTE, WARNING)))
     for symptom in dict.fromkeys(replicas.spurious):
         yield f"the program failed once ({symptom}), but not on the same inputs in a new process"

@@ -27,6 +27,7 @@ from precede.checker.core.trace import Trace
 from precede.checker.programs import ProgramError
 from precede.checker.replicas.invariants import NO_FAILURE
 from precede.checker.replicas.problem import ReplicaProblem
+from precede.checker.support.clock import search_time
 from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.stop_reason import Stopped, StopReason, reason_of
 from .causes import WRONG_VIEW, is_same_wrong_view, name_symptom
@@ -63,6 +64,8 @@ PROMPT_REPORTS, EARLY_RUNS = 3, 1024
 """After so many reports, failures of new kinds wait too: for so many runs, or a third of the time. An old release fails
 in dozens of ways at once, and shrinking them all would hold up the search for worse ones."""
 MAX_WAITING = 100
+OVERDUE_FACTOR = 5
+"""A run may hang if it takes so many times as long as any before. A replica that is merely slow stays below that."""
 
 
 class _Signature(NamedTuple):
@@ -138,6 +141,12 @@ class Sampler:
         self._triage_work = 0
         self._last_news = 0
         """The number of runs at the last new kind of violation."""
+        self._run_started, self._longest_run = search_time(), 0.0  # in seconds
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the current run has taken far longer than all that have ended."""
+        return search_time() - self._run_started > OVERDUE_FACTOR * self._longest_run
 
     @property
     def clusters(self) -> list[list[Counterexample]]:
@@ -264,6 +273,8 @@ class Sampler:
         plans = [self._swarm.draw(self.runs + number) for number in range(size)]
         for plan, run in zip(plans, self._player.play_all(plans), strict=True):
             self.runs += 1
+            started, self._run_started = self._run_started, search_time()
+            self._longest_run = max(self._longest_run, self._run_started - started)
             self.counts.steps += len(run.steps)
             failure = find_failure(self.problem, run, self.counts)
             self._swarm.note(failure.plan if failure else plan, has_failed=bool(failure) or not run.views)

@@ -76,6 +76,7 @@ def check_within_limits(
         options = replace(options, seconds=limits.seconds * (1 - EXHAUSTIVE_SHARE))
     sampler = Sampler(sampled, options)
     first = _sample(sampler, limits, show)
+    may_hang = first.reason is not None and first.reason.is_aborted and sampler.is_overdue
     if sampler.counterexamples or is_interrupt(first.reason):
         ending = "a violation was found" if sampler.counterexamples else first.reason
         return _with_result(_report_sample(sampler, first.reason, first.seconds), auto_stopped=ending)
@@ -91,7 +92,7 @@ def check_within_limits(
     outcome = build_outcome(stage)  # this raises if it finds that the replicas share state
     if sampler.unconfirmed and outcome.result.verdict == Verdict.HOLDS:
         outcome = build_outcome(replace(stage, stopped=Stopped("a violation in a random run could not be confirmed")))
-    if first.reason and first.reason.is_aborted and outcome.result.verdict == Verdict.HOLDS:
+    if may_hang and outcome.result.verdict == Verdict.HOLDS:
         hanging = "a random run had not ended at the time limit; a longer limit shows whether the replica hangs"
         outcome = build_outcome(replace(stage, stopped=Stopped(hanging, StopReason.TIME_LIMIT)))
     runs = f"{counted(sampler.runs, 'random run')} of up to {sampled.bounds.sends} operations"

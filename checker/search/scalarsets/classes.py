@@ -6,6 +6,7 @@ import ast
 from abc import ABCMeta
 from collections.abc import Iterable
 from dataclasses import fields, is_dataclass
+from inspect import getclosurevars
 from types import FunctionType, GetSetDescriptorType, MemberDescriptorType
 from typing import Any
 
@@ -95,9 +96,11 @@ def require_plain_class(cls: type) -> None:
 
 def _require_own_tuple_methods(cls: type) -> None:
     """Raise NotEstablished if a named tuple has methods that were generated for another kind of record."""
-    for base in cls.__mro__[:-2]:
+    for base in (base for base in cls.__mro__ if base not in (tuple, object)):
         for name in vars(base).keys() & _GENERATED_METHODS:
-            is_own = "_fields" in vars(base) and getattr(base, name).__qualname__.startswith(f"{base.__name__}.")
+            method, own = getattr(base, name), vars(base).get("_fields")
+            is_own = own is not None and method.__qualname__.startswith(f"{base.__name__}.")
+            is_own = is_own and getclosurevars(method).nonlocals.get("field_names", own) == own
             if is_dataclass(cls) or not is_own:
                 raise NotEstablished(f"the class {cls.__name__} is not analysed, since it replaces {name}")
 

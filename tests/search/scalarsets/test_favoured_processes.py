@@ -137,6 +137,10 @@ FAVOURING_ELSEWHERE = {
         "if Pair(0, 0)._replace(a=me).b == 1: return None",
         "from collections import *\nclass Pair(namedtuple('P', 'a b')): _replace = namedtuple('Q', 'b a')._replace",
     ),
+    "method of a namesake": (
+        "if P(0, 0)._replace(a=me).b == 1: return None",
+        "from collections import *\nP = namedtuple('P', 'a b')\nP._replace = namedtuple('P', 'b a')._replace",
+    ),
     "resized set": (
         "any(d == me or resize() for d in m.dests)",
         "def grow(items, t):\n t.add(0)\n return sum(items)\ndef resize():\n t = {1}\n return grow((x for x in t), t)",
@@ -165,6 +169,10 @@ SYMMETRIC = {
     "dict as record": ("r = {'to': me, 'n': 1}\nr['n'] += 1\ns.clock[r['to']] += r.get('n')", ""),
     "unselected branch": ("if self.mode in ('b', 'c') and me == 1: return None", "    mode = 'a'"),
     "super": ("", "    def receive(self, s, p): return super().receive(s, p)"),
+    "generic tuple": (
+        "s.clock[P(me).p] += 1",
+        "from typing import *\nclass P(NamedTuple, Generic[AnyStr]): p: int",
+    ),
     "deep copy": ("t = copy.deepcopy(s)\nfor k in m.dests: s.clock[k] += t.clock[me]", "import copy"),
     "dataclass": (
         "b = replace(Box(me), p=src)\nb.seen.add(b.p)\ns.peers |= b.seen",
