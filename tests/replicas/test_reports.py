@@ -217,6 +217,14 @@ def test_views_that_print_alike_may_differ():
     assert "Described were compared only by their repr" in check(replica=ShowsDescription, processes=2, sends=2)
 
 
+def test_an_array_of_floats_is_compared_with_all_its_digits_also_in_the_exported_test():
+    view = "def view(self): return numpy.array([1 + ord(self.last) * 1e-12])"
+    methods = "def write(self, value): self.last = value; return value", "receive = write", view
+    Path("r.py").write_text("\n    ".join(["import numpy\nclass R:", "operations, last = ['write'], ' '", *methods]))
+    assert check(replica="r.py", processes=2, sends=2, workers=1, trace="bug.json").exit_code == 12
+    assert run(["trace", "export", "bug.json", "-o", "t.py"]) == 0
+
+
 class ForgetsInSecret(Tags):
     def __init__(self):
         self.items, self.more_operations = [], ["forget"]
@@ -267,3 +275,14 @@ def test_wrong_results_of_one_operation_get_one_report_that_names_all():
     result = check(replica=StoresWrongly, search="random", sends=2, walks=64, trace="t.json")
     assert sorted(path.name for path in Path().glob("t*.json")) == ["t-1.2.json", "t.json"]
     assert "storing an integer" in result and "storing a float" in result
+
+
+class AlsoDiverges(StoresWrongly):
+    def view(self):
+        return self.items
+
+
+def test_a_divergence_is_listed_before_a_wrong_result_of_one_call():
+    result = check(replica=AlsoDiverges, search="random", sends=2, walks=128, workers=1)
+    assert (result.exit_code, result.trace.violation.property) == (75, "Convergence")
+    assert ": NoFailure in 1 step, with store" in result

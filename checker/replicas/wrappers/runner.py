@@ -62,7 +62,7 @@ def pack_view(value):
     if not isinstance(value, (enum.Enum, numbers.Number)) and type(value).__module__ not in ("datetime", "uuid"):
         printed_classes.add(type(value).__name__)
     if type(value).__module__ == "numpy":
-        with sys.modules["numpy"].printoptions(threshold=sys.maxsize):  # else it abbreviates a long array
+        with sys.modules["numpy"].printoptions(threshold=sys.maxsize, floatmode="unique"):  # all items, all digits
             return repr(value)
     return repr(value)
 

@@ -65,7 +65,7 @@ class ReplicaResult(Result):
 
 @dataclass(frozen=True)
 class ReplicaOutcome(JobResult):
-    """A result, with the `trace` of its failure or else of its shortest counterexample.
+    """A result, with the `trace` of its first violation: usually a failure, or else the shortest counterexample.
 
     `other_traces` are the further violations that a random search has found. `variants` are those that probably repeat
     the cause of another, with labels such as "1.2" for the second run that shows violation 1.

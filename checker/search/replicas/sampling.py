@@ -150,14 +150,14 @@ class Sampler:
 
     @property
     def clusters(self) -> list[list[Counterexample]]:
-        """The violations by their probable cause, each list with its simplest first: failures first, then by length."""
+        """The violations by their probable cause, each list with its simplest first, sorted by `_rank_report`."""
         clusters: list[list[Counterexample]] = []
         for one in sorted(self._found, key=lambda one: (len(self._find_cause(one)), len(one.trace.steps))):
             if cluster := next((cluster for cluster in clusters if self._explains(cluster[0], one)), None):
                 cluster.append(one)
             else:
                 clusters.append([one])
-        return sorted(clusters, key=lambda cluster: (cluster[0].name != NO_FAILURE, len(cluster[0].trace.steps)))
+        return sorted(clusters, key=lambda cluster: _rank_report(cluster[0]))
 
     @property
     def counterexamples(self) -> list[Counterexample]:
@@ -454,6 +454,16 @@ class Sampler:
             reloads=kinds.count("reload"), duplicates=kinds.count("duplicate"), losses=kinds.count("lose"),
             jumps=len([move for move in finding.moves if move.jump]),
         )  # fmt: skip
+
+
+def _rank_report(counterexample: Counterexample) -> tuple[bool, bool, int]:
+    """Return a key that sorts exceptions and crashes first, then wrong views, then a wrapper's failed comparisons.
+
+    Those comparisons are many and short, and mostly concern one getter, so they would bury a divergence.
+    """
+    error = counterexample.failure.error or ""
+    is_comparison = " instead of " in error and not _is_panic(error)
+    return is_comparison, counterexample.name != NO_FAILURE, len(counterexample.trace.steps)
 
 
 def _fail_alike(simple: Counterexample, other: Counterexample) -> bool:
