@@ -10,6 +10,7 @@ and allows for reflection, since a model is refused only if the name is certainl
 from __future__ import annotations
 
 import ast
+import dataclasses
 import dis
 import inspect
 import sys
@@ -82,13 +83,18 @@ def uses_attribute(cls: type, name: str) -> bool:
     members = [member for base in cls.__mro__ for key, member in vars(base).items() if key != name]
     if method is not None and any(part is method for member in members for part in _flatten(member)):
         return True
-    codes = [code for code in reachable_code(members, [method]) if code.co_name not in GENERATED_METHODS]
+    codes = [code for code in reachable_code(members, [method]) if not _is_generated(code)]
     constants = [*members, *(code.co_consts for code in codes)]
     # The name may occur as a string, in a constant or a table, and then be passed to `getattr`.
     is_spelled = any(type(part) is str and part == name for constant in constants for part in _flatten(constant))
     if is_spelled and any("getattr" in code.co_names for code in codes):
         return True
     return any(name in code.co_names and _may_load_from_model(cls, code, name) for code in codes)
+
+
+def _is_generated(code: CodeType) -> bool:
+    """Return whether this may be a method that `dataclass` adds. Its `__replace__` is a function of its own module."""
+    return code.co_name in GENERATED_METHODS or code.co_filename == dataclasses.replace.__code__.co_filename
 
 
 def find_use(cls: type, name: str) -> Use:
