@@ -121,7 +121,7 @@ USES_ORDER = [
     "l = [x for x in S]\nreturn min(l, key=bool)", "d = {}\nd.update((0, x) for x in S)\nreturn d",
     "d = {}\nfor x in S:\n    d[x] = max(x, d.get(x, 0))\nreturn list(d)",
     "try:\n    return any(1 // (x - 3) for x in S)\nexcept ZeroDivisionError:\n    return 0",
-    "sum((1e16, 1.0, -1e16)[x % 3] for x in S)",
+    "sum((-1e308, 1e308, 1e308)[x % 3] for x in S)",  # overflows; since Python 3.12, `sum` makes up for rounding
 ]  # fmt: skip
 SKIPS_AN_EXCEPTION = [
     "any(1 // (3 - x) == 0 for x in S)", "all(1 // (3 - x) for x in S)",
@@ -158,6 +158,11 @@ def test_a_copy_of_a_set_shows_its_order_where_hashes_collide(body: str, tmp_pat
         after_early_calls(body, tmp_path).internal(1, (frozenset({1, 9}), True))
 
 
+def test_the_string_of_a_mutable_set_shows_its_order(tmp_path: Path) -> None:
+    with pytest.raises(ModelError, match="iteration order of a set"):
+        after_early_calls("str(S)", tmp_path, early=({1}, False)).internal(1, ({1, 2, 3}, True))
+
+
 PAIR = "class Pair(typing.NamedTuple):\n    a: int\n    b: int\n"
 CONCURRENT = PAIR + "    def __lt__(self, other): return self.a < other.a or self.b < other.b"
 USES_ORDER_WITH = {
@@ -166,7 +171,7 @@ USES_ORDER_WITH = {
     "an own equality": (PAIR + "    def __eq__(self, other): return self.a == other.a\n"
                         "    def __hash__(self): return self.a", "frozenset(Pair(0, x) for x in S)"),
     "an uncompared field": ("@dataclass(frozen=True)\nclass C: n: int = field(compare=False)", "{C(x) for x in S}"),
-    "floats in a table": ("W = 0, 1e16, -1e16, 1.0", "sum(W[x] for x in S)"),
+    "floats in a table": ("W = 0, 1e308, 1e308, -1e308", "sum(W[x] for x in S)"),
     "floats in a loop": ("W = 0, 1e16, -1e16, 1.0", "n = 0\nfor x in S:\n    n += W[x]\nreturn n"),
     "the rest of a generator": (HELPERS, "g = each(S)\n2 in g\nreturn frozenset(g)"),
     "a shared iterator": ("", "i = iter(range(9))\nreturn {(x, y) for x in S for y in itertools.islice(i, 1)}"),

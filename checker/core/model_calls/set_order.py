@@ -115,11 +115,21 @@ def _make_set_order(permute: Callable[[list[Any]], list[Any]], is_lazy: bool = F
     def iterate(self: Any) -> Iterator[Any]:
         return iter(self.order or permute([*frozenset.__iter__(self)]))
 
+    def iterate_mutable(self: Any) -> Iterator[Any]:
+        return iter(permute([*set.__iter__(self)]))
+
     def pop(self: Any) -> Any:
         for item in self:
             self.remove(item)
             return item
         return set.pop(self)
+
+    # The inherited method would bypass `__iter__` in Python 3.14, and put the name of the class before a mutable set.
+    def show(self: Any) -> str:
+        if not self:
+            return f"{type(self).__name__}()"
+        items = "{" + ", ".join(map(repr, self)) + "}"
+        return items if isinstance(self, set) else f"frozenset({items})"
 
     # Make the result of a set operation an instance of the subclasses below, so that it is reordered too.
     def preserve_order(operation: Callable[..., Any]) -> Callable[..., Any]:
@@ -139,11 +149,11 @@ def _make_set_order(permute: Callable[[list[Any]], list[Any]], is_lazy: bool = F
 
     # The subclasses have the names of their bases, which a model's error messages may show.
     members = {name: preserve_order(getattr(frozenset, name)) for name in _OPERATIONS}
-    attributes = members | {"__iter__": iterate, "order": ()}
+    attributes = members | {"__iter__": iterate, "__repr__": show, "order": ()}
     # `identified_as_*` makes the checker take these sets for equal to plain ones when it compares states.
     set_class: Any = identified_as_frozenset(type("frozenset", (frozenset,), attributes))
     members = {name: preserve_order(getattr(set, name)) for name in _OPERATIONS}
-    attributes = members | {"__iter__": lambda self: iter(permute([*set.__iter__(self)])), "pop": pop, "__slots__": ()}
+    attributes = members | {"__iter__": iterate_mutable, "__repr__": show, "pop": pop, "__slots__": ()}
     mutable_class: Any = identified_as_set(type("set", (set,), attributes))
     return SetOrder(rebuild, mutable_class)
 
