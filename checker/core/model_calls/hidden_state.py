@@ -373,7 +373,7 @@ class _VariableFinder:
         """Yield the attributes and slots of a user's object as variables, and queue their values and its class."""
         value_type = type(value)
         has_dict = value_type.__dictoffset__ or isinstance(value, threading.local)
-        attributes = vars(value) if has_dict else {}
+        attributes = getattr(value, "__dict__", {}) if has_dict else {}  # a TypeVar of Python 3.15 hides its dict
         if "__wrapped__" in attributes:  # such as a function under functools.cache
             self._queue.append((path, function := attributes["__wrapped__"]))
             module = getattr(function, "__module__", None) or "builtins"

@@ -79,6 +79,8 @@ _OF_OBJECTS = {
 """The special methods that a record may also define unless it is a tuple."""
 _OF_MUTABLE_OBJECTS = {"__init__", "__setitem__", "__eq__", "__hash__"}
 """The further ones that it may define unless it is frozen."""
+_LAZY_DOCSTRING = getattr(dataclasses, "_auto_docstring", None)
+"""Since Python 3.15, the `__doc__` of a dataclass without a docstring is this descriptor, until it is first read."""
 _METADATA = {
     "__module__", "__qualname__", "__doc__", "__slots__", "__dict__", "__weakref__", "__annotations__", "__annotate__",
     "__annotate_func__", "__annotations_cache__", "__orig_bases__", "__match_args__", "__firstlineno__",
@@ -286,7 +288,9 @@ def _check_names(kind: Any) -> None:
     require_ordinary_fields(kind.__name__, names)
     # Python itself reads these entries, as `copy` reads `__dict__`. It does not call `__annotate__` in a step.
     for base, name in product(kind.__mro__, sorted(_METADATA - {"__annotate__", "__annotate_func__"})):
-        if is_descriptor(member := vars(base).get(name)) and type(member) is not GetSetDescriptorType:
+        member = vars(base).get(name)
+        is_standard = type(member) is GetSetDescriptorType or (name == "__doc__" and member is _LAZY_DOCSTRING)
+        if is_descriptor(member) and not is_standard:
             raise Unsupported(f"{kind.__name__} computes its {name}", "remove that definition")
     # A method that was generated for a base class reads the fields of that class.
     for name in (name for base in kind.__mro__ for name in _declared_fields(base) if name not in names):
