@@ -27,6 +27,16 @@ COMMANDS = {
     "explore rst --sends 2 --out tables": 0,
 }
 """Commands with their exit codes."""
+INTROSPECTION_TESTS = (
+    "core/test_model_validation.py",
+    "core/test_protocols.py",
+    "core/test_single_calls.py",
+    "output/viewer/test_histories.py",
+    "prover/test_implicit_calls.py",
+    "prover/test_translation_soundness.py",
+    "search/scalarsets/test_favoured_processes.py",
+)
+"""The tests of code that inspects a model's classes and bytecode, which change with each version of Python."""
 
 
 def requirements(lines):
@@ -83,6 +93,10 @@ def test_the_newest_versions_work_on_the_newest_python(tmp_path):
         "micromamba", "create", "--yes", "--prefix", tmp_path / "environment", *channel, "python", "pip", cwd=tmp_path
     )
     install_and_use(tmp_path)
+    python = tmp_path / "environment/bin/python"
+    output(python, "-m", "pip", "install", "pytest-xdist", "hypothesis", "jsonschema", "attrs", cwd=tmp_path)
+    files = [ROOT / "tests" / name for name in INTROSPECTION_TESTS]
+    output(python, "-m", "pytest", "-n0", "-p", "no:cacheprovider", *files, cwd=tmp_path)
 
 
 def test_the_lock_file_pins_an_allowed_version_of_every_dependency():

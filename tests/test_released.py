@@ -4,6 +4,7 @@ import inspect
 import json
 import subprocess
 import sys
+from enum import EnumType
 from importlib import import_module
 from operator import attrgetter
 from pathlib import Path
@@ -74,7 +75,8 @@ def test_offered_functions_and_classes_keep_their_parameters_and_members():
         target, _, parameters = line.partition(" ")
         module, _, name = target.partition(":")
         value = attrgetter(name)(import_module(module))
-        assert not parameters or set(parameters.split()) <= set(inspect.signature(value).parameters), target
+        if parameters and not isinstance(value, EnumType):  # the signature of an Enum depends on the version of Python
+            assert set(parameters.split()) <= set(inspect.signature(value).parameters), target
 
 
 def test_a_renamed_function_of_a_module_that_stayed_warns():

@@ -20,6 +20,9 @@ from tests.common.fixtures.example_nodes import copy_example
 
 PYTHON = os.environ.get("PRECEDE_TEST_PYTHON", sys.executable)
 """The interpreter of the programs. The reading depends on its version, so try each one that is supported."""
+needs_reading = pytest.mark.skipif(
+    sys.executable == PYTHON and sys.version_info >= (3, 14), reason="the memory of this Python cannot be read"
+)
 INIT = b'{"type":"init","me":1,"processes":2,"seed":1,"time":1800000000001}'
 TIMER = b'{"type":"timer","time":1800000060001}'
 ANSWER = 'print("{}", flush=True)'
@@ -110,6 +113,7 @@ SEEN = {
 
 
 @pytest.mark.parametrize("place", slow(SEEN, ("global of a new function", "generator's loop", "computed name")))
+@needs_reading
 def test_what_a_program_keeps_changes_its_digest(place):
     states = read_states(SEEN[place], (INIT, TIMER, TIMER, INIT, TIMER, TIMER, INIT))
     assert all(state.startswith("#state ") for state in states), states
@@ -127,6 +131,7 @@ COPIES = {
 
 
 @pytest.mark.parametrize("kind", slow(COPIES, ("string",)))
+@needs_reading
 def test_an_equal_copy_changes_the_digest_of_a_program_that_compares_identities(kind):
     reset, step, test = COPIES[kind]
     states = read_states(in_loop(reset, f"is_same = {test}\n{step}"))
@@ -144,6 +149,7 @@ COUNTING_LOOPS = {
 
 
 @pytest.mark.parametrize("loop", slow(COUNTING_LOOPS, ("enumerate",)))
+@needs_reading
 def test_what_only_a_frame_keeps_changes_the_digest(loop):
     states = read_states(COUNTING_LOOPS[loop])
     assert all(state.startswith("#state ") for state in states) and len(set(states)) == 4, states
@@ -169,6 +175,7 @@ FORGETTING_LOOPS = {
 
 
 @pytest.mark.parametrize("loop", slow(FORGETTING_LOOPS, ("function",)))
+@needs_reading
 def test_the_last_input_is_no_part_of_the_state(loop):
     states = read_states(FORGETTING_LOOPS[loop], [INIT, TIMER] * 40)  # CPython rewrites code that runs often
     assert len(set(states)) == 1 and states[0].startswith("#state "), set(states)
@@ -237,6 +244,7 @@ OPAQUE = {
 
 
 @pytest.mark.parametrize("place", slow(OPAQUE, ("reduce", "environment", "patched library")))
+@needs_reading
 def test_what_cannot_be_read_gives_no_digest(place):
     source, reason = OPAQUE[place]
     Path("program.py").write_text(f"import json, sys\n{source}\n")
@@ -248,6 +256,7 @@ def test_what_cannot_be_read_gives_no_digest(place):
 
 
 @pytest.mark.slow
+@needs_reading
 def test_an_interpreter_without_ctypes_gives_no_digest(monkeypatch):
     Path("missing").mkdir()
     Path("missing/_ctypes.py").write_text("raise ImportError")
@@ -274,6 +283,7 @@ def check_echo(monkeypatch, *changes, **options):
     return check(program=f"{shlex.quote(PYTHON)} majority_echo.py loop acks", **ECHO, **options).result
 
 
+@needs_reading
 def test_the_verdict_says_that_it_rests_on_the_reading(monkeypatch):
     result = check_echo(monkeypatch)
     assert result.verdict == "holds" and "precede read the program's variables" in " ".join(result.notes)
@@ -366,6 +376,7 @@ def test_a_program_in_node_is_never_read(monkeypatch, is_wrong, verdict):
 
 
 @pytest.mark.parametrize("place", slow(HIDING_PLACES, ("global",)))
+@needs_reading
 def test_a_bug_in_one_order_of_late_acknowledgements_is_found_or_left_open(monkeypatch, place):
     before, acks = HIDING_PLACES[place]
     bug = (
@@ -381,6 +392,7 @@ def test_a_bug_in_one_order_of_late_acknowledgements_is_found_or_left_open(monke
 
 
 @pytest.mark.slow
+@needs_reading
 def test_a_program_that_cannot_be_read_is_still_tested_on_each_sequence(monkeypatch):
     monkeypatch.setattr(dispatch, "INITIAL_SEARCH_STATES", 20)
     monkeypatch.setattr(program_reduction, "READ_SEQUENCES", 0)
