@@ -88,7 +88,8 @@ def _right_operand(function: FunctionType, instructions: Sequence[dis.Instructio
         if isinstance(owner, type) and issubclass(owner, Enum) and previous.argval in owner.__members__:
             return owner[previous.argval]
         return inspect.getattr_static(owner, previous.argval, _UNKNOWN)
-    return previous.argval if previous.opname == "LOAD_CONST" else _load_global(function, previous)
+    is_constant = previous.opname in ("LOAD_CONST", "LOAD_COMMON_CONSTANT")
+    return previous.argval if is_constant else _load_global(function, previous)
 
 
 def _keeps_identity(value: Any) -> bool:

@@ -86,7 +86,7 @@ _METADATA = {
     "__annotate_func__", "__annotations_cache__", "__orig_bases__", "__match_args__", "__firstlineno__",
     "__static_attributes__", "__dataclass_fields__", "__dataclass_params__", "__slotnames__", "__classdictcell__",
     "__abstractmethods__", "__parameters__", "__type_params__", "__protocol_attrs__", "__non_callable_proto_members__",
-    *ATTRS_METADATA,
+    "__callable_proto_members_only__", *ATTRS_METADATA,
 }  # fmt: skip
 """Entries that Python puts into a class, and that do not count as special methods."""
 _INTERFACE_BASES: tuple[Any, ...] = (ABC, Generic, Protocol)
