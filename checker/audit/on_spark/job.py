@@ -8,6 +8,7 @@ of each log was understood. Logs of *spans*, the timed operations in OpenTelemet
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
@@ -45,6 +46,9 @@ SPARK_SETTINGS = {
     "spark.sql.optimizer.canChangeCachedPlanOutputPartitioning": "true",
     # Java holds on to so many blocks while it writes or reads a cache. The default of 100 may fill its heap.
     "spark.serializer.objectStreamReset": "4",
+    # Each broadcast join holds a page until the audit ends, and --sequence can make dozens. Spark's own pages grow with
+    # the heap, up to 64 MiB, and may fill it. Just under 2 MiB, a page wastes no region of Java's garbage collector.
+    "spark.buffer.pageSize": "2000k",
 }
 LOCAL_SETTINGS = {"spark.sql.shuffle.partitions": "16"}
 """Settings for a local master. A cluster keeps its own."""
@@ -67,6 +71,8 @@ def _open_context(
     from py4j.protocol import Py4JError  # type: ignore[import-untyped]
     from pyspark.errors import PySparkException
 
+    # Py4J's proxies form cycles. Until Python collects those of earlier audits, Java keeps their plans and broadcasts.
+    gc.collect()
     with Caches() as caches:
         progress(f"starting Spark, because {cluster.reason}" if cluster.reason else "starting Spark")
         spark = cluster.session

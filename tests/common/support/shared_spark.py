@@ -40,6 +40,7 @@ _sessions: list[SparkSession] = []
 def session(top: Path, temporary: Path) -> SparkSession:
     """Return the session, starting it on first use. `top` is the folder of its default file system."""
     from precede.checker.audit.on_spark.job import LOCAL_SETTINGS
+    from precede.checker.audit.on_spark.job import SPARK_SETTINGS as AUDIT_SETTINGS
     from precede.checker.spark.explore.jobs import SPARK_SETTINGS
     from precede.checker.spark.session import spark_session
 
@@ -47,6 +48,7 @@ def session(top: Path, temporary: Path) -> SparkSession:
         root = temporary.parts[1]
         settings = {
             "spark.sql.shuffle.partitions": "2",
+            "spark.buffer.pageSize": AUDIT_SETTINGS["spark.buffer.pageSize"],  # a running session cannot change it
             "spark.hadoop.fs.defaultFS": "viewfs://elsewhere/",
             f"spark.hadoop.fs.viewfs.mounttable.elsewhere.link./{root}": f"file://{top}/{root}",
         }
