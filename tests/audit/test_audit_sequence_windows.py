@@ -1,6 +1,8 @@
 """`--sequence` on Spark gives the result of one process, and for plain logs runs no Python on the executors."""
 
+import gc
 import json
+import weakref
 from pathlib import Path
 
 import pandas as pd
@@ -129,3 +131,19 @@ def test_a_file_without_partitions_is_not_compared_with_the_others(spark, tmp_pa
     write(tmp_path / f"b{suffix}", [{"offset": 2}])
     report = assert_same(tmp_path, spark, sequence="offset", gaps=True)
     assert (report["verdict"], report["not_compared"]) == ("incomplete", {"no_partition": 1})
+
+
+@pytest.mark.external
+def test_an_audit_frees_the_java_objects_of_earlier_ones(spark, tmp_path):
+    log = write(tmp_path / "log.ndjson", [{"offset": 1}, {"offset": 2}])
+    gc.disable()  # in a large process, a full collection may not come for minutes
+    try:
+        frame = spark.range(1)
+        assert frame.columns == ["id"]  # a call of one of its methods makes the proxy part of a cycle
+        proxy = weakref.ref(frame._jdf)
+        del frame
+        assert proxy() is not None
+        assert_same(log, spark, sequence="offset")
+        assert proxy() is None
+    finally:
+        gc.enable()
