@@ -32,11 +32,12 @@ INTROSPECTION_TESTS = (
     "core/test_protocols.py",
     "core/test_single_calls.py",
     "output/viewer/test_histories.py",
+    "programs/test_state_reading.py::test_only_known_versions_of_python_give_a_digest",
     "prover/test_implicit_calls.py",
     "prover/test_translation_soundness.py",
     "search/scalarsets/test_favoured_processes.py",
 )
-"""The tests of code that inspects a model's classes and bytecode, which change with each version of Python."""
+"""The tests of code that inspects classes, bytecode and memory, which change with each version of Python."""
 
 
 def requirements(lines):

@@ -75,7 +75,9 @@ def test_offered_functions_and_classes_keep_their_parameters_and_members():
         target, _, parameters = line.partition(" ")
         module, _, name = target.partition(":")
         value = attrgetter(name)(import_module(module))
-        if parameters and not isinstance(value, EnumType):  # the signature of an Enum depends on the version of Python
+        if isinstance(value, EnumType) and sys.version_info >= (3, 12):
+            continue  # Python itself has changed the signature of every Enum
+        if parameters:
             assert set(parameters.split()) <= set(inspect.signature(value).parameters), target
 
 

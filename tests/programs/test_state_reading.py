@@ -3,6 +3,7 @@
 import os
 import shlex
 import shutil
+import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
@@ -262,6 +263,15 @@ def test_an_interpreter_without_ctypes_gives_no_digest(monkeypatch):
     Path("missing/_ctypes.py").write_text("raise ImportError")
     monkeypatch.setenv("PYTHONPATH", str(Path("missing").resolve()))
     assert read_states(in_loop("pass", "pass"), [INIT]) == ["#opaque runs on a Python without ctypes"]
+
+
+def test_only_known_versions_of_python_give_a_digest():
+    is_newer = subprocess.run([PYTHON, "-c", "import sys; sys.exit(sys.version_info >= (3, 14))"]).returncode == 1
+    (answer,) = read_states(in_loop("pass", "pass"), [INIT])
+    if is_newer:
+        assert answer == "#opaque does not run on a standard 64-bit CPython 3.11 to 3.13"
+    else:
+        assert answer.startswith("#state ")
 
 
 ECHO = {"processes": 2, "sends": 1, "self": "network", "property": ["Agreement", "Delivery", "Integrity"]}
