@@ -21,8 +21,13 @@ from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
-GENERATED_METHODS = ("__eq__", "__hash__", "__repr__")
-"""A dataclass reads all its fields in these, whether or not the model needs them."""
+GENERATED_METHODS = ("__eq__", "__hash__", "__repr__", "__annotate__")
+"""A dataclass reads or names all its fields in these, whether or not the model needs them."""
+FIELD_LISTS = frozenset({
+    "__annotations__", "__annotations_cache__", "__dataclass_fields__", "__match_args__", "__slots__",
+    "__static_attributes__",
+})  # fmt: skip
+"""A class lists the names of its attributes in these, which is no use of them."""
 REFLECTION = frozenset({
     "getattr", "getattr_static", "__getattribute__", "__dict__", "vars", "dir", "getmembers", "attrgetter",
     "methodcaller", "locals", "eval", "exec",
@@ -80,7 +85,8 @@ def uses_attribute(cls: type, name: str) -> bool:
     """Return whether the rest of a model may use its attribute `name`: directly, from a table, or by `getattr`."""
     own = inspect.getattr_static(cls, name, None)
     method = getattr(cls, name) if inspect.isroutine(own) else None
-    members = [member for base in cls.__mro__ for key, member in vars(base).items() if key != name]
+    ignored = FIELD_LISTS | {name}
+    members = [member for base in cls.__mro__ for key, member in vars(base).items() if key not in ignored]
     if method is not None and any(part is method for member in members for part in _flatten(member)):
         return True
     codes = [code for code in reachable_code(members, [method]) if not _is_generated(code)]
@@ -93,8 +99,15 @@ def uses_attribute(cls: type, name: str) -> bool:
 
 
 def _is_generated(code: CodeType) -> bool:
-    """Return whether this may be a method that `dataclass` adds. Its `__replace__` is a function of its own module."""
-    return code.co_name in GENERATED_METHODS or code.co_filename == dataclasses.replace.__code__.co_filename
+    """Return whether this may be a method that `dataclass` or attrs adds to a class."""
+    # Both compile some methods from text, and take others from their own modules.
+    return (
+        code.co_name in GENERATED_METHODS
+        or code.co_qualname.startswith("__create_fn__.")
+        or code.co_filename == dataclasses.replace.__code__.co_filename
+        or code.co_filename.startswith("<attrs generated ")
+        or code.co_filename.endswith(("/attr/_make.py", "\\attr\\_make.py"))
+    )
 
 
 def find_use(cls: type, name: str) -> Use:

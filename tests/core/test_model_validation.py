@@ -32,9 +32,14 @@ def write_model(folder, body):
     return f"{folder / 'mine.py'}:Mine"
 
 
+GETTER = 'def tag(self, packet): return getattr(packet, "x", None)'
 MISTAKES = {
     'laod = "broadcast"': "Mine.laod is never used: did you mean load?",
-    'laod = "broadcast"\ndef tag(self, packet): return getattr(packet, "x", None)': "Mine.laod is never used",
+    f'laod = "broadcast"\n{GETTER}': "Mine.laod is never used",
+    f'laod: str = "broadcast"\n{GETTER}': "Mine.laod is never used",
+    f'def __init__(self): self.laod = "broadcast"\n{GETTER}': "Mine.laod is never used",
+    f'@dataclass(frozen=True)\nclass Mine(Null):\n    laod: str = "broadcast"\n    {GETTER}': "Mine.laod is never used",
+    'import attrs\n@attrs.frozen\nclass Mine(Null):\n    laod: str = "broadcast"': "Mine.laod is never used",
     'LOAD = "Broadcast"': "did you mean load?",
     'claim = "CausalOrder"': "did you mean claims?",
     '@property\ndef claim(self): return ("TotalOrder",)': "did you mean claims?",
