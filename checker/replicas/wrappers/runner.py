@@ -61,8 +61,8 @@ def pack_view(value):
         return pack_view(get_fields(value))
     if not isinstance(value, (enum.Enum, numbers.Number)) and type(value).__module__ not in ("datetime", "uuid"):
         printed_classes.add(type(value).__name__)
-    if type(value).__module__ == "numpy":
-        with sys.modules["numpy"].printoptions(threshold=sys.maxsize, floatmode="unique"):  # all items, all digits
+    if numpy := sys.modules.get("numpy"):  # the value may be an array, or print one
+        with numpy.printoptions(threshold=sys.maxsize, floatmode="unique"):  # all items, all digits
             return repr(value)
     return repr(value)
 
