@@ -100,6 +100,8 @@ class Problem:
             f"precede does not call the method {name}: {why}" for name, why in calls.helpers.items() if matters[name]
         ]
         notes += [default.note for default in calls.loaded.check_defaults]
+        if bounds.restarts and not bounds.crashes:
+            notes.append("no process restarts, since none may crash: add --crash 1")
         if bounds.channel == "fifo-arrival" and calls.model.direct:
             notes.append("the model has no arrival step of its own, so fifo-arrival is the same as unordered")
         if calls.delivers_atomically:

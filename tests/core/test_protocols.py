@@ -364,3 +364,9 @@ def test_an_attribute_of_another_object_does_not_make_a_hook_a_helper():
             node.recover()
 
     assert find_hooks(New()) == ({"recover"}, {})
+
+
+@pytest.mark.parametrize("crashes", [0, 1])
+def test_restarts_without_crashes_get_a_note(crashes):
+    result = check("null", processes=2, sends=1, restart=1, crash=crashes)
+    assert ("no process restarts, since none may crash: add --crash 1" in result) == (crashes == 0)
