@@ -4,7 +4,6 @@ package main
 import (
 	"encoding/json"
 	"os"
-	"slices"
 )
 
 type Body struct {
@@ -25,6 +24,16 @@ func ready(body Body) bool {
 	return body.Clock[body.Sender] == clock[body.Sender]+1
 }
 
+// The position of the first waiting message that is ready, or -1.
+func findReady() int {
+	for i, body := range waiting {
+		if ready(body) {
+			return i
+		}
+	}
+	return -1
+}
+
 func main() {
 	for in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout); ; {
 		var event struct {
@@ -42,16 +51,18 @@ func main() {
 			me, clock, waiting = event.Me-1, make([]int, event.Processes), nil
 		case "send":
 			clock[me] += 1
-			for _, to := range slices.DeleteFunc(event.To, func(to int) bool { return to == me+1 }) {
-				packets = append(packets, map[string]any{"to": to, "body": Body{me, clock, event.Message}})
+			for _, to := range event.To {
+				if to != me+1 {
+					packets = append(packets, map[string]any{"to": to, "body": Body{me, clock, event.Message}})
+				}
 			}
 			delivered = append(delivered, event.Message)
 		case "receive":
 			waiting = append(waiting, event.Body)
-			for i := slices.IndexFunc(waiting, ready); i >= 0; i = slices.IndexFunc(waiting, ready) {
+			for i := findReady(); i >= 0; i = findReady() {
 				clock[waiting[i].Sender] += 1
 				delivered = append(delivered, waiting[i].Text)
-				waiting = slices.Delete(waiting, i, i+1)
+				waiting = append(waiting[:i], waiting[i+1:]...)
 			}
 		}
 		out.Encode(map[string]any{"packets": packets, "delivered": delivered})
