@@ -227,6 +227,11 @@ def test_code_that_hides_the_order_is_called_once(body: str, tmp_path: Path) -> 
     assert count_repetitions(after_early_calls(body, tmp_path, HELPERS), LATE) == 0
 
 
+@pytest.mark.parametrize("before", [PAIR, "@dataclass(frozen=True)\nclass Pair:\n    a: int\n    b: int"])
+def test_a_model_with_annotated_classes_is_called_once(before: str, tmp_path: Path) -> None:
+    assert count_repetitions(after_early_calls("Pair(min(S), max(S))", tmp_path, before), LATE) == 0
+
+
 IMPURE = {
     "a global": ("N = 0", "global N\nN += late\nreturn N"),
     "a list": ("LOG = []", "LOG.extend([1] * late)\nreturn len(LOG)"),

@@ -182,6 +182,8 @@ class ReachableObjects:
         yield from cls.__members__.values() if issubclass(cls, Enum) else ()
         yield from getattr(cls, "_field_defaults", {}).values()
         for name, member in vars(cls).items():
+            if name == "__annotate_func__":  # from Python 3.14 on, it computes the annotations, which are constants
+                continue
             is_data = not callable(member) and type(member) not in _PARTS
             is_generated = name.endswith("__") or name == "_abc_impl" or is_bookkeeping(cls, name)
             if not (is_data and is_generated):
