@@ -136,6 +136,24 @@ def test_a_model_is_not_outside_the_subset_while_a_theory_is_left_to_try(prove, 
     assert (found["verdict"], found["exit_code"]) == ("open", 3) and found["stopped"]
 
 
+def time_out(*_):
+    raise TimeoutError
+
+
+@sweep
+def test_nothing_is_proved_until_the_checks_that_could_withdraw_it_have_ended(prove, monkeypatch):
+    monkeypatch.setattr(theorem._ProofAttempt, "_withdraw_if_about_signals", time_out)
+    found = prove("bss")
+    assert (found["verdict"], found["exit_code"]) == ("open", 3) and found["stopped"] and not found["invariant"]
+
+
+@sweep
+def test_a_stop_after_the_proof_says_that_the_proof_stands(monkeypatch, capsys):
+    monkeypatch.setattr(theorem._ProofAttempt, "_search_blocked_sender", time_out)
+    assert run(["prove", "bss"]) == 0
+    assert "the proof stands, but the search for a blocked sender is incomplete: the time" in capsys.readouterr().out
+
+
 def test_code_outside_the_subset_is_named_by_its_line(prove):
     found = prove("Hashing")
     assert (found["verdict"], found["exit_code"]) == ("outside the subset", 150)

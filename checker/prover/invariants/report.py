@@ -120,7 +120,9 @@ def _format_verdicts(outcome: ProofRecord) -> Iterator[str | Text]:
         yield from warning_lines(outcome.warnings)
         yield ""
         yield from _format_property_table(outcome)
-    if outcome.stopped:
+    if outcome.stopped and outcome.verdict == Verdict.PROVED:
+        yield f"\nthe proof stands, but the search for a blocked sender is incomplete: {outcome.stopped}"
+    elif outcome.stopped:
         yield f"\nincomplete: {outcome.stopped}"
 
 

@@ -367,11 +367,19 @@ class _ProofAttempt:
                 if asked and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
                     self.outcome.proved, self.outcome.invariant = asked, conjuncts
                     self.outcome.has_causal_order_lemma = asked != proved
-                    self._withdraw_if_stuck()
-                    self._withdraw_if_vacuous()
-                    self._withdraw_if_about_signals(strategy)
+                    self._withdraw_unfounded(strategy)
         except Unsupported as error:
             self.outcome.outside = error
+
+    def _withdraw_unfounded(self, strategy: Strategy[Any]) -> None:
+        """Leave open each property that the proof does not establish after all, and all if this is interrupted."""
+        try:
+            self._withdraw_if_stuck()
+            self._withdraw_if_vacuous()
+            self._withdraw_if_about_signals(strategy)
+        except (TimeoutError, KeyboardInterrupt):
+            self.outcome.proved, self.outcome.invariant = [], []
+            raise
 
     def _withdraw_if_stuck(self) -> None:
         """Leave open what needs every call to return, if one did not in the long runs. A proof may only assume that."""
