@@ -217,9 +217,11 @@ def test_views_that_print_alike_may_differ():
     assert "Described were compared only by their repr" in check(replica=ShowsDescription, processes=2, sends=2)
 
 
-@pytest.mark.parametrize("module", ["numpy", "numpy.ma"])
-def test_an_array_of_floats_is_compared_with_all_its_digits_also_in_the_exported_test(module):
-    view = f"def view(self): return {module}.array([1 + ord(self.last) * 1e-12])"
+@pytest.mark.parametrize(
+    "array", ["array([x])", "array([x]).view(numpy.recarray)", "ma.masked_equal([0] * 900 + [x] + [0] * 900, 0)"]
+)
+def test_an_array_of_floats_is_compared_with_all_its_digits_also_in_the_exported_test(array):
+    view = f"def view(self): x = 1 + ord(self.last) * 1e-12; return numpy.{array}"
     methods = "def write(self, value): self.last = value; return value", "receive = write", view
     Path("r.py").write_text("\n    ".join(["import numpy\nclass R:", "operations, last = ['write'], ' '", *methods]))
     assert check(replica="r.py", processes=2, sends=2, workers=1, trace="bug.json").exit_code == 12
