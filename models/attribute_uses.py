@@ -25,12 +25,14 @@ GENERATED_METHODS = ("__eq__", "__hash__", "__repr__", "__annotate__")
 """A dataclass reads or names all its fields in these, whether or not the model needs them."""
 FIELD_LISTS = frozenset({
     "__annotations__", "__annotations_cache__", "__dataclass_fields__", "__match_args__", "__slots__",
-    "__static_attributes__",
+    "__slotnames__", "__static_attributes__",
 })  # fmt: skip
 """A class lists the names of its attributes in these, which is no use of them."""
+GETTERS = ("getattr", "attrgetter", "methodcaller")
+"""The functions that take the name of an attribute as a string."""
 REFLECTION = frozenset({
     "getattr", "getattr_static", "__getattribute__", "__dict__", "vars", "dir", "getmembers", "attrgetter",
-    "methodcaller", "locals", "eval", "exec",
+    "methodcaller", "locals", "eval", "exec", "asdict", "astuple",
 })  # fmt: skip
 """The names with which code can read an attribute that it does not spell out."""
 PLAIN_DECORATORS = ("property", "cached_property", "staticmethod", "classmethod", "cache", "lru_cache", "override")
@@ -93,7 +95,7 @@ def uses_attribute(cls: type, name: str) -> bool:
     constants = [*members, *(code.co_consts for code in codes)]
     # The name may occur as a string, in a constant or a table, and then be passed to `getattr`.
     is_spelled = any(type(part) is str and part == name for constant in constants for part in _flatten(constant))
-    if is_spelled and any("getattr" in code.co_names for code in codes):
+    if is_spelled and any(getter in code.co_names for code in codes for getter in GETTERS):
         return True
     return any(name in code.co_names and _may_load_from_model(cls, code, name) for code in codes)
 
@@ -167,7 +169,7 @@ def _classify_use(node: ast.AST, name: str, owners: set[str]) -> Use:
         case ast.Constant(str(text)):
             is_possible = text == name or f".{name}" in text  # as in "{0.name}".format(model)
         case ast.MatchClass():
-            is_possible = name in node.kwd_attrs
+            is_possible = name in node.kwd_attrs or (bool(node.patterns) and ast.unparse(node.cls) in owners)
         case ast.FunctionDef() if node.name == name:
             decorators = (ast.unparse(each).partition("(")[0].rpartition(".")[2] for each in node.decorator_list)
             is_possible = any(decorator not in PLAIN_DECORATORS for decorator in decorators)

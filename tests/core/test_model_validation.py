@@ -120,6 +120,8 @@ def test_a_model_may_have_similar_names_of_its_own(body, tmp_path):
     "body",
     [
         'channels = "fifo"\ndef send(self, state, message): return state.channels',
+        'channels: str = "fifo"\ndef options(self): return asdict(self)',
+        'channels: str = "fifo"\ndef kind(self):\n    match self:\n        case Mine(kind): return kind',
         'def on_signal(self, state, signal): pass\ndef route(self, kind): return getattr(self, "on_" + kind)',
         "TABLE = []\nclass Mine(Null):\n    @(lambda f: TABLE.append(f) or f)\n    def on_signal(self, state, s): pass",
     ],

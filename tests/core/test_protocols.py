@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
+from operator import methodcaller
 from pathlib import Path
 
 import pytest
@@ -347,6 +348,7 @@ def unchanged(self, state):
     [
         ({"tidy": lambda self, state: [getattr(self, name)(state) for name in ("optional", "other")]}, False),
         ({"tidy": lambda self, state: Tools.tidy(self, state)}, False),
+        ({"tidy": lambda self, state: methodcaller("optional", state)(self)}, False),
         ({"HANDLERS": {"timeout": unchanged}}, False),
         ({"tidy": lambda self, state: Step(state, name="optional")}, True),
     ],
