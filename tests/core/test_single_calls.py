@@ -177,6 +177,10 @@ USES_ORDER_WITH = {
     "a shared iterator": ("", "i = iter(range(9))\nreturn {(x, y) for x in S for y in itertools.islice(i, 1)}"),
     "own items": (PAIR + "    def items(self): return self.a",
                   "{k: v for k, v in Pair(((0, x) for x in S), 0).items()}[0]"),
+    "the type of a field": ("from dataclasses import fields\n@dataclass\nclass C: a: tuple", "fields(C)[0].type(S)"),
+    "a field named like a method": ("@dataclass\nclass C: get: object", "C(tuple).get(S)"),
+    "an attribute named like a method": ("class C:\n    def __init__(self): self.add = tuple", "C().add(S)"),
+    "a class variable named like a method": ("class C: copy = tuple", "C().copy(S)"),
     "a set as a pair": ("", "dict([S - {3}] * late)"),
 }  # fmt: skip
 

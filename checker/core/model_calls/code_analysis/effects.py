@@ -115,6 +115,8 @@ class Effects:
         self.scopes = [*{id(source.function): Scope(source) for source in reachable.functions}.values()]
         """One scope for each function that the model can reach."""
         self.function_names = {scope.function.__name__ for scope in self.scopes}
+        self.data_attributes = _list_data_attributes(reachable.classes, self.scopes)
+        """The attributes that may hold any function, so that their names say nothing about a call."""
         self.assigns_attributes = "__new__" in self.function_names  # it may return an old object
         """Whether the code assigns a global, or an attribute outside the constructor of its object."""
         for scope in self.scopes:
@@ -323,6 +325,16 @@ def _is_change(scope: Scope, node: ast.AST, ignores_fresh: bool) -> bool:
     if isinstance(node, ast.Attribute):
         return node.attr in CHANGING_METHODS and not (ignores_fresh and scope.is_fresh(node.value))
     return isinstance(node, ast.Global | ast.Nonlocal)
+
+
+def _list_data_attributes(classes: list[type], scopes: list[Scope]) -> set[str]:
+    """Return the names of the classes' fields and variables, and of the attributes that the code assigns."""
+    names = {"type"}  # that of a `dataclasses.Field`
+    for cls in classes:
+        names.update(getattr(cls, "__dataclass_fields__", ()))
+        names.update(name for name, member in vars(cls).items() if not isinstance(member, FunctionType))
+    attributes = (node for scope in scopes for node in scope.nodes if isinstance(node, ast.Attribute))
+    return names | {node.attr for node in attributes if isinstance(node.ctx, ast.Store)}
 
 
 def _may_change_arguments(value: Any) -> bool:

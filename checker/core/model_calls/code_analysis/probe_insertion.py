@@ -261,6 +261,8 @@ class _ProbePlanner:
         callee = node.func
         hides_order = name in probes.OPAQUE_CALLS if function is UNKNOWN else probes.hides_order(function)
         if hides_order:
+            if function is UNKNOWN and name in self._effects.data_attributes:
+                self._probe(callee, probes.called)
             return
         arguments = [*node.args, *(keyword.value for keyword in node.keywords)]
         if isinstance(callee, ast.Attribute) and name == "update" and only and not node.keywords:
