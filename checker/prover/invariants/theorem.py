@@ -365,19 +365,19 @@ class _ProofAttempt:
                 proved, conjuncts = self._prove_by_induction(strategy, samples)
                 asked = [name for name in proved if name in self.outcome.names]  # without the lemma
                 if asked and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
-                    self.outcome.proved, self.outcome.invariant = asked, conjuncts
+                    self._record_proof(strategy, asked, conjuncts)
                     self.outcome.has_causal_order_lemma = asked != proved
-                    self._withdraw_unfounded(strategy)
         except Unsupported as error:
             self.outcome.outside = error
 
-    def _withdraw_unfounded(self, strategy: Strategy[Any]) -> None:
-        """Leave open each property that the proof does not establish after all, and all if this is interrupted."""
+    def _record_proof(self, strategy: Strategy[Any], proved: list[str], invariant: list[Conjunct]) -> None:
+        """Record the proved properties, except those that a last check withdraws; none if that is interrupted."""
         try:
+            self.outcome.proved, self.outcome.invariant = proved, invariant
             self._withdraw_if_stuck()
             self._withdraw_if_vacuous()
             self._withdraw_if_about_signals(strategy)
-        except (TimeoutError, KeyboardInterrupt):
+        except BaseException:
             self.outcome.proved, self.outcome.invariant = [], []
             raise
 
