@@ -28,11 +28,9 @@ FIELD_LISTS = frozenset({
     "__slotnames__", "__static_attributes__",
 })  # fmt: skip
 """A class lists the names of its attributes in these, which is no use of them."""
-GETTERS = ("getattr", "attrgetter", "methodcaller")
-"""The functions that take the name of an attribute as a string."""
 REFLECTION = frozenset({
     "getattr", "getattr_static", "__getattribute__", "__dict__", "vars", "dir", "getmembers", "attrgetter",
-    "methodcaller", "locals", "eval", "exec", "asdict", "astuple",
+    "methodcaller", "locals", "eval", "exec",
 })  # fmt: skip
 """The names with which code can read an attribute that it does not spell out."""
 PLAIN_DECORATORS = ("property", "cached_property", "staticmethod", "classmethod", "cache", "lru_cache", "override")
@@ -95,7 +93,9 @@ def uses_attribute(cls: type, name: str) -> bool:
     constants = [*members, *(code.co_consts for code in codes)]
     # The name may occur as a string, in a constant or a table, and then be passed to `getattr`.
     is_spelled = any(type(part) is str and part == name for constant in constants for part in _flatten(constant))
-    if is_spelled and any(getter in code.co_names for code in codes for getter in GETTERS):
+    if is_spelled and any("getattr" in code.co_names for code in codes):
+        return True
+    if any("methodcaller" in code.co_names and name in code.co_consts for code in codes):
         return True
     return any(name in code.co_names and _may_load_from_model(cls, code, name) for code in codes)
 
@@ -168,6 +168,8 @@ def _classify_use(node: ast.AST, name: str, owners: set[str]) -> Use:
             is_possible = word == name or word in REFLECTION
         case ast.Constant(str(text)):
             is_possible = text == name or f".{name}" in text  # as in "{0.name}".format(model)
+        case ast.Call(ast.Name(word) | ast.Attribute(attr=word), [ast.Name(owner), *_]):
+            is_possible = word in ("asdict", "astuple") and owner in owners
         case ast.MatchClass():
             is_possible = name in node.kwd_attrs or (bool(node.patterns) and ast.unparse(node.cls) in owners)
         case ast.FunctionDef() if node.name == name:

@@ -40,6 +40,7 @@ MISTAKES = {
     f'def __init__(self): self.laod = "broadcast"\n{GETTER}': "Mine.laod is never used",
     f'@dataclass(frozen=True)\nclass Mine(Null):\n    laod: str = "broadcast"\n    {GETTER}': "Mine.laod is never used",
     'import attrs\n@attrs.frozen\nclass Mine(Null):\n    laod: str = "broadcast"': "Mine.laod is never used",
+    'laod = "broadcast"\ndef tag(self, packet): return astuple(packet.control)': "Mine.laod is never used",
     'LOAD = "Broadcast"': "did you mean load?",
     'claim = "CausalOrder"': "did you mean claims?",
     '@property\ndef claim(self): return ("TotalOrder",)': "did you mean claims?",

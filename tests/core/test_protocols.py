@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
-from operator import methodcaller
+from operator import attrgetter, methodcaller
 from pathlib import Path
 
 import pytest
@@ -349,6 +349,7 @@ def unchanged(self, state):
         ({"tidy": lambda self, state: [getattr(self, name)(state) for name in ("optional", "other")]}, False),
         ({"tidy": lambda self, state: Tools.tidy(self, state)}, False),
         ({"tidy": lambda self, state: methodcaller("optional", state)(self)}, False),
+        ({"tidy": lambda self, state: Step(min(state, key=attrgetter("sender")), name="optional")}, True),
         ({"HANDLERS": {"timeout": unchanged}}, False),
         ({"tidy": lambda self, state: Step(state, name="optional")}, True),
     ],
