@@ -218,7 +218,13 @@ def test_views_that_print_alike_may_differ():
 
 
 @pytest.mark.parametrize(
-    "array", ["array([x])", "array([x]).view(numpy.recarray)", "ma.masked_equal([0] * 900 + [x] + [0] * 900, 0)"]
+    "array",
+    [
+        "array([x])",
+        "array([x]).view(numpy.recarray)",
+        "ma.masked_equal([0] * 900 + [x] + [0] * 900, 0)",
+        "ma.array([([x, x],)], dtype=[('a', float, 2)], mask=[([0, 1],)])",
+    ],
 )
 def test_an_array_of_floats_is_compared_with_all_its_digits_also_in_the_exported_test(array):
     view = f"def view(self): x = 1 + ord(self.last) * 1e-12; return numpy.{array}"

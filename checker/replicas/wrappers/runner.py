@@ -59,7 +59,8 @@ def pack_view(value):
         return sorted((pack(item, False) for item in value), key=json.dumps)
     if dataclasses.is_dataclass(value) or type(value).__repr__ is object.__repr__:
         return pack_view(get_fields(value))
-    if (masked := sys.modules.get("numpy.ma")) and masked.isMaskedArray(value):  # a long one never prints in full
+    # A long masked array never prints in full. One of records is printed all the same, since `tolist` may fail on it.
+    if (masked := sys.modules.get("numpy.ma")) and masked.isMaskedArray(value) and not value.dtype.names:
         return pack(value.tolist(), False)
     if not isinstance(value, (enum.Enum, numbers.Number)) and type(value).__module__ not in ("datetime", "uuid"):
         printed_classes.add(type(value).__name__)
