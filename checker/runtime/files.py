@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-if sys.platform != "win32":
+with suppress(ImportError):  # Windows lacks it
     import fcntl
 
 SQLITE_SUFFIXES = ("-wal", "-shm", "-journal")

@@ -70,6 +70,12 @@ def test_the_main_commands_run(system, commands, tmp_path):
         assert expected in ended.stdout and "Error" not in ended.stderr, (words, ended.stdout, ended.stderr)
 
 
+def test_the_runtime_is_imported_without_the_modules_that_windows_lacks():
+    program = COMMON_PATCH + SYSTEM_PATCHES["Windows"] + "from precede.runtime import connect"
+    ended = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True)
+    assert (ended.returncode, ended.stderr) == (0, "")
+
+
 def test_memory_is_measured_without_the_proc_folder(monkeypatch, tmp_path):
     with_it = portable.current_memory()
     monkeypatch.setattr(portable, "Path", lambda name: tmp_path / "missing")
