@@ -1,20 +1,13 @@
 """Finds by experiment the step at which a run that violates causal order lost the dependency.
 
-The violation shows at the receiver, the *victim*, which delivers the *early* message before the *overtaken* one. The
-bug is usually further up the causal chain between the two. Experiments on copies of the run look for it, and none
-reads the model's source:
+`twins` defines the terms. The bug is usually not at the receiver, but further up the chain. Experiments on copies of
+the run look for it, and none reads the model's source:
 
-- A process `protects` the overtaken message if a further message from it to the victim would wait for that one. The
-  step after which it no longer does is named.
-- If a process never protected it, the run is compared with *twins*, in which there is no such dependency. The first
-  state or packet of the chain that is the same in a twin cannot hold it. If they all differ, the victim ignores it.
+- The step after which a process no longer protects the overtaken message is named.
+- If a process never protected it, the run is compared with its twins. The first link that is the same in a twin cannot
+  hold the dependency. If they all differ, the receiver ignores it.
 - Some algorithms put no dependency on their packets, and rely on the order of a channel or on signals. For these, the
   run is repeated with a copy of the overtaken message that nobody forwarded, or without a signal.
-
-A `Link` is a state of the chain, or a packet if it has one. The last is the early message's packet. Steps count from 1.
-`real.runs[n]` is the global state after `n` steps, and a twin is such a list too. Values are compared as `show` prints
-them. The *record* of the dependency is whatever a state keeps of it; in the *recordless* twin, the send of the
-overtaken message leaves its sender's state unchanged.
 """
 
 from __future__ import annotations
@@ -49,7 +42,7 @@ class Finding(NamedTuple):
     """The link that lacks the dependency, or the packet on which it is ignored. `kind` is as in `LostDependency`.
 
     `observation` says what the experiment showed, and no more. Its placeholders are the link's {step} and {process},
-    the {victim}, and the messages {early} and {first}. The old values of `fields` would have kept the dependency.
+    the {receiver}, and the messages {early} and {first}. The old values of `fields` would have kept the dependency.
     """
 
     kind: str
@@ -80,7 +73,7 @@ def find_loss(real: FaultyRun) -> Finding | None:
         if is_protected:  # a packet comes next, so the loss lies in it or after it
             return _compare_with_twins(real, chain[index + 1 :], real.omit_record(chain))
         unprotected = index
-    return _compare_with_twins(real, chain, recordless=None)
+    return _compare_with_twins(real, chain, without_record=None)
 
 
 def _find_missing_copy(real: FaultyRun, last: Link) -> Finding | None:
@@ -106,7 +99,7 @@ def _find_missing_copy(real: FaultyRun, last: Link) -> Finding | None:
             events: list[Event] = [*run.enabled_receives(), *run.forced_internals()]
             if not events:
                 is_cured = has_waited and real.is_early_delivered(run)
-                seen = "If {process} also transmits {first} to {victim} in step {step}, {early} is delivered after it"
+                seen = "If {process} also transmits {first} to {receiver} in step {step}, {early} is delivered after it"
                 return Finding("unforwarded", Link(step, process), seen) if is_cured else None
             if run.take(events[0]).wrong:
                 break
@@ -114,10 +107,10 @@ def _find_missing_copy(real: FaultyRun, last: Link) -> Finding | None:
 
 
 def _find_reordering(real: FaultyRun, chain: Sequence[Link]) -> Finding | None:
-    """Return the step in which a relay or the victim takes the early message first, although it holds the overtaken
+    """Return the step in which a relay or the receiver takes the early message first, although it holds the overtaken
     one, which has arrived before it with the same control information."""
     hops = [link for link in chain if link.packet and link.packet.message == real.early]  # the first is its sender's
-    links = (*hops[1:], Link(len(real.steps), real.victim))
+    links = (*hops[1:], Link(len(real.steps), real.receiver))
     if (link := next((link for link in links if _passes_held_message(real, link)), None)) is None:
         return None
     deed = f"In step {{step}}, {{process}} {'transmits' if link.packet else 'delivers'} {{early}} before {{first}}"
@@ -149,13 +142,13 @@ def _follow_signal(real: FaultyRun, chain: Sequence[Link]) -> Finding | None:
         if not follows_overtaken or real.is_same(twin, Link(link.step - 1, link.process)):
             continue
         run = real.runs[number - 1].branch()
-        receiver = run.in_transit.pop(real.receipts[number].number).packet.to
+        signalled = run.in_transit.pop(real.receipts[number].number).packet.to
         if real.is_early_delivered(real.repeat_rest(number, run)[-1]):
             continue
         if real.is_same(twin, link) or not find_packet(twin, link):
             seen = "Without the signal that {process} transmits in step {step}, the same steps do not deliver {early}"
             return Finding("released", link, seen)
-        return _compare_with_twins(real, [Link(number, receiver), *(x for x in chain if x.step > number)], twin)
+        return _compare_with_twins(real, [Link(number, signalled), *(x for x in chain if x.step > number)], twin)
     return None
 
 
@@ -173,16 +166,18 @@ def _confirm_forgetting(real: FaultyRun, link: Link) -> Finding | None:
     for name in differing_fields(old, new):
         with suppress(Exception):  # the model may fail in a state that it never has
             restoring += [name] if protects(real, link, with_field(new, name, before[name])) else []
-    seen = "An extra message from {process} to {victim} waits for {first} if sent before step {step}, but not after it"
+    seen = (
+        "An extra message from {process} to {receiver} waits for {first} if sent before step {step}, but not after it"
+    )
     return Finding("forgotten", link, seen, tuple(restoring))
 
 
-def _compare_with_twins(real: FaultyRun, chain: Sequence[Link], recordless: Twin | None) -> Finding | None:
+def _compare_with_twins(real: FaultyRun, chain: Sequence[Link], without_record: Twin | None) -> Finding | None:
     """Among the twins in which the early message's packet is unchanged, blame the first link that is unchanged too.
 
-    The `recordless` twin is given if `chain` is only the end of the whole chain.
+    The `without_record` twin is given if `chain` is only the end of the whole chain.
     """
-    twins = [twin for twin in (recordless, *real.build_twins(chain)) if twin and find_packet(twin, chain[-1])]
+    twins = [twin for twin in (without_record, *real.build_twins(chain)) if twin and find_packet(twin, chain[-1])]
     if chain[-1].packet and show(chain[-1].packet.packet.control) in (show(None), show(())):  # it has no header
         return _find_hasty_packet(real, chain, twins[-1]) if twins else None
     found = [  # for each such twin, with the index of its first link that is the same
@@ -195,16 +190,16 @@ def _compare_with_twins(real: FaultyRun, chain: Sequence[Link], recordless: Twin
     index, twin = min(found, key=lambda pair: pair[0])
     if index and chain[index].packet is None and _may_await_signal(real, chain, index):
         index, twin = found[0]
-        if twin is not recordless:
+        if twin is not without_record:
             return None
-    return _blame_link(real, chain, index, twin, is_recordless=twin is recordless)
+    return _blame_link(real, chain, index, twin, lacks_record=twin is without_record)
 
 
-def _blame_link(real: FaultyRun, chain: Sequence[Link], index: int, twin: Twin, is_recordless: bool) -> Finding | None:
-    """Classify `chain[index]`, the first link that is the same in `twin`. `is_recordless` describes that twin."""
+def _blame_link(real: FaultyRun, chain: Sequence[Link], index: int, twin: Twin, lacks_record: bool) -> Finding | None:
+    """Classify `chain[index]`, the first link that is the same in `twin`. `lacks_record` describes that twin."""
     link, follows_state = chain[index], index > 0 and chain[index - 1].packet is None
     copies = [transit.copy for transit in real.steps[link.step - 1].transmitted]
-    if link.step == real.sends[real.overtaken] and (real.overtaken, real.victim) not in copies:
+    if link.step == real.sends[real.overtaken] and (real.overtaken, real.receiver) not in copies:
         return None  # it goes through a relay, which may be the one to keep the record
     if holds_message(encode(real.value_of(link)), real.overtaken) and "{first}" in twin.change:
         return None  # the message in it has other destinations in the twin, which `show` does not tell
@@ -213,7 +208,7 @@ def _blame_link(real: FaultyRun, chain: Sequence[Link], index: int, twin: Twin, 
         seen = f"After step {{step}}, {{process}} has the same state as in a run in which {twin.change}"
         seen = "Step {step} does not change the state of {process}" if is_unchanged else seen
         return Finding("forgotten" if follows_state else "unrecorded", link, seen)
-    if follows_state and link.process != real.overtaken_sender and not is_recordless:
+    if follows_state and link.process != real.overtaken_sender and not lacks_record:
         # The state differs from the twin's, but perhaps only by a count of deliveries, which is no record. So blame the
         # packet only if its send updates one of the fields that differ.
         old, new = (real.runs[n].states[link.process] for n in (link.step - 1, link.step))
@@ -225,7 +220,7 @@ def _blame_link(real: FaultyRun, chain: Sequence[Link], index: int, twin: Twin, 
 
 
 def _may_await_signal(real: FaultyRun, chain: Sequence[Link], index: int) -> bool:
-    """Return whether a state may be the same in a twin only because it waits for a signal, whoever the victim is.
+    """Return whether a state may be the same in a twin only because it waits for a signal, whoever the receiver is.
 
     That is ruled out if it is also the first link that is the same when the overtaken message leaves no record.
     """
@@ -248,10 +243,10 @@ def _find_hasty_packet(real: FaultyRun, chain: Sequence[Link], twin: Twin) -> Fi
 
 
 def _blame_test_or_counter(real: FaultyRun, chain: Sequence[Link], twin: Twin) -> Finding | None:
-    """Decide why the victim delivers a packet that differs from the twin's, and so seems to show the dependency.
+    """Decide why the receiver delivers a packet that differs from the twin's, and so seems to show the dependency.
 
-    Replace each 0 in the differing parts by 1. If the victim still delivers, its test ignores them. If not, the sender
-    may have left a counter at 0. It is blamed if a second send of the overtaken message does not change its state.
+    Replace each 0 in the differing parts by 1. If the receiver still delivers, its test ignores them. If not, the
+    sender may have left a counter at 0. It is blamed if sending the overtaken message again does not change its state.
     """
     last, other = chain[-1], find_packet(twin, chain[-1])
     assert last.packet is not None and other is not None

@@ -49,7 +49,7 @@ def find_lost_dependency(trace: Trace, start: Run, steps: Sequence[StepTaken]) -
         return None
     if trace.wrong_delivery is None or violation.before is None or len(steps) > MAX_RUN_LENGTH:
         return None
-    early, victim = trace.wrong_delivery
+    early, receiver = trace.wrong_delivery
 
     def stop(frame: FrameType | None) -> None:
         raise _TimeIsUp
@@ -62,7 +62,7 @@ def find_lost_dependency(trace: Trace, start: Run, steps: Sequence[StepTaken]) -
             deadline(stop) as limit,
         ):
             limit.set(MAX_SECONDS)
-            finding = find_loss(real := FaultyRun(start, steps, victim, early, violation.before))
+            finding = find_loss(real := FaultyRun(start, steps, receiver, early, violation.before))
     except (PrecedeError, _TimeIsUp):
         return None
     return finding and _describe(trace, finding, real)
@@ -75,12 +75,12 @@ def _describe(trace: Trace, finding: Finding, real: FaultyRun) -> LostDependency
         map(_has_lost, *(_select_fields(state, finding.fields) for state in (old, new)))
     ):
         kind = "unprotected"
-    processes = {"process": names.process(process), "victim": names.process(real.victim)}
+    processes = {"process": names.process(process), "receiver": names.process(real.receiver)}
     messages = {"early": names.message(real.early), "first": names.message(real.overtaken)}
     rows = [shorten(row, MAX_ROW_LENGTH) for row in _list_values(trace, finding, old, new)[:MAX_LOSS_ROWS]]
     observation = finding.observation.format(step=step, **processes, **messages)
     if kind == "ignored":  # the step of interest is the receiver's
-        step, process = trace.violated_after, real.victim
+        step, process = trace.violated_after, real.receiver
     return LostDependency(kind, step, process, tuple(rows), (), observation)
 
 

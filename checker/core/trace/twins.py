@@ -1,11 +1,16 @@
-"""A run that violates causal order, with its causal chain and its *twins*, for `experiments`.
+"""A run that violates causal order, and the counterfactual runs with which `experiments` compares it.
 
-The *victim* delivers the *early* message before the *overtaken* one. The *chain* has the states and packets that should
-have carried this dependency to the victim. A twin is the same run with one change, after which there is no such
-dependency. A state or packet that is the same in a twin cannot hold it. A process *protects* the overtaken message if a
-further message from it to the victim has to wait for that.
+The terms of both modules:
 
-Steps count from 1. `runs[n]` is the global state after `n` steps, and a twin is such a list too.
+- The *receiver* delivers the *early* message before the *overtaken* one, which causally precedes it.
+- The *chain* is the causal path that should have carried this dependency. Each *link* of it is a state or a packet, and
+  the last is the early message's packet.
+- A *twin* is a counterfactual run: the same steps with one change, after which there is no such dependency.
+- The *record* of the dependency is whatever a state keeps of it.
+- A process *protects* the overtaken message if a further message from it to the receiver has to wait for that one.
+
+Steps count from 1. `runs[n]` is the global state after `n` steps, and a twin is such a list too. Values are compared as
+`show` prints them.
 """
 
 from __future__ import annotations
@@ -45,9 +50,9 @@ class FaultyRun:
     """The run from `start` through `steps`, of which the last has the wrong delivery. It also builds its twins."""
 
     def __init__(
-        self, start: Run, steps: Sequence[StepTaken], victim: int, early: MessageId, overtaken: MessageId
+        self, start: Run, steps: Sequence[StepTaken], receiver: int, early: MessageId, overtaken: MessageId
     ) -> None:
-        self.steps, self.victim, self.early, self.overtaken = steps, victim, early, overtaken
+        self.steps, self.receiver, self.early, self.overtaken = steps, receiver, early, overtaken
         self.runs = [start.branch()]
         self.runs[0].scenario = None
         self.runs[0].bounds = replace(start.bounds, sends=start.bounds.sends + 1, sends_per_process=None)
@@ -66,7 +71,7 @@ class FaultyRun:
         The list is empty if a message came another way than in packets of its own, such as inside a batch.
         """
         chain: list[Link] = []
-        message, to, end = self.early, self.victim, len(self.steps)
+        message, to, end = self.early, self.receiver, len(self.steps)
         while message != self.overtaken:
             sender, sent = message[0], self.sends[message]
             if not (packets := self._find_path(message, to, end)):
@@ -101,8 +106,8 @@ class FaultyRun:
         return [*earlier, link] if earlier else []
 
     def is_early_delivered(self, run: Run) -> bool:
-        """Return whether the victim has delivered the early message in this state."""
-        return self.early in run.pasts[self.victim].delivered_at(self.victim)
+        """Return whether the receiver has delivered the early message in this state."""
+        return self.early in run.pasts[self.receiver].delivered_at(self.receiver)
 
     def link_of(self, transit: Transit) -> Link:
         """Return the link for the step that has transmitted a packet."""
@@ -114,8 +119,8 @@ class FaultyRun:
         number = self.sends[self.overtaken]
         send = self.steps[number - 1].event
         assert isinstance(send, SendEvent)
-        allowed = [dests for dests in self.runs[0].candidate_dests(send.process) if self.victim not in dests]
-        for dests in sorted((d for d in allowed if d >= send.dests - {self.victim}), key=len)[:2]:
+        allowed = [dests for dests in self.runs[0].candidate_dests(send.process) if self.receiver not in dests]
+        for dests in sorted((d for d in allowed if d >= send.dests - {self.receiver}), key=len)[:2]:
             run = self.runs[number - 1].branch()
             with suppress(ImpossibleStep):
                 run.take(send._replace(dests=dests))
@@ -201,7 +206,7 @@ def with_field(state: State, name: str, value: object) -> State:
 
 
 def protects(real: FaultyRun, link: Link, state: State = None) -> bool | None:
-    """Let the link's process send one more message to the victim, and return whether that waits for the overtaken one.
+    """Let the link's process send one more message to the receiver; return whether that waits for the overtaken one.
 
     Return None if it is never delivered, and so waits for another reason. `state` replaces that of the process.
     """
@@ -226,11 +231,11 @@ def protects(real: FaultyRun, link: Link, state: State = None) -> bool | None:
 
 
 def choose_send(real: FaultyRun, link: Link) -> SendEvent | None:
-    """Return a send to the victim: if possible the process's next real one, as headers depend on destinations."""
+    """Return a send to the receiver: if possible the process's next real one, as headers depend on destinations."""
     later = (s.event for s in real.steps[link.step :] if type(s.event) is SendEvent)
     next_dests = [event.dests for event in later if event.process == link.process][:1]
     allowed = (*next_dests, *real.runs[0].candidate_dests(link.process))
-    return next((SendEvent(link.process, dests) for dests in allowed if real.victim in dests), None)
+    return next((SendEvent(link.process, dests) for dests in allowed if real.receiver in dests), None)
 
 
 def _run_others_after(real: FaultyRun, link: Link) -> Run:
@@ -253,7 +258,7 @@ def _run_others_after(real: FaultyRun, link: Link) -> Run:
 def _delivers(
     real: FaultyRun, run: Run, send: SendEvent, extra: MessageId, is_fast: bool, holds_back: bool = True
 ) -> bool:
-    """Send the message `extra` as soon as the model allows, and return whether the victim comes to deliver it.
+    """Send the message `extra` as soon as the model allows, and return whether the receiver comes to deliver it.
 
     Its packets arrive before all others if `is_fast`, and else after them. With `holds_back`, the overtaken message
     gets no further than in the real run, and a delivery after it does not count.
@@ -264,7 +269,7 @@ def _delivers(
         if run.locals[send.process].sent < extra_number:
             with suppress(ImpossibleStep):
                 run.take(send)
-        delivered = run.pasts[real.victim].delivered_at(real.victim)
+        delivered = run.pasts[real.receiver].delivered_at(real.receiver)
         if extra in delivered:
             return not (holds_back and real.overtaken in delivered)
         receipts = [
