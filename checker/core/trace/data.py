@@ -378,6 +378,8 @@ class Trace:
     """For a user's model that violates causal order: the step that experiments have singled out, if any."""
     listing: Listing | None = field(default=None, compare=False)
     """For a counterexample of a user's model: its source, and what each step ran. Older traces lack it."""
+    explanation_error: str | None = field(default=None, compare=False)
+    """The exception that kept precede from finding `reasons`, `lost_dependency` and `listing`, if any."""
 
     @property
     def is_ablated(self) -> bool:

@@ -47,6 +47,7 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         violation=None if trace.violation is None else _violation_to_json(trace.violation),
         **({"reasons": list(map(_reason_to_json, trace.reasons))} if trace.reasons else {}),
         **({"lost_dependency": _record_to_json(trace.lost_dependency)} if trace.lost_dependency else {}),
+        **({"explanation_error": trace.explanation_error} if trace.explanation_error else {}),
         initial=[{"process": p, "state": state} for p, state in enumerate(trace.initial, 1)],
         steps=[_step_to_json(number, step) for number, step in enumerate(trace.steps, 1)],
         **({"listing": _record_to_json(trace.listing)} if trace.listing else {}),

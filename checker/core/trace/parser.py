@@ -77,6 +77,7 @@ def parse_trace(document: object) -> Trace:
         sides=_parse_sides(top) if "sides" in present else None,
         lost_dependency=parse_loss(top.object("lost_dependency"), *size) if "lost_dependency" in present else None,
         listing=parse_listing(top.object("listing"), *size) if "listing" in present else None,
+        explanation_error=top.string("explanation_error") if "explanation_error" in present else None,
     )
     check_consistency(trace)
     return trace

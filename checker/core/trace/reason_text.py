@@ -109,6 +109,8 @@ def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose
                 lines += [f"  {title} of {who}:"] if fields else []
                 lines += [f"    {name} = {value}" for name, value in fields]
             listed.add(one.process)
+    if trace.explanation_error:
+        lines += ["", f"The verdict stands, but its explanation failed: {trace.explanation_error}"]
     return list(map(printable, lines))
 
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping, Set
+from dataclasses import replace
 from itertools import chain
 from types import NoneType
 
@@ -20,6 +21,7 @@ from precede.models import Model, State
 from ..bounds import Bounds
 from ..identity import shape_of
 from ..loading.digest import model_digest
+from ..loading.user_code import format_exception
 from ..model_calls import ModelCalls
 from ..model_calls.contract import packet_size
 from ..model_calls.values import named_fields
@@ -29,8 +31,9 @@ from ..semantics import Run, StepTaken, Transit
 from ..semantics.event_text import DisplayNames
 from .data import MAX_STEPS, Trace, TracePacket, TraceState, TraceStep, Violation, Waiting
 from .signals import classes_as_kinds
-from .values import Value, class_name, encode, format_value
+from .values import Value, class_name, encode, format_value, shorten
 
+MAX_ERROR_LENGTH = 200
 _PLAIN = (NoneType, bool, int, tuple, frozenset, str, float)
 """Of classes that look alike, the one that comes first here is stored without its name."""
 
@@ -91,8 +94,8 @@ def record_trace(
 
     try:
         return add_explanations(trace, start, steps)
-    except Exception:  # it inspects the user's values, and no failure of that may cost the verdict
-        return trace
+    except Exception as error:  # it inspects the user's values, and no failure of that may cost the verdict
+        return replace(trace, explanation_error=shorten(format_exception(error), MAX_ERROR_LENGTH))
 
 
 def _choose_class_names(states: list[list[State]], steps: list[StepTaken]) -> frozenset[str]:

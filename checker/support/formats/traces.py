@@ -165,6 +165,7 @@ TRACE = Format(
         **_line_fields("lost_dependency.lines"),
         "lost_dependency.lines[].text": (str, "the text of that line"),
         "lost_dependency.observation": (Added[str], "a sentence that says what the experiments showed"),
+        "explanation_error": (NotRequired[str], "the exception, if precede failed to explain the counterexample"),
         "listing": (NotRequired[dict], "for a counterexample of a user's model, its source and what each step ran"),
         "listing.files": (list, "the files of which a line ran"),
         "listing.files[].name": (str, "its name, without the folder"),

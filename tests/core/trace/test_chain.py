@@ -111,10 +111,14 @@ def test_a_state_with_names_and_numbers_as_keys_is_listed():
     assert assigned == {"", "count", "state[0]"}
 
 
-def test_a_failure_of_the_explanation_keeps_the_verdict(monkeypatch):
+def test_a_failure_of_the_explanation_keeps_the_verdict_and_is_reported(monkeypatch, tmp_path):
     monkeypatch.setattr("precede.checker.core.trace.reasons.build_listing", lambda *_: 1 / 0)
     trace = unusual("CountsGaps", "CausalOrder")
     assert (trace.violation.property, trace.reasons) == ("CausalOrder", ())
+    line = "The verdict stands, but its explanation failed: ZeroDivisionError: division by zero"
+    assert report_lines(trace).count(line) == 1
+    write_trace(trace, tmp_path / "run.json")
+    assert report_lines(read_trace(tmp_path / "run.json")).count(line) == 1
 
 
 def test_numbers_that_begin_anew_after_a_restart_are_pointed_out():
