@@ -8,6 +8,7 @@ synthetic measurements that satisfy every claim of Jang et al.
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from pathlib import Path
 from typing import Any
@@ -20,6 +21,7 @@ from precede.checker.simulation.study import job, study_plots
 from precede.checker.simulation.study.claims import UNDECIDED, UNKNOWN, evaluate_claims
 from precede.checker.simulation.study.plotting import style_of
 from precede.checker.simulation.study.points import Point, run_point
+from precede.checker.simulation.study.report import StudyReport
 from precede.checker.simulation.study.result_tables import build_tables
 from precede.checker.simulation.study.statistics import ResultRows
 from precede.checker.simulation.study.studies import StudySettings
@@ -84,6 +86,20 @@ def test_a_table_distinguishes_unmeasured_zero_and_missing_points() -> None:
         row["units"] = None if row["algorithm"] == "prs" else 0.0
     first = build_tables("jang", found.where(load="unicast"))[0].rows[1]
     assert first == ["10", "0.0 ± 0.0", "not measured", "0.0 ± 0.0", "", "", ""]
+
+
+@pytest.mark.slow
+def test_study_sa_says_once_why_figures_are_not_measured_and_its_advice_measures_them(tmp_path: Path) -> None:
+    def report(scale: str) -> str:
+        points = open_study(tmp_path / scale, StudySettings("sa", float(scale)))
+        points_folder(tmp_path / scale).mkdir()
+        for point in points:
+            if point.algorithm == "rst":  # the others have the same sends and arrivals, and take longer
+                write_point(tmp_path / scale, run_point(point))
+        return " ".join(str(StudyReport(tmp_path / scale)).split())
+
+    (advised,) = re.findall(r'"not measured" is a figure per send .*? with --scale (\S+) or more', report("0.0002"))
+    assert "not measured" not in report(advised)
 
 
 def test_one_seed_decides_no_claim() -> None:

@@ -20,7 +20,7 @@ from ..outcome import HEADERS_NOTE
 from . import study_plots
 from .claims import CLAIMS, evaluate_claims
 from .plotting import SENDER_BYTES_NOTE
-from .result_tables import build_tables, claim_groups
+from .result_tables import NO_SENDS_NOTE, UNMEASURED, build_tables, claim_groups
 from .study_folder import count_missing_points, load_rows
 
 
@@ -80,6 +80,8 @@ class StudyReport(JobResult):
         for table in self.tables:
             yield f"\n{table.title}"
             yield from format_table(table.rows, right=range(1, len(table.rows[0])))
+        if any(UNMEASURED in row for table in self.tables for row in table.rows) and len(self.rows.where(sends=0)):
+            yield f"\n{NO_SENDS_NOTE}"
         if study != "gk":  # which compares only waits
             exception = " The last tables add those of extra messages." if study == "sa" else ""
             yield f"\n{HEADERS_NOTE}{exception}"

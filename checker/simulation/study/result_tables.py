@@ -36,6 +36,10 @@ def build_tables(study: str, rows: ResultRows) -> list[Table]:
 
 UNMEASURED = "not measured"
 """The cell for a point that is finished, but has no measurement of the metric."""
+NO_SENDS_NOTE = (
+    f'"{UNMEASURED}" is a figure per send of runs so short that one process had received its last measured copy before '
+    "another had warmed up. To measure them all, run the study with --scale 0.005 or more and a new --out folder."
+)
 
 
 def _format_mean(rows: ResultRows, metric: Metric, digits: int = 2) -> str:
