@@ -3,18 +3,21 @@ and TLC reproduce it.
 
 A run is "small", "large", or "fails" (a violation is expected). By default precede does the small and the failing runs,
 except for slow ones, and in the sweep all others. In the sweep TLC does the small run of every specification, in which
-the sets of states are compared too, and a sample of the other runs. `precede tlc --all` does them all.
+the sets of states are compared too, and a sample of the other runs. It takes minutes for the three sends of the four
+papers, so it gets two here. `precede tlc --all` does all runs as they are.
 
 `sweep_except` marks all cases as slow except those that its second argument selects.
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
 from importlib import resources
 from pathlib import Path
 
 import pytest
 
+import precede
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import select_properties
 from precede.checker.core.tla_specs import SPEC_MODULES
@@ -31,6 +34,7 @@ RUNS = {run.name: run for run in read_manifest()}
 SMALL = [name for name, run in RUNS.items() if run.size == "small"]
 LARGE = [name for name, run in RUNS.items() if run.size == "large"]
 FAILS = [name for name, run in RUNS.items() if run.size == "fails"]
+PAPERS = ("KS", "Jang", "GK", "SA")
 
 
 def test_run_names_are_unique_and_each_specification_has_a_small_and_a_large_run():
@@ -38,6 +42,14 @@ def test_run_names_are_unique_and_each_specification_has_a_small_and_a_large_run
     for size in ("small", "large"):
         assert {run.model for run in read_manifest() if run.size == size} == set(SPEC_MODULES)
     assert all(run.name == run.module for run in read_manifest() if run.size == "small")
+
+
+@pytest.mark.parametrize("name", PAPERS)
+def test_the_default_configuration_of_a_paper_has_the_triangle_of_unicasts(name):
+    bounds = RUNS[name].bounds
+    assert precede.check(
+        "null", processes=bounds.processes, sends=bounds.sends, dests="unicast", channel="fifo", property="CausalOrder"
+    ).verdict == "violated"  # fmt: skip
 
 
 def test_the_configurations_in_the_folder_are_those_of_the_manifest():
@@ -85,6 +97,10 @@ def check_with_precede(name):
 @pytest.mark.parametrize("name", SMALL)
 def test_tlc_finds_what_the_manifest_says_and_the_states_of_precede(name, tmp_path):
     run = RUNS[name]
+    if name in PAPERS:
+        bounds = replace(run.bounds, sends=2, sends_per_process=None)
+        ours = explore(ModelCalls(run.loaded, bounds), bounds, select_properties(["CausalOrder"], run.loaded.model))
+        run = replace(run, bounds=bounds, states=ours.distinct_states, transitions=ours.transitions, depth=ours.depth)
     loaded, dump = run.loaded, tmp_path / "states.dump"
     found = run_tlc(
         run.model, loaded.readings, run.bounds, run.properties,

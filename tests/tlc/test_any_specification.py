@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 import zipfile
@@ -126,8 +127,10 @@ def test_python_checks_a_specification_with_a_library():
 
 @needs_java
 @pytest.mark.external
-def test_the_commands_of_the_folder_of_specifications_work_as_typed():
-    folder = Path(str(resources.files("precede.tla")))
+def test_the_commands_of_the_folder_of_specifications_work_as_typed(tmp_path):
+    folder = shutil.copytree(str(resources.files("precede.tla")), tmp_path / "tla")
+    for config in (folder / "KS.cfg", folder / "configurations/KS-old-TLC.cfg"):  # three sends take minutes
+        config.write_text(config.read_text().replace("MaxSends = 3", "MaxSends = 2"))
     commands = (folder / "README.md").read_text().split("```")[1].splitlines()[1:]
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     for command in commands:

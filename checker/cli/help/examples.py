@@ -26,7 +26,7 @@ EXAMPLES = {
         "tlc rst --sends 2": "a model, by TLC and by precede",
     },
     "tlc --all": {
-        "tlc --all small": "the quick runs",
+        "tlc --all small": "the default configurations",
         "tlc --all ks gk": "all runs of two models",
     },
     "step": {

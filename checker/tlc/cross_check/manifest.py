@@ -23,7 +23,7 @@ from precede.checker.support.verdicts import Verdict
 from .configuration import NO_DEADLOCK_CHECK, format_configuration, select_invariants
 
 SIZES = ("small", "large", "fails")
-"""The categories of runs: one of a few seconds for each specification, larger ones, and those that must fail."""
+"""The categories of runs: the default configuration of each specification, further ones, and those that must fail."""
 
 ALLOWED_KEYS = {
     "name", "model", "size", "readings", "set", "processes", "sends", "sends_per_process", "dests", "groups",
