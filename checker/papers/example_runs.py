@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import tomllib
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from precede.checker.core.bounds import Bounds
@@ -28,6 +28,7 @@ class ExampleRun:
 
     In `steps`, "m1" is the send of m1, and "m1@2" its delivery at process 2. `stated` pairs the number of a step, from
     1, with what the paper says about it. `chosen` lists our choices where the paper's text leaves the run open.
+    `depends` gives, by a message's name, the event of its sender on which its send depends, counted from 1.
     """
 
     name: str
@@ -38,6 +39,7 @@ class ExampleRun:
     steps: list[str]
     stated: list[tuple[int, str]]
     chosen: list[str]
+    depends: dict[str, int] = field(default_factory=dict)
 
     @property
     def schedule(self) -> Schedule:
@@ -49,8 +51,8 @@ class ExampleRun:
             message = messages[name]
             if receiver:
                 events.append(ReceiveEvent(int(receiver), message.id))
-            else:
-                events.append(SendEvent(message.sender, message.dests))
+            else:  # the alternatives of a send under semantic order are: no dependency, event 1, event 2, ...
+                events.append(SendEvent(message.sender, message.dests, self.depends.get(name, 0)))
         return tuple(events)
 
     def start(self) -> Run:

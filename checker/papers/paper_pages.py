@@ -23,6 +23,7 @@ from precede.checker.core.trace import Trace, TraceStep, read_trace
 from precede.checker.render.report import describe_bounds
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import require_writable, write_text
+from .example_runs import load_examples
 from .paper_texts import CITATION, Inquiry, Overview, PaperText, Refutation, load_texts, resolve_citation
 from .row_markdown import COUNTEREXAMPLE_FOLDER, anchor_id, claims_table, markdown_table, readings_tables
 from .rows import RegistryRow
@@ -201,6 +202,10 @@ def _paper_page(paper: PaperText, rows: Sequence[RegistryRow], parse_task: TaskP
         f"`precede step {paper.model} --open` lets you run the algorithm by hand.\n"
     )
     yield pseudo_code
+    if examples := [one for one in load_examples() if one.name.startswith(f"{paper.model}-")]:
+        yield "## Example runs\n"
+        yield "`precede trace examples --open` plays [these runs](TOP/docs/results/examples.md) of the paper:\n"
+        yield _bullet_list(f"{one.title.partition(', ')[2]}. {one.intro}" for one in examples)
     yield "## What holds\n"
     yield paper.results
     if paper.refutations:

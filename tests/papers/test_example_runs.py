@@ -45,7 +45,7 @@ class Observed:
             else:
                 self.past[message] = {self.names[sent.id] for sent in past.sent}
                 self.past[message] |= {f"{self.names[m]}@{at}" for m, at in past.delivered}
-            if example.model != "null":
+            if example.model in ("ks", "jang"):
                 self.stored[step] = self.named(model.state_facts(run.locals[event.process].state))
                 for transit in taken.transmitted:
                     self.carried[message, transit.packet.to] = self.named(model.packet_facts(transit.packet))
@@ -119,8 +119,27 @@ def test_in_jang_figure_1_p_k_deletes_m1_in_the_stated_step(kind, step):
     assert not any(name == "m1" for name, _ in stored[step])
 
 
+@pytest.mark.parametrize(
+    ("name", "m3_waits"), [("gk-figure-1", True), ("gk-figure-2", True), ("gk-figure-2-semantic", False)]
+)
+def test_in_the_gk_figures_m3_waits_for_m1_unless_the_algorithm_knows_that_it_does_not_depend_on_it(name, m3_waits):
+    seen, trace = Observed(name), EXAMPLES[name].record()
+    assert "M1" in seen.past["M3"] and not seen.too_early and trace.violation is None
+    assert seen.deliveries[1:] == (["M1@3", "M3@3"] if m3_waits else ["M3@3", "M1@3"])
+    assert [trace.names.message(one.message) for one in trace.steps[3].waiting] == ["M3"] * m3_waits
+
+
+def test_in_gk_figure_2_m3_has_m1_in_the_other_matrix_than_in_figure_1():
+    def counts_of_m1(name):
+        run = EXAMPLES[name].start()
+        (m3,) = [run.apply(event) for event in EXAMPLES[name].schedule][3].transmitted
+        return m3.packet.control.SP[0][2], m3.packet.control.SC[0][2]
+
+    assert (counts_of_m1("gk-figure-1"), counts_of_m1("gk-figure-2-semantic")) == ((1, 0), (0, 1))
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in EXAMPLES if name != "ks-figure-1"])
+@pytest.mark.parametrize("name", [name for name in EXAMPLES if EXAMPLES[name].model in ("ks", "jang")])
 def test_every_run_of_a_scenario_is_ordered_and_carries_exactly_the_required_facts(name):
     example = EXAMPLES[name]
     result = precede.check(example.model, scenario=FOLDER / f"{example.scenario.name}.txt")
