@@ -181,11 +181,11 @@ def test_the_picture_of_the_layers_is_the_contract_of_import_linter() -> None:
     assert re.findall(r"^\| `(\w+)/` \|", page, re.MULTILINE) == " | ".join(inside).split(" | ")
 
 
-def test_the_picture_of_the_readme_is_the_one_that_its_commands_draw(
+def test_the_picture_of_the_readme_is_the_one_that_the_guide_draws(
     folders: dict[str, Path], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.chdir(folders["README.md"])
-    commands = [command for block in CONSOLE["README.md"] for command in parse_commands(block)]
+    monkeypatch.chdir(folders["docs/guides/traces.md"])
+    commands = [command for block in CONSOLE["docs/guides/traces.md"] for command in parse_commands(block)]
     (drawing,) = [place for place, command in enumerate(commands) if "answer-first.svg" in command.outputs]
     create_inputs(commands[drawing], commands[:drawing], capsys)
     run_and_compare(commands[drawing], capsys)
