@@ -301,8 +301,8 @@ class AuditOptions(SparkOptions):
     def format_command(self) -> str:
         """Return the command that reads the same logs in the same way."""
         words = ["precede", "audit", *self.logs]
-        of_sequences = ("sequence", "key", "gaps", "allow_repeats", "thousands", "master") if self.sequence else ()
-        for name in dict.fromkeys((*of_sequences, *READING_OPTIONS)):
+        of_sequences = ("sequence", "key", "gaps", "allow_repeats", "thousands", "master", "follow", "window")
+        for name in dict.fromkeys((*(of_sequences if self.sequence else ()), *READING_OPTIONS)):
             if (value := getattr(self, name)) != getattr(AuditOptions, name):
                 for one in value if isinstance(value, tuple) else [value]:
                     words += [flag_of(self, name)] if one is True else [flag_of(self, name), str(one)]
@@ -385,7 +385,9 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
     name, chunks = ("stdin", stream_stdin()) if log == "-" else (log, stream_file(Path(log)))
     if options.sequence:
         reading, rules = options.build_read_options(), options.build_sequence_rules()
-        return AuditResult(follow_sequences(chunks, name, reading, rules, options.window, add_line), None, lines)
+        command = options.format_command()
+        exit_code, templates = follow_sequences(chunks, name, reading, rules, options.window, add_line, command)
+        return AuditResult(exit_code, None, lines, templates=templates)
     exit_code = follow(chunks, name, options.build_read_options(), options.window, add_line, options.build_rules())
     return AuditResult(exit_code, None, lines)
 

@@ -41,7 +41,7 @@ def draw_records(choose):
     rows = [{name: choose.choice(some) for name, some in values.items()} for _ in range(choose.randint(1, 14))]
     for line, row in enumerate(rows, 1):
         time = choose.choice([line // 2] * 6 + [line // 2 - 1.5, None])
-        row |= {"replica": row["consumer"] + row["replica"], "line": line, "time": time}
+        row |= {"replica": row["consumer"] + row["replica"], "source": row["stream"], "line": line, "time": time}
     choose.shuffle(rows)
     return rows, rules
 
@@ -136,7 +136,7 @@ def test_the_monitor_of_a_growing_log_has_the_counts_of_the_oracle():
         for row in rows:
             monitor.observe(row)
         if expected.records:
-            monitor.close_gaps()
+            monitor.finish()
         monitor.counts.examples.sort(key=expected.examples.index)
         assert monitor.counts == replace(expected, keys={}), seed
 

@@ -2,6 +2,7 @@
 
 import random
 import shlex
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -111,6 +112,88 @@ def test_several_prefixes_have_no_verdict_until_a_parser_says_how_they_count(
         assert precede.audit(log, sequence="id", gaps=gaps, parser=parser).exit_code == code
 
 
+def write_table(folder, rows):
+    return write_log(folder, "id,key\n" + "".join(f"{row}\n" for row in rows.split()))
+
+
+PREFIXES = [
+    ("a-1,x b-1,y a-2,x b-2,y", {"key": "key"}, 0),
+    ("a-1,x b-1,y a-2,x b-2,y", {"key": "key", "gaps": True}, 0),
+    ("a-1,x b-1,y a-3,x b-2,y", {"key": "key", "gaps": True}, 12),
+    ("a-1,x b-1,y a-2,x b-2,y b-1,x", {"key": "key"}, 3),
+    ("1,x 2,x b-1,x", {}, 3),
+    ("a-1,x b-2,x a-3,x", {}, 0),
+    ("a-1,x a-2,x b-3,x b-4,x", {"gaps": True}, 0),
+    ("a-1,x a-2,x b-5,x b-6,x", {"gaps": True}, 3),
+    ("a-1,x b-2,x a-4,x", {"gaps": True}, 12),
+]
+
+
+@pytest.mark.parametrize(("rows", "options", "code"), PREFIXES)
+def test_prefixes_matter_only_where_one_stream_has_several_that_disagree(tmp_path, monkeypatch, rows, options, code):
+    found = precede.audit(write_table(tmp_path, rows), sequence="id", **options).as_json()
+    followed = follow(monkeypatch, write_table(tmp_path, rows), sequence="id", **options).as_json()
+    assert (found["exit_code"], "several prefixes" in found["answer"]) == (code, code == 3)
+    assert followed["answer"] == found["answer"]
+
+
+def write_workers(folder, lines):
+    return write_log(folder, "".join(f"[worker-{worker}] Got seq={n}\n" for worker, n in lines.split()))
+
+
+WORKERS = [("11 22 13 24", 3), ("11 12 25 26", 3), ("11 22 14 25", 12), ("11 12 23 24", 0), ("11 12 23 34", 3)]
+"""Each line's worker and position, and the exit code with --gaps."""
+
+
+@pytest.mark.parametrize(("lines", "code"), WORKERS)
+def test_a_verdict_on_gaps_holds_however_the_workers_are_grouped(tmp_path, monkeypatch, lines, code):
+    log = write_workers(tmp_path, lines)
+    for found in precede.audit(log, sequence="seq", gaps=True), follow(monkeypatch, log, sequence="seq", gaps=True):
+        assert (found.exit_code, bool(found.as_json()["templates"])) == (code, code == 3)
+
+
+@pytest.mark.parametrize(
+    ("lines", "code"),
+    [
+        ("Got 1|Got 2|Backlog ends at 9", 3),
+        ("Got 1|Got 2|Backlog ends at 5|Backlog ends at 9", 3),
+        ("Got 1|Got 3|Backlog ends at 9", 12),
+        ("Got 1|Skipped 2|Got 3", 3),
+        ("Got 1|Got 2|Skipped 3", 0),
+        ("Got 1|Processing 1|Processing 2|Got 3|Processing 3", 3),
+        ("Got 1|Nearly done 1|Got 2|Nearly done 2|Got 4", 3),
+    ],
+)
+def test_a_verdict_on_gaps_holds_whichever_templates_count(tmp_path, monkeypatch, lines, code):
+    log = write_log(tmp_path, "".join(f"{line[:-1]}seq={line[-1]}\n" for line in lines.split("|")))
+    assert precede.audit(log, sequence="seq", gaps=True).exit_code == code
+    assert follow(monkeypatch, log, sequence="seq", gaps=True).exit_code == code
+
+
+def test_too_many_extents_leave_the_gaps_open(tmp_path, monkeypatch):
+    for module in ("query", "monitor", "outcome"):
+        monkeypatch.setattr(f"precede.checker.audit.sequences.{module}.MAX_EXTENTS", 2)
+    log = write_workers(tmp_path, "11 12 23 34")
+    assert precede.audit(log, sequence="seq", gaps=True).exit_code == 3
+    assert follow(monkeypatch, log, sequence="seq", gaps=True).exit_code == 3
+
+
+def test_json_and_follow_have_the_templates(tmp_path, monkeypatch):
+    log = write_log(tmp_path, "Stored seq=1\nProbed seq=2\nStored seq=3\nProbed seq=4\nProbed seq=5\n")
+    whole = precede.audit(log, sequence="seq", gaps=True).as_json()["templates"]
+    assert [(one["number"], one["lines"], one["example"], one["alone"]) for one in whole["items"]] == [
+        (1, 3, "Probed seq=2", "a gap between 2 and 4"),
+        (2, 2, "Stored seq=1", "a gap between 1 and 3"),
+    ]
+    commands = (whole["items"][0]["command"], whole["as_one_stream"], whole["as_separate_streams"])
+    assert [run(shlex.split(command)[1:]) for command in commands] == [12, 0, 12]
+    followed = follow(monkeypatch, log, sequence="seq", gaps=True).as_json()
+    assert str(followed["templates"]).replace(" --follow", "") == str(whole) != str(followed["templates"])
+    assert "  2. 2 lines, such as: Stored seq=1" in followed["lines"] and followed["answer"].startswith("incomplete")
+    assert run(shlex.split(followed["templates"]["as_one_stream"])[1:]) == 0
+    assert precede.audit(log, sequence="seq").as_json()["templates"] is None
+
+
 def test_rotated_files_that_pass_midnight_need_the_order_of_the_lines():
     found = precede.audit(CASES / "indexed", sequence="seq", order="time")
     assert found.exit_code == 3 and "may pass midnight" in str(found)
@@ -126,14 +209,27 @@ def test_spark_agrees(spark):
     assert assert_same(CASES / "indexed", spark, sequence="seq", order="time")["exit_code"] == 3
 
 
+@pytest.mark.external
+def test_spark_agrees_on_prefixes_and_gaps(tmp_path, spark):
+    for rows, options, code in (PREFIXES[index] for index in (1, 3, 7, 8)):
+        assert assert_same(write_table(tmp_path, rows), spark, sequence="id", **options)["exit_code"] == code
+    for lines, code in WORKERS[0], WORKERS[2]:
+        assert assert_same(write_workers(tmp_path, lines), spark, sequence="seq", gaps=True)["exit_code"] == code
+
+
+def invent_word(rng):
+    return "".join(rng.choice("bdgkmvz") + rng.choice("aeiou") for _ in range(3))
+
+
+def choose_wording(rng):
+    verb = rng.choice(["Processed", "Received", f"{invent_word(rng).title()}ed"])
+    field = "{{}} " + invent_word(rng) + "={word}"
+    return verb, rng.choice(["{word} {{}}", "[{word}] {{}}", "[node-{n}] {{}}", field, "{{}} #{n}"])
+
+
 def generate_log(rng):
     """Return a log with invented words, and whether some stream takes a message late or twice."""
-
-    def invent():
-        return "".join(rng.choice("bdgkmvz") + rng.choice("aeiou") for _ in range(3))
-
-    verb = rng.choice(["Processed", "Received", f"{invent().title()}ed"])
-    form = rng.choice(["{word} {{}}", "[{word}] {{}}", "[node-{n}] {{}}", "{{}} " + invent() + "={word}", "{{}} #{n}"])
+    invent, (verb, form) = partial(invent_word, rng), choose_wording(rng)
     stage, failure, remark = (rng.choice([None, None, f"{invent()} {invent()}"]) for _ in range(3))
     is_violated, queues = rng.random() < 0.5, []
     for number in range(rng.choice([1, 1, 2, 3])):
@@ -159,11 +255,32 @@ def generate_log(rng):
     return "".join(f"INFO {queue.pop(0)}\n" for queue in turns), is_violated
 
 
+def generate_gaps(rng):
+    """Return a log in order with invented words, and whether some stream lacks a position.
+
+    A stream may have two workers. The streams follow each other, or take turns and so fill each other's gaps.
+    """
+    (verb, form), remark = choose_wording(rng), f"{invent_word(rng)} {rng.choice(['', 'processed'])}"
+    names = (form.format(word=invent_word(rng), n=n).format for n in range(4))
+    streams = [[next(names) for _ in range(rng.choice([1, 1, 2]))] for _ in range(rng.choice([1, 1, 2]))]
+    lines, taken, stream, noise = [], [[] for _ in streams], 0, rng.choice([0, 0, 0.3, 0.8])
+    for n in range(1, rng.randint(5, 14)):
+        if rng.random() < 0.25:
+            stream = rng.randrange(len(streams))
+        if n < 3 or rng.random() < 0.9:
+            lines.append(rng.choice(streams[stream])(f"{verb} seq={n}"))
+            taken[stream].append(n)
+        if rng.random() < noise:
+            lines.append(f"{remark} seq={n}")
+    return "".join(f"INFO {line}\n" for line in lines), any(own and own[-1] - own[0] >= len(own) for own in taken)
+
+
 @pytest.mark.slow
-def test_no_log_with_invented_words_gets_a_false_verdict(tmp_path):
+@pytest.mark.parametrize("generate", [generate_log, generate_gaps])
+def test_no_log_with_invented_words_gets_a_false_verdict(tmp_path, generate):
     codes = []
     for seed in (*range(250), 1038):
-        text, is_violated = generate_log(random.Random(seed))
-        codes.append(precede.audit(write_log(tmp_path, text), sequence="seq").exit_code)
+        text, is_violated = generate(random.Random(seed))
+        codes.append(precede.audit(write_log(tmp_path, text), sequence="seq", gaps=generate is generate_gaps).exit_code)
         assert codes[-1] in (3, 12 if is_violated else 0), f"seed {seed}:\n{text}"
     assert min(codes.count(0), codes.count(12)) >= 10

@@ -183,12 +183,18 @@ class SparkRows:
         [row] = collect_rows(terms.agg(*totals))
         return [int(total or 0) for total in row.values()]
 
+    def list_ranges(self, group: Sequence[str], within: Sequence[str], limit: int) -> list[dict[str, Any]]:
+        bounds = F.min("number").alias("lowest"), F.max("number").alias("highest")
+        ranges = self.frame.groupBy(*group).agg(*bounds, F.count_distinct("number").alias("size"))
+        divided = ranges.groupBy(*within).count().where("count > 1").drop("count")
+        return collect_rows(join_on(ranges, divided, within).limit(limit))
+
     def list_keys(self, limit: int) -> list[str]:
         keys = self.frame.select(self["key"].cast("string")).dropna().distinct()
         return [row["key"] for row in self._collect_first(keys, ["key"], limit)]
 
     def list_pairs(self, other: str, limit: int) -> list[tuple[dict[str, Any], dict[str, Any]]]:
-        names = [name for name in ("consumer", "stream", "stage", "value") if name in self.frame.columns]
+        names = [name for name in ("consumer", "source", "stream", "stage", "value") if name in self.frame.columns]
         shown = self.frame.select(*names, self["key"].cast("string"), *self.place, other)
         rows = self._collect_first(shown, self.place, limit)
         labelled = ("consumer", "stream") if self.labels else ()

@@ -475,10 +475,11 @@ class AuditResult(JobResult):
     """The verdict on some logs; true if it `holds`. `details` is None after `follow`, which has only lines of text."""
 
     def __init__(
-        self, exit_code: int, details: AuditOutcome | None, followed: Iterable[str] = (), verbose: bool = False
-    ) -> None:
+        self, exit_code: int, details: AuditOutcome | None, followed: Iterable[str] = (), verbose: bool = False,
+        templates: dict[str, Any] | None = None,
+    ) -> None:  # fmt: skip
         self._exit_code, self.details, self._followed = exit_code, details, list(followed)
-        self._verbose = verbose
+        self._verbose, self._templates = verbose, templates
 
     @property
     def exit_code(self) -> int:
@@ -520,6 +521,7 @@ class AuditResult(JobResult):
             verdict, lines = str(self.verdict), list(self._followed)
             answer = lines[-1] if lines else ""
             return FOLLOWED_AUDIT.document(
-                verdict=verdict, outcome=verdict, exit_code=self.exit_code, answer=answer, lines=lines
-            )
+                verdict=verdict, outcome=verdict, exit_code=self.exit_code, answer=answer, lines=lines,
+                templates=self._templates,
+            )  # fmt: skip
         return build_json_report(self.details)

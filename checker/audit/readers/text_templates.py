@@ -117,7 +117,6 @@ class Templates:
     """The wordings that do not seem to announce a retry."""
     has_deliveries: bool = False  # whether some lines say that a record is finished, so that receipts do not count
     has_starts: bool = False  # whether the usual records have known verbs, for their arrival and for their start
-    has_optional: bool = False  # whether there are records of several templates, of which some may not count
 
     @classmethod
     def learn(cls, lines: Sequence[Statement], words: Vocabulary) -> Templates:
@@ -139,7 +138,6 @@ class Templates:
         # In a log of some length, a single line is not all that counts, nor is a rare template beside a known verb.
         candidates = usual if any(first[name].verb for name in usual) else {name for name in first if sizes[name] > 1}
         candidates = candidates if most >= MIN_COUNTER_VALUES else set(first)
-        compared = {name for name, one in first.items() if not (has_deliveries and one.kind == RECEIVE)}
         counting = {first[name].wording for name in certain or usual or candidates}
         steps = {str(first[name].verb).endswith("ing") if first[name].kind == RECEIVE else None for name in usual}
         counts_all = words.selects_lines or TEMPLATE in words.sought
@@ -151,7 +149,6 @@ class Templates:
             harmless=frozenset(plain | counting | _find_unrelated(lines, counting)),
             has_deliveries=has_deliveries,
             has_starts=steps == {True, False} and not has_deliveries,
-            has_optional=len(compared) > 1 and not (counts_all or compared <= certain),
         )
 
     def name(self, line: Statement) -> str:

@@ -30,6 +30,8 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
     rank, numbers = rank_positions(table["value"])
     names = ("consumer", "replica", "stream", "key", "file", *(["stage", "step"] if rules.has_statements else []))
     columns = {name: dictionary_encode(table[name])[1] for name in names}
+    has_prefixes = not table["source"].equals(table["stream"])
+    columns["source"] = dictionary_encode(table["source"])[1] if has_prefixes else columns["stream"]
     columns |= {"position": rank, "time": table["time"].to_numpy()}
     usable = ArrayRows(table=table, numbers=numbers, columns=columns, record=np.flatnonzero(rank >= 0))
     compared = usable.where(usable["key"] >= 0) if rules.key else usable
@@ -39,7 +41,7 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
         unusable = table.select(UnusableValue._fields).filter(rank < 0)
         [first] = unusable.sort_by([("file", "ascending"), ("line", "ascending")])[:1].to_pylist()
         counts.first_unusable = UnusableValue(**first)
-    run_query(counts, usable, compared, _summarise(compared), rules)
+    run_query(counts, usable, compared, _summarise(compared)._replace(has_prefixes=has_prefixes), rules)
     return counts
 
 
@@ -185,6 +187,19 @@ class ArrayRows:
     def sum(self, *columns: Array) -> list[int]:
         """Return the sum of each column, without overflow."""
         return [int(np.count_nonzero(one)) if one.dtype == bool else sum(one.tolist()) for one in columns]
+
+    def list_ranges(self, group: Sequence[str], within: Sequence[str], limit: int) -> list[dict[str, Any]]:
+        columns = {"group": self.number_groups(group), "rank": self["position"], "row": np.arange(len(self.record))}
+        totals = [("row", "min"), ("rank", "min"), ("rank", "max"), ("rank", "count_distinct")]
+        ranges = pa.table(columns).group_by("group").aggregate(totals)
+        wider = self.number_groups(within)[ranges["row_min"].to_numpy()]
+        ranges, numbers = ranges.filter(np.bincount(wider)[wider] > 1)[:limit], np.asarray(self.numbers)
+        found = self._read(group, self.record[ranges["row_min"].to_numpy()]).to_pylist()
+        for row, one in zip(found, ranges.to_pylist(), strict=True):
+            row.update(
+                lowest=numbers[one["rank_min"]], highest=numbers[one["rank_max"]], size=one["rank_count_distinct"]
+            )
+        return found
 
     def list_keys(self, limit: int) -> list[str]:
         keys = pc.unique(self._read(["key"], self.record)["key"]).drop_null()

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from itertools import chain
 from pathlib import Path
+from typing import Any
 
 import pyarrow as pa
 
@@ -26,6 +27,7 @@ from ..readers.read_stats import ReadStats
 from ..readers.records import build_events_table
 from ..readers.sources import Log
 from .field_summary import describe_fields
+from .line_contrast import describe_templates, format_templates
 from .mixed_logs import list_stream_fields
 from .monitor import SequenceMonitor
 from .outcome import SequenceOutcome
@@ -40,10 +42,12 @@ def follow_sequences(
     rules: SequenceRules,
     window: int,
     emit: Callable[[str], None],
-) -> int:
-    """Monitor a log until it ends or the user interrupts, and return the exit code. `emit` receives each output line.
+    command: str = "precede audit ...",
+) -> tuple[int, dict[str, Any] | None]:
+    """Monitor a log until it ends or the user interrupts. Return the exit code, and the JSON field `templates`.
 
-    Raises UsageError for a field that the log lacks.
+    `emit` receives each output line, and `command` is that of this audit. Raises UsageError for a field that the log
+    lacks.
     """
 
     def report(finding: SequenceFinding) -> None:
@@ -74,8 +78,10 @@ def follow_sequences(
     if monitors.has_forgotten:
         reasons.append(f"more than {window:,} keys or partitions, so the oldest were forgotten; raise --window")
     outcome.unread_reasons = [*reasons, *parser.stats.list_incomplete_reasons()]
-    emit(outcome.format_headline())
-    return verdict_exit_code(outcome.verdict)
+    templates = describe_templates(outcome, command)
+    for line in [*(format_templates(templates) if templates else ()), outcome.format_headline()]:
+        emit(line)
+    return verdict_exit_code(outcome.verdict), templates
 
 
 class _LineParser:
@@ -182,7 +188,6 @@ class _Interpretations:
         self.main.set_rules(rules)
         records, left_out = select_records(events, rules, sorted(self.delivering))
         self.main.counts.left_out.update(left_out)
-        self.main.counts.extract_prefixes()
         if self.unfiltered or any(left_out[cause] for cause in rules.guessed_causes):
             start = self.detailed if self.detailed and rules.without_filters().compares_details else self.main
             self.unfiltered = self.unfiltered or start.fork()
@@ -206,11 +211,11 @@ class _Interpretations:
 
     def finish(self, outcome: SequenceOutcome) -> None:
         """Report the gaps, and give the outcome the counts under the other interpretations."""
-        self.main.close_gaps()
+        self.main.finish()
         if self.main.counts.has_contrary_times:
             outcome.by_time = self.main.check_by_time()
         if self.detailed and self.main.counts.copies:
             outcome.detailed = self.detailed.counts
         if self.unfiltered:
-            self.unfiltered.close_gaps()
+            self.unfiltered.finish()
             outcome.unfiltered = self.unfiltered.counts

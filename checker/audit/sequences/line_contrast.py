@@ -4,52 +4,89 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from typing import Any
 
 from precede.checker.support.progress import counted
+from precede.checker.support.verdicts import Verdict
 from ..readers.detection import LogFormat
 from ..readers.fields import TEMPLATE
 from ..readers.records import build_events_table
 from ..readers.text_lines import SampledLine
 from ..tables import format_option, shorten
 from .check import check_records
+from .extents import group_extents, may_have_gap
+from .outcome import SequenceOutcome
 from .records import select_records
-from .rules import UNDECIDED, SequenceRules
+from .rules import GAP, UNDECIDED, SequenceRules
 
 MAX_TEMPLATES = 8
 MAX_WORDS = 40
 MAX_EXAMPLE_LENGTH = 160
 
 
-def format_templates(form: LogFormat, rules: SequenceRules, command: str) -> Iterator[str]:
-    """Yield the templates among the first lines of a log. `command` is that of the audit, which each choice extends."""
-    by_template = defaultdict(list)
+def describe_templates(outcome: SequenceOutcome, command: str) -> dict[str, Any] | None:
+    """Return the JSON field `templates`: those of one log; None unless a choice among them may settle the audit.
+
+    `command` is that of the audit, which each choice extends.
+    """
+    texts = outcome.fields.texts
+    if not (texts and outcome.rules.has_statements and outcome.verdict == Verdict.INCOMPLETE):
+        return None
+    file = min(texts, key=lambda file: all(one.file != file for one in outcome.counts.examples))
+    form, by_template = texts[file], defaultdict(list)
     for line in form.statements:
         by_template[line.template].append(line)
-    templates = sorted(by_template.values(), key=len, reverse=True)
-    first, last = form.statements[0].number, form.statements[-1].number
-    yield f"{counted(len(templates), 'template')} in lines {first:,} to {last:,}"
+    if len(by_template) == 1 and not outcome.rests_on_templates:
+        return None
+    templates, items = sorted(by_template.values(), key=len, reverse=True), []
     for number, lines in enumerate(templates[:MAX_TEMPLATES], 1):
         example = " ".join(lines[0].text.split())
-        cut = "..." * (len(example) > MAX_EXAMPLE_LENGTH)
-        yield f"  {number}. {counted(len(lines), 'line')}, such as: {example[:MAX_EXAMPLE_LENGTH]}{cut}"
-        yield f"     alone: {_check_alone(lines, form, rules)}"
+        example = example[:MAX_EXAMPLE_LENGTH] + "..." * (len(example) > MAX_EXAMPLE_LENGTH)
         others = [other for other in templates if other is not lines]
-        if lines[1:] and others and (options := _select(lines, others, form.layout.words.selects_lines)):
-            yield f"     if only these count: {command} {options}"
-    yield f"if all are records of one stream: {command} --field text="
-    if len({line.record[TEMPLATE] for line in form.statements}) > 1 and TEMPLATE not in form.layout.words.sought:
-        yield f"if lines that differ are separate streams: {command} {format_option('--field', f'group={TEMPLATE}')}"
+        options = _select(lines, others, form.layout.words.selects_lines) if lines[1:] and others else None
+        item = {"number": number, "lines": len(lines), "example": example}
+        item |= {"alone": _check_alone(lines, form, outcome.rules)}
+        items.append(item | {"command": f"{command} {options}" if options else None})
+    differ = len({line.record[TEMPLATE] for line in form.statements}) > 1 and TEMPLATE not in form.layout.words.sought
+    return {
+        "file": outcome.files[file],
+        "first_line": form.statements[0].number,
+        "last_line": form.statements[-1].number,
+        "count": len(templates),
+        "items": items,
+        "as_one_stream": f"{command} --field text=",
+        "as_separate_streams": f"{command} {format_option('--field', f'group={TEMPLATE}')}" if differ else None,
+    }
+
+
+def format_templates(templates: dict[str, Any]) -> Iterator[str]:
+    """Yield the lines of a report for the result of `describe_templates`."""
+    first, last = templates["first_line"], templates["last_line"]
+    yield f"{counted(templates['count'], 'template')} in lines {first:,} to {last:,}"
+    for item in templates["items"]:
+        yield f"  {item['number']}. {counted(item['lines'], 'line')}, such as: {item['example']}"
+        yield f"     alone: {item['alone']}"
+        if item["command"]:
+            yield f"     if only these count: {item['command']}"
+    yield f"if all are records of one stream: {templates['as_one_stream']}"
+    if templates["as_separate_streams"]:
+        yield f"if lines that differ are separate streams: {templates['as_separate_streams']}"
 
 
 def _check_alone(lines: Sequence[SampledLine], form: LogFormat, rules: SequenceRules) -> str:
     """Return the result for the lines of one template, in their order."""
-    rules = rules._replace(ignored_causes=("sends", "no_partition", "no_topic"), gaps=False, order=None)
+    rules = rules._replace(ignored_causes=("sends", "no_partition", "no_topic"), order=None)
     events = build_events_table(((line.number, line.record) for line in lines), form.layout, 0, "")
     counts = check_records(select_records(events, rules, ())[0], rules)
     for one in counts.examples[:1] if counts.count_disorder(rules.allow_repeats) else ():
         how = "again" if one.value == one.other_value else f"after {shorten(one.other_value)}"
         text = f"{shorten(one.value)} {how} (lines {one.other_line:,} and {one.line:,})"
         return f"{text}, but their other values differ" if one.kind == UNDECIDED else text
+    for one in counts.examples:
+        if one.kind == GAP:
+            return f"a gap between {shorten(one.other_value)} and {shorten(one.value)}"
+    if any(map(may_have_gap, group_extents(counts.extents).values())):
+        return "rises, but has a gap if its other values name streams"
     return "rises" if counts.pairs else "nothing to compare"
 
 

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 
 from .check import check_records
+from .extents import MAX_EXTENTS, Extent, group_extents
 from .positions import Position, parse_position
 from .query import build_finding, gaps_error
 from .rules import (
@@ -29,6 +30,7 @@ from .rules import (
     SequenceFinding,
     SequenceRules,
     UnusableValue,
+    drop_prefix,
     may_be_retry,
     relate,
 )
@@ -145,23 +147,32 @@ class SequenceMonitor:
     def __init__(self, rules: SequenceRules, window: int, report: Callable[[SequenceFinding], None]) -> None:
         self.window, self.report, self.counts = window, report, SequenceCounts()
         self.groups: dict[Comparison, _OrderingGroups] = {}
-        self.gaps = _Gaps(rules.gap_columns)
+        self.gaps = _Gaps(drop_prefix(rules.gap_columns))
+        self.extents: dict[OrderingGroup, Extent] = {}
+        self.has_prefixes = False
         self.recent: deque[Row] = deque(maxlen=window)  # for `check_by_time`
         self.set_rules(rules)
 
     def set_rules(self, rules: SequenceRules) -> None:
         """Use these rules from now on. They depend on the fields, which only the first lines of a log show."""
-        comparisons = rules.list_comparisons(has_files=False, has_replicas=True, has_streams=True, has_consumers=True)
+        comparisons = rules.list_comparisons(
+            has_files=False, has_replicas=True, has_streams=True, has_consumers=True, has_prefixes=self.has_prefixes
+        )
         self.rules = rules
         if not self.gaps.runs:
-            self.gaps = _Gaps(rules.gap_columns)
+            self.gaps = _Gaps(drop_prefix(rules.gap_columns))
         known = {one.columns: groups for one, groups in self.groups.items()}
+        for groups in self.groups.values() if self.has_prefixes else ():
+            if (columns := drop_prefix(groups.columns)) not in known:  # until now, each stream was a whole source
+                known[columns] = deepcopy(groups)
+                known[columns].columns = columns
         self.groups = {one: known.get(one.columns) or _OrderingGroups(one.columns, self.window) for one in comparisons}
 
     def fork(self) -> SequenceMonitor:
         """Return a monitor in the same state that reports nothing."""
         other = SequenceMonitor(self.rules, self.window, lambda finding: None)
         other.counts, other.groups, other.gaps = deepcopy((self.counts, self.groups, self.gaps))
+        other.extents, other.has_prefixes = dict(self.extents), self.has_prefixes
         return other
 
     @property
@@ -177,6 +188,9 @@ class SequenceMonitor:
             unusable = UnusableValue(record["value"], record["file"], record["line"])
             self.counts.first_unusable = self.counts.first_unusable or unusable
             return
+        if not self.has_prefixes and record["stream"] != record["source"]:
+            self.has_prefixes = True
+            self.set_rules(self.rules)
         seen, is_keyless = _Seen(position, record), self.rules.key and record["key"] is None
         if self.rules.gaps and not (is_keyless and "key" in self.gaps.columns):
             self._add_to_gaps(seen)
@@ -194,11 +208,22 @@ class SequenceMonitor:
         if len(seen.position) > 1:
             raise gaps_error(self.rules)
         self.gaps.add(seen)
+        self._extend(seen)
         if self.gaps.size - len(self.gaps.runs) > self.window:  # too many open gaps
             self.close_gaps()
         if len(self.gaps.runs) > self.window:  # too many groups; then `has_forgotten` is true as well
             self.close_gaps()
             self.gaps = _Gaps(self.gaps.columns)
+
+    def _extend(self, seen: _Seen) -> None:
+        """Add a record to its extent. A gap stays, since a record that fills it is a regression."""
+        columns, (number,) = {name: seen.record.get(name) for name in self.rules.extent_columns}, seen.position
+        group = tuple(columns.values())
+        if old := self.extents.get(group):
+            has_gap = old.has_gap or not old.lowest - 1 <= number <= old.highest + 1
+            self.extents[group] = Extent.of(columns, min(old.lowest, number), max(old.highest, number), has_gap)
+        elif len(self.extents) < MAX_EXTENTS:
+            self.extents[group] = Extent.of(columns, number, number, has_gap=False)
 
     def _compare(self, seen: _Seen) -> Iterator[tuple[SequenceFinding, str | None]]:
         """Add a record to each comparison, and yield its findings with the comparison's guess."""
@@ -224,6 +249,13 @@ class SequenceMonitor:
         for finding, missing in sorted(self.gaps.close(), key=lambda gap: gap[0].line):
             self.counts.missing += missing
             self._add(finding)
+
+    def finish(self) -> None:
+        """Complete the counts at the end of the log."""
+        self.close_gaps()
+        divided = [one for own in group_extents(self.extents.values()).values() for one in own]
+        is_cut = len(self.extents) == MAX_EXTENTS and (self.has_prefixes or self.rules.has_statements)
+        self.counts.extents = list(self.extents.values()) if is_cut else divided
 
     def _add(self, finding: SequenceFinding) -> None:
         self.counts.findings[finding.kind] += 1

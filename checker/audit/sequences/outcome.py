@@ -25,8 +25,9 @@ from ..readers.failure_fields import has_known_outcomes
 from ..readers.fields import is_partition
 from ..readers.sequence_fields import is_counter, is_log_position
 from ..tables import format_option, list_some, shorten
+from .extents import MAX_EXTENTS, group_extents, may_have_gap
 from .field_summary import FieldSummary
-from .positions import explain_unusable
+from .positions import explain_unusable, parse_position
 from .records import LEFT_OUT
 from .rules import (
     GAP,
@@ -48,6 +49,8 @@ UNDECIDED_HINTS = {
     "consumers": "positions go back from one consumer to another; give --field process=NAME if each must be in order "
     "only by itself; if they share the work, or the field is part of the data, give --field process= --field service= "
     "--field group= --field execution=",
+    "prefixes": "the positions have several prefixes, which may share one counter; give a --parser that takes only "
+    "the number if they do, or also the prefix as (?<channel>...) if each counts alone",
     "statements": "the answer depends on which lines count, and whether they are one stream; choose with --deliver "
     "WORD or --field text=",
 }
@@ -138,6 +141,17 @@ class SequenceOutcome:
         kinds = (REGRESSION,) if self.rules.allow_repeats else (REGRESSION, REPEAT)
         return [one for one in counts.examples if one.kind in kinds] if counts else []
 
+    def _list_gaps(self, counts: SequenceCounts | None) -> list[SequenceFinding]:
+        """Return the examples of gaps that no grouping removes, once for each template that has them."""
+        if counts is None or len(counts.extents) >= MAX_EXTENTS:
+            return []
+        groups, gaps = group_extents(counts.extents), []
+        for gap in (one for one in counts.examples if one.kind == GAP):
+            own, (after,) = groups.get((gap.consumer, gap.stream, gap.key)), parse_position(gap.value) or ()
+            around = {one.template for one in own if one.lowest < after <= one.highest} if own else {gap.template}
+            gaps += [gap._replace(template=template) for template in around]
+        return gaps
+
     def _drop_retries(self, faults: list[SequenceFinding]) -> list[SequenceFinding]:
         """Remove the repeats of each template that has no more of them than attempts may have failed."""
         repeats = Counter(one.template for one in faults if one.kind == REPEAT)
@@ -160,13 +174,24 @@ class SequenceOutcome:
     @property
     def rests_on_templates(self) -> bool:
         """Whether the answer depends on which lines of text count, or on whether they are one stream."""
-        texts, faults = self.rules.templates, self._list_faults(self.counts)
-        if "statements" in self.counts.undecided_by or (self.rules.gaps and any(one.has_optional for one in texts)):
+        texts, faults = self.rules.templates, self._list_faults(self.counts) + self._list_gaps(self.counts)
+        if "statements" in self._open_groupings:
             return not self.violating_kinds
         # Receipts were left out for a verb that unknown words may qualify, as in "will be processed".
         doubtful = {name for text in texts if text.certain == frozenset() for name in text.candidates}
-        faults += [one for one in self._list_faults(self.unfiltered) if one.template in doubtful]
-        return bool(texts and faults) and not self._select_counting(self._list_faults(self.counts))
+        left_out = {one.template for one in (*self._list_faults(self.unfiltered), *self._list_gaps(self.unfiltered))}
+        left_out |= {one.template for one in (self.unfiltered.extents if self.unfiltered else ()) if one.has_gap}
+        return bool(texts and (faults or left_out & doubtful)) and not self._select_counting(faults)
+
+    @property
+    def _open_groupings(self) -> set[str]:
+        """What some reading joins or sets apart, and so has a finding that is not certain (see `UNDECIDED_HINTS`)."""
+        extents, causes = self.counts.extents, set(self.counts.undecided_by)
+        if len(extents) >= MAX_EXTENTS:
+            return causes | {"statements" if self.rules.has_statements else "prefixes"}
+        for own in () if self._list_gaps(self.counts) else filter(may_have_gap, group_extents(extents).values()):
+            causes.add("prefixes" if len({one.stream for one in own}) > 1 else "statements")
+        return causes
 
     @property
     def _repeats_may_be_retries(self) -> bool:
@@ -209,6 +234,8 @@ class SequenceOutcome:
         """Return the reasons for incomplete if the answer depends on which records share a numbering."""
         rules, counts = self.rules, self.counts
         reasons = {cause: UNDECIDED_HINTS.get(cause, "") for cause in sorted(counts.undecided_by)}
+        if "prefixes" in self._open_groupings:
+            reasons["prefixes"] = UNDECIDED_HINTS["prefixes"]
         if self.rests_on_templates:
             reasons["statements"] = UNDECIDED_HINTS["statements"]
         if self._is_numbering_unclear and (rules.gaps or "streams" in reasons or not (counts.pairs or rules.key)):
@@ -216,11 +243,6 @@ class SequenceOutcome:
                 f"the answer depends on what `{shorten(rules.field)}` counts; give --field channel= if it counts "
                 "through all subjects and keys, as in one stream of NATS, or --field channel=NAME if it counts for "
                 "each value of a field, such as `subject`"
-            )
-        if len(counts.prefixes) > 1 and not (self.violating_kinds or counts.left_out["unusable"]):
-            reasons["prefixes"] = (
-                "the positions have several prefixes, which may share one counter; give a --parser that takes only "
-                "the number if they do, or also the prefix as (?<channel>...) if each counts alone"
             )
         return list(reasons.values())
 
@@ -338,15 +360,13 @@ class SequenceOutcome:
     def _list_violations(self) -> list[SequenceFinding]:
         """Return the examples that are violations."""
         is_doubtful = self._repeats_rest_on_details or self._repeats_may_be_retries
-        may_share_counter = self._is_numbering_unclear or len(self.counts.prefixes) > 1
         violates = {
             REGRESSION: not self._regressions_rest_on_order,
             REPEAT: not (self.rules.allow_repeats or is_doubtful),
-            GAP: not (self._gaps_rest_on_guess or self._gaps_may_be_filled or may_share_counter),
+            GAP: not (self._gaps_rest_on_guess or self._gaps_may_be_filled or self._is_numbering_unclear),
         }
-        faults = [one for one in self._list_faults(self.counts) if violates[one.kind]]
-        faults = self._select_counting(self._drop_retries(faults))
-        return faults + [one for one in self.counts.examples if one.kind == GAP and violates[GAP]]
+        faults = [one for one in (*self._list_faults(self.counts), *self._list_gaps(self.counts)) if violates[one.kind]]
+        return self._select_counting(self._drop_retries(faults))
 
     @property
     def verdict(self) -> Verdict:

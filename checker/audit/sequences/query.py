@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 
 from precede.checker.support.errors import UsageError
 from ..tables import shorten
+from .extents import MAX_EXTENTS, Extent
 from .rows import Rows, Values
 from .rules import (
     GAP,
@@ -34,6 +35,7 @@ from .rules import (
     SequenceCounts,
     SequenceFinding,
     SequenceRules,
+    drop_prefix,
     relate,
 )
 
@@ -50,6 +52,7 @@ class RecordSummary(NamedTuple):
     has_consumers: bool
     shares_replicas: bool  # whether some replica belongs to several consumers
     has_numbers: bool  # whether every position is a whole number
+    has_prefixes: bool = False  # whether some position has one
 
     def simplify(self, group: tuple[str, ...]) -> tuple[str, ...]:
         """Return columns that form the same groups, with "consumer" in place of "replica" if possible."""
@@ -80,7 +83,12 @@ def run_query(
         raise gaps_error(rules)
     _classify(counts, list(_compare(counts, compared, summary, rules)), rules)
     if rules.gaps:
-        _find_gaps(counts, compared if "key" in rules.gap_columns else usable, rules.gap_columns)
+        records, widest = compared if "key" in rules.gap_columns else usable, drop_prefix(rules.gap_columns)
+        _find_gaps(counts, records, widest if summary.has_prefixes else rules.gap_columns)
+        if rules.has_statements or summary.has_prefixes:
+            for one in records.list_ranges(rules.extent_columns, widest, MAX_EXTENTS):
+                lowest, highest = int(one["lowest"]), int(one["highest"])
+                counts.extents.append(Extent.of(one, lowest, highest, has_gap=highest - lowest >= one["size"]))
 
 
 def _compare(
@@ -88,7 +96,7 @@ def _compare(
 ) -> Iterator[tuple[Comparison, Rows]]:
     """Add the totals of the main groups to `counts`. Yield each comparison that has suspects, with their relations."""
     comparisons = rules.list_comparisons(
-        summary.has_files, summary.has_replicas, summary.has_streams, summary.has_consumers
+        summary.has_files, summary.has_replicas, summary.has_streams, summary.has_consumers, summary.has_prefixes
     )
     groups = [summary.simplify(comparison.columns) for comparison in comparisons]
     main_group = rules.group_columns
@@ -237,5 +245,6 @@ def _add_examples(counts: SequenceCounts, kind: str, findings: Rows, has_keys: b
 def build_finding(kind: str, record: dict[str, Any], other: dict[str, Any]) -> SequenceFinding:
     """Return the finding of a `RECORDS` row, which the row `other` shows."""
     own = {name: record[name] for name in ("consumer", "stream", "key", "value", "file", "line")}
+    own["stream"] = record.get("source", own["stream"]) if kind == GAP else own["stream"]  # no prefix fills a gap
     own["template"] = (record.get("stage") or "").partition("\t")[0]
     return SequenceFinding(kind, **own, other_value=other["value"], other_file=other["file"], other_line=other["line"])

@@ -24,7 +24,7 @@ from ..readers.times import is_time_of_day
 from ..tables import BROKEN, DELIVER, OTHER, RECEIVE, SEND, UNUSABLE_BITS
 from .numbering import choose_numbering
 from .positions import find_prefix
-from .rules import PREFIX, RECORDS, SequenceRules
+from .rules import RECORDS, SequenceRules
 
 LEFT_OUT = {
     "broken": "lines that could not be read",
@@ -118,20 +118,11 @@ def select_records(
     if rules.order == "time" and rules.lacks_dates:
         hours = np.nan_to_num(events["time"].to_numpy()[is_record]) // 3600
         left_out.update(f"{HOUR}{hour:.0f}" for hour in np.unique(hours))
-    records = _build_records(events if is_record.all() else events.filter(is_record), rules)
-    left_out.update(PREFIX + prefix for prefix in _list_prefixes(records["value"])[:2])
-    return records, +left_out
+    return _build_records(events if is_record.all() else events.filter(is_record), rules), +left_out
 
 
 def _to_mask(column: pa.ChunkedArray) -> Array:
     return np.array(pc.fill_null(column, False))
-
-
-def _list_prefixes(positions: pa.ChunkedArray) -> list[str]:
-    """Return the distinct prefixes of the positions, with "" for none."""
-    if pc.all(pc.ascii_is_decimal(positions)).as_py() is not False:
-        return [""] if len(positions) else []
-    return sorted({find_prefix(text) or "" for text in dictionary_encode(positions)[0].to_pylist()})
 
 
 def _add_prefixes(streams: pa.ChunkedArray, positions: pa.ChunkedArray) -> pa.ChunkedArray:
@@ -160,12 +151,14 @@ def _build_records(events: pa.Table, rules: SequenceRules) -> pa.Table:
     run = pc.if_else(pc.equal(events["execution"], ""), None, events["execution"])
     scope = join_with_slash(run, events["namespace"])
     identity = ("content", "details") if rules.compares_details else ("content",)
+    source = join_with_slash(events["channel"], events["sender"])
     columns = {
         "consumer": join_with_slash(scope, consumer),
         "replica": join_with_slash(scope, replica),
         "stage": stage,
         "step": step,
-        "stream": _add_prefixes(join_with_slash(events["channel"], events["sender"]), events["message"]),
+        "source": source,
+        "stream": _add_prefixes(source, events["message"]),
         "key": events["key"] if rules.key else pa.nulls(events.num_rows, pa.string()),
         "value": events["message"],
         "identity": pc.binary_join_element_wise(*(pc.fill_null(events[name], "") for name in identity), ""),

@@ -17,7 +17,7 @@ from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import verdict_exit_code
 from ..output.report import MAX_SHOWN, AuditResult, format_location, format_logs_read
 from ..tables import format_option, list_some, shorten
-from .line_contrast import format_templates
+from .line_contrast import describe_templates, format_templates
 from .outcome import MAX_SHOWN_EXAMPLES, SequenceOutcome, list_fields
 from .positions import rank_positions
 from .rules import (
@@ -34,8 +34,8 @@ class SequenceResult(AuditResult):
     """The verdict of an audit with `sequence`; true if it `holds`. `outcome.counts` has the findings."""
 
     def __init__(self, outcome: SequenceOutcome, command: str = "precede audit ...") -> None:
-        super().__init__(verdict_exit_code(outcome.verdict), None)
-        self.outcome, self._command = outcome, command
+        super().__init__(verdict_exit_code(outcome.verdict), None, templates=describe_templates(outcome, command))
+        self.outcome = outcome
 
     @property
     def keys(self) -> dict[str, list[str]]:
@@ -50,7 +50,10 @@ class SequenceResult(AuditResult):
         reasons = outcome.list_incomplete_reasons()
         reasons = reasons[1:] if self.exit_code == INCOMPLETE else reasons  # the headline has the first
         yield from (Text(printable(f"incomplete: {reason}"), style="yellow") for reason in reasons[:MAX_SHOWN])
-        lines = [*self._format_advice(), *self._format_templates()]
+        lines = list(self._format_advice())
+        if self._templates:
+            lines += ["", f"{self._templates['file']}:"] if outcome.files[1:] else [""]
+            lines += format_templates(self._templates)
         lines += [*(line for kind in KINDS for line in self._format_kind(kind)), ""]
         lines += format_logs_read(outcome.logs, MAX_SHOWN)
         lines += self._format_interpretation()
@@ -79,16 +82,6 @@ class SequenceResult(AuditResult):
         if counts.findings[REGRESSION] == counts.pairs > 1 and not outcome.rules.order and _only_fall(counts):
             remedy = "add --order time" if outcome.rules.watches_times else "reverse the lines"
             yield f"every position is lower than the one before; if the newest record comes first, {remedy}"
-
-    def _format_templates(self) -> Iterator[str]:
-        """Yield the templates of one log, if a choice among them may settle an incomplete audit."""
-        outcome, texts = self.outcome, self.outcome.fields.texts
-        if self.exit_code != INCOMPLETE or not outcome.rules.has_statements:
-            return
-        for file in sorted(texts, key=lambda file: all(one.file != file for one in outcome.counts.examples))[:1]:
-            if outcome.rests_on_templates or len({line.template for line in texts[file].statements}) > 1:
-                yield from ["", f"{outcome.files[file]}:"] if outcome.files[1:] else [""]
-                yield from format_templates(texts[file], outcome.rules, self._command)
 
     def _format_kind(self, kind: str) -> Iterator[str]:
         outcome, counts = self.outcome, self.outcome.counts
@@ -130,6 +123,7 @@ class SequenceResult(AuditResult):
                 | {"file": files[one.file], "other_file": files[one.other_file]}
                 for one in examples
             ],
+            templates=self._templates,
             keys=self.keys,
             not_compared=dict(sorted((+counts.left_out).items())),
             notes=list(outcome.notes),

@@ -67,6 +67,10 @@ class Rows(Protocol):
     def sum(self, *columns: Values) -> list[int]:
         """Return the sum of each column; for a condition, the number of rows that satisfy it."""
 
+    def list_ranges(self, group: Sequence[str], within: Sequence[str], limit: int) -> list[dict[str, Any]]:
+        """Return some groups, each with its columns, its `lowest` and `highest` number, and the `size` of its set of
+        positions. A group is left out if it is the only one of its wider group by the columns `within`."""
+
     def list_keys(self, limit: int) -> list[str]:
         """Return the first distinct keys, in alphabetical order."""
 

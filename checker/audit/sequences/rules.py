@@ -15,7 +15,8 @@ A log does not always say which records share a group, so there are several `Com
 the widest. A record has the finding of the first comparison that finds something in it.
 
 That includes lines of text (see `readers.text_templates`). A finding is certain only between lines of one template with
-equal values, and "holds" needs all lines of a step to rise together.
+equal values, and "holds" needs all lines of a step to rise together. Likewise, a finding is certain only within one
+prefix, and "holds" needs all prefixes of a source to rise together. `extents` has the same rule for gaps.
 
 Nor does a log say whether its lines or its times give the order. Without --order, it is checked by its lines, and again
 by its times if they contradict the lines. A regression is a violation only if both checks find one.
@@ -36,6 +37,7 @@ import pyarrow as pa
 from ..readers.sequence_fields import is_log_position, is_offset
 from ..readers.text_templates import Templates
 from ..tables import DISPOSITION_END
+from .extents import Extent
 
 if TYPE_CHECKING:
     from pyspark.sql import Column
@@ -46,7 +48,6 @@ Number = TypeVar("Number", int, "Array", "Column")
 REGRESSION, REPEAT, GAP, UNDECIDED = KINDS = ("regression", "repeat", "gap", "undecided")
 MAX_EXAMPLES = 100
 MAX_KEYS = 100_000
-PREFIX = "prefix "
 Numbering = Literal["usual", "stream", "unclear"]
 """What positions count: as their field's name suggests; a stream's messages of all subjects and keys; or either."""
 
@@ -56,7 +57,8 @@ RECORDS = pa.schema(
         ("replica", pa.string()),  # the consumer group, else the process with its instance
         ("stage", pa.string()),  # for a line of text: its template, a tab, and what may name a stream; else null
         ("step", pa.string()),  # for a line of text: the step of the handling, as far as known verbs tell; else null
-        ("stream", pa.string()),  # topic, partition and sender, as far as positions count within them; or null
+        ("source", pa.string()),  # topic, partition and sender, as far as positions count within them; or null
+        ("stream", pa.string()),  # the same with the prefix of the position, such as the `a` of `a-7`
         ("key", pa.string()),  # null without --key
         ("value", pa.string()),  # the position as the log spells it
         ("identity", pa.string()),  # equal for the records of one message
@@ -129,11 +131,11 @@ class SequenceRules(NamedTuple):
     has_bare_partitions: bool = False  # whether a stream is only the name of a partition, without a topic or a sender
 
     def list_comparisons(
-        self, has_files: bool, has_replicas: bool, has_streams: bool, has_consumers: bool
+        self, has_files: bool, has_replicas: bool, has_streams: bool, has_consumers: bool, has_prefixes: bool = False
     ) -> list[Comparison]:
         """Return the comparisons, given whether there are several files, replicas of one consumer, streams, consumers.
 
-        The narrowest comes first. A needless True for one of the last three costs time, but changes no result.
+        The narrowest comes first. A needless True for any but the first costs time, but changes no result.
         """
         # Without --order, it is only a guess that one file continues another.
         files_guess = "files" if has_files and not (self.order or self.is_one_log) else None
@@ -149,11 +151,13 @@ class SequenceRules(NamedTuple):
         if has_replicas:  # replicas may all subscribe to the same messages, so a repeat between them is no finding
             guess = "statements" if self.has_statements else files_guess
             comparisons.append(Comparison(("consumer", "stream", "key"), guess=guess))
+        if has_prefixes:
+            comparisons += [one._replace(columns=drop_prefix(one.columns), guess="prefixes") for one in comparisons]
         is_version = self.key and not (is_log_position(self.field) or self.names_channel or self.numbering == "stream")
         if has_streams and (is_version or self.numbering == "unclear"):
             comparisons.append(Comparison(("consumer", "key"), guess="streams"))  # a version may count across topics
         if has_consumers and self.guesses_consumers:
-            comparisons.append(Comparison(("stream", "key"), guess="consumers"))
+            comparisons.append(Comparison(("source" if has_prefixes else "stream", "key"), guess="consumers"))
         return comparisons
 
     def classify(self, comparison: Comparison, relation: Relation) -> str | None:
@@ -191,6 +195,16 @@ class SequenceRules(NamedTuple):
     def gap_columns(self) -> tuple[str, ...]:
         """The groups in which gaps are sought. Offsets count through all keys, and through records without a key."""
         return ("consumer", "stream") if is_offset(self.field) or self.numbering == "stream" else self.group_columns
+
+    @property
+    def extent_columns(self) -> tuple[str, ...]:
+        """The narrowest groups that a reading may have in place of those of `gap_columns`."""
+        return (*self.gap_columns, "source", *(["stage"] if self.has_statements else []))
+
+
+def drop_prefix(columns: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the columns that form the same groups, except that these join all prefixes."""
+    return tuple("source" if name == "stream" else name for name in columns)
 
 
 class SequenceFinding(NamedTuple):
@@ -258,15 +272,8 @@ class SequenceCounts:
     """The records whose message first came with another `disposition`, which may be an unknown word for failure. This
     is the greatest number in any comparison."""
     first_unusable: UnusableValue | None = None
-    prefixes: set[str] = field(default_factory=set)
-    """Up to two of the prefixes of the positions, with "" for none."""
-
-    def extract_prefixes(self) -> None:
-        """Move the keys that begin with `PREFIX` out of `left_out`, in which every engine has gathered them."""
-        found = {key.removeprefix(PREFIX) for key in list(self.left_out) if key.startswith(PREFIX)}
-        for prefix in found:
-            del self.left_out[PREFIX + prefix]
-        self.prefixes = set(sorted(self.prefixes | found)[:2])
+    extents: list[Extent] = field(default_factory=list)
+    """With --gaps: those of the groups whose lines or prefixes differ, in any order; at most `MAX_EXTENTS`."""
 
     @property
     def copies(self) -> int:

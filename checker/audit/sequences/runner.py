@@ -134,7 +134,6 @@ def _check_all_readings(
 
     def check(rules: SequenceRules) -> SequenceCounts:
         counts = run_check(rules)
-        counts.extract_prefixes()
         keys = [key for key in counts.left_out if key.startswith(HOUR)]
         hours = [int(key.removeprefix(HOUR)) for key in keys if counts.left_out.pop(key)]
         counts.may_pass_midnight = bool(hours) and max(hours) - min(hours) >= 12
@@ -145,7 +144,8 @@ def _check_all_readings(
     if counts.has_contrary_times:
         outcome.by_time = check(rules.by_time())
     if any(counts.left_out[cause] for cause in rules.guessed_causes) and set(outcome.violating_kinds) <= {GAP}:
-        outcome.unfiltered = check(rules.without_filters()._replace(gaps=bool(counts.findings[GAP])))
+        seeks_gaps = rules.gaps and (rules.has_statements or bool(counts.findings[GAP]))
+        outcome.unfiltered = check(rules.without_filters()._replace(gaps=seeks_gaps))
     if counts.copies and outcome.fields.details:
         outcome.detailed = check(rules.with_details())
     return outcome

@@ -280,6 +280,22 @@ AUDIT = Format(
     },
 )
 
+_TEMPLATE_FIELDS = {
+    "templates": (Added[dict | None], "those of one text, if the audit is incomplete and they may settle it; or null"),
+    "templates.file": (str, "the log"),
+    "templates.first_line": (int, "the first of the sampled lines that have a position"),
+    "templates.last_line": (int, "the last of them"),
+    "templates.count": (int, "the number of templates in these lines"),
+    "templates.items": (list, "the 8 most frequent ones at most"),
+    "templates.items[].number": (int, "its number in the report, from 1"),
+    "templates.items[].lines": (int, "how many of the sampled lines have it"),
+    "templates.items[].example": (str, "the first of these"),
+    "templates.items[].alone": (str, "the result for these lines alone, in words"),
+    "templates.items[].command": (str | None, "the command for which only such lines count; or null"),
+    "templates.as_one_stream": (str, "the command that takes all lines for records of one stream"),
+    "templates.as_separate_streams": (str | None, "the command that sets lines apart if they differ; or null"),
+}
+
 SEQUENCE_AUDIT = Format(
     "precede-sequence-audit",
     1,
@@ -312,6 +328,7 @@ SEQUENCE_AUDIT = Format(
         "findings[].other_value": (str, "the higher or equal position before it, or the last one before the gap"),
         "findings[].other_file": (str, "the log with that position"),
         "findings[].other_line": (int, "its line"),
+        **_TEMPLATE_FIELDS,
         "keys": (dict[str, list[str]], "for each kind of finding, at most 100,000 keys in alphabetical order"),
         "not_compared": (
             dict[str, int],
@@ -333,5 +350,6 @@ FOLLOWED_AUDIT = Format(
         "exit_code": (int, "the exit code of `precede audit --follow`"),
         "answer": (str, "the last line of the report: the verdict with its counts and reasons"),
         "lines": (list[str], "the last 1,000 lines of the report at most: the findings, and then the answer"),
+        **_TEMPLATE_FIELDS,
     },
 )
