@@ -204,6 +204,10 @@ def test_the_page_and_the_exports_of_a_wrong_result_do_not_name_no_failure():
     for command, name in (("html", "a.html"), ("export", "a.svg"), ("export", "a.mmd"), ("export", "a.py")):
         assert run(["trace", command, "bug.json", "-o", name]) == 0
         assert "NoFailure" not in Path(name).read_text(), name
+    assert run(["trace", "export", "bug.json", "--to", "itf", "-o", "a.json"]) == 0
+    meta = json.loads(Path("a.json").read_text())["#meta"]
+    assert meta["description"].endswith(": the replica's own check is violated")
+    assert meta["precede"]["violation"].pop("property") == "NoFailure" and "NoFailure" not in str(meta)
 
 
 @pytest.mark.parametrize(

@@ -40,10 +40,11 @@ def to_itf(trace: Trace) -> str:
         types[variable], values = infer_type([row[variable] for row in states] + EXAMPLES.get(variable, []))
         for row, typed_value in zip(states, values, strict=False):
             row[variable] = typed_value
+    is_renamed = trace.violation and trace.property_label != trace.violation.property  # `from_itf` needs that name
     meta = dict(
         format="ITF",
         source=trace.source,
-        description=f"{trace.title} ({trace.model})",
+        description=f"{trace.title} ({trace.model})" + (f": {trace.property_label} is violated" if is_renamed else ""),
         varTypes=types,
         precede={field: document[field] for field in PARAMETERS},
     )
