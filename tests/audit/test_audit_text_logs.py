@@ -179,16 +179,12 @@ def test_a_value_with_topic_partition_and_position(tmp_path, name, last, late):
     assert [(one["value"], one["other_value"], one["key"]) for one in found["findings"]] == late
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("line", ["{n} {k}", "10:00:01 {k} {n}"])
-def test_the_parser_in_a_refusal_works_as_printed(tmp_path, line):
-    lines = (line.format(n=n, k=k) + "\n" for n, k in ((5, "a"), (1, "b"), (7, "a"), (6, "a")))
-    log, options = write_log(tmp_path, "ready\n" + "".join(lines)), {"sequence": "offset", "key": "topic"}
-    with pytest.raises((UsageError, EnvironmentProblem), match=re.escape(log.name)) as refusal:
+def test_a_parser_with_the_groups_that_a_refusal_names_reads_bare_columns(tmp_path):
+    log, options = write_log(tmp_path, "ready\n5 a\n1 b\n7 a\n6 a\n"), {"sequence": "offset", "key": "topic"}
+    with pytest.raises(EnvironmentProblem, match=re.escape("--parser with (?<offset>...) and (?<topic>...)")):
         precede.audit(log, **options)
-    found = precede.audit(log, parser=re.search("--parser '(.*)'", str(refusal.value))[1], **options)
+    found = precede.audit(log, parser=r"(?<offset>\d+) (?<topic>\w+)", **options)
     assert [(one["value"], one["other_value"]) for one in found.as_json()["findings"]] == [("6", "7")]
-    assert found.as_json()["logs"][0]["fields"]["key"] == ["topic"]
 
 
 @pytest.mark.parametrize(

@@ -84,6 +84,11 @@ from tests.common.support.audit_comparison import follow
         ("queueId=0 offset=5|queueId=1 offset=1|queueId=0 offset=6", 0),
         ("Got brokerName=a queueId=0 offset=5|Got brokerName=b queueId=0 offset=1", 3),
         ("Got queueId=0 offset=5|Got queueId=1 offset=1|Got queueId=0 offset=4", 12),
+        (
+            "Got brokerName=a, queueId=0 offset=5|Got brokerName=b, queueId=0 offset=1|"
+            "Got brokerName=a, queueId=0 offset=6",
+            0,
+        ),
         ("Got source=t-0 offset=5|Got source=t-1 offset=1", 3),
         ("Got offset=1 slot=1|Got offset=1 slot=2|Got offset=2 slot=3", 3),
         ("P0 got offset 5|P1 got offset 1", 3),
@@ -279,13 +284,39 @@ def test_a_log_with_two_readings_gets_no_verdict(tmp_path, case):
     assert precede.audit(write_log(tmp_path, text), sequence="offset", **options).exit_code == 3
 
 
+@pytest.mark.parametrize(
+    ("lines", "field", "code"),
+    [
+        ("Got partition=4 offset=1|Got offset=2|Got offset=50|Got offset=3", "partition=", 12),
+        ("Got offset=5 part=1|Got offset=1 part=2|Got offset=6 part=1", "partition=part", 0),
+        ("Got offset=5 targetPartition=1|Got offset=1 targetPartition=2|Got offset=6 targetPartition=1", "text=", 12),
+    ],
+)
+def test_only_the_user_knows_a_partition_that_has_an_unusual_name_or_none(tmp_path, lines, field, code):
+    log = write_log(tmp_path, lines.replace("|", "\n") + "\n")
+    assert [precede.audit(log, sequence="offset", field=one).exit_code for one in ((), field)] == [3, code]
+
+
+@pytest.mark.parametrize(
+    ("line", "key"),
+    [
+        ("Got kafka_receivedPartitionId={p}, kafka_receivedTopic=t, offset={n}", "kafka_receivedTopic"),
+        ("Got brokerName=a, queueId={p}, offset={n}", "brokerName"),
+        ("PartitionReader got key=a from orders-{p} at offset {n}", "key"),
+    ],
+)
+def test_the_notation_of_a_partition_does_not_hide_the_key(tmp_path, line, key):
+    log = write_log(tmp_path, "".join(line.format(p=p, n=n) + "\n" for p, n in ((0, 5), (1, 1), (0, 6))))
+    found = precede.audit(log, sequence="offset", key=key).as_json()
+    assert (found["exit_code"], found["lanes"]) == (0, 2)
+
+
 def test_other_does_not_drop_a_record_for_the_value_of_a_field(tmp_path):
     text = "Handled seq=1 state=sold\nHandled seq=3 state=sold\nHandled seq=2 state=open\n"
     assert precede.audit(write_log(tmp_path, text), sequence="seq", other="open").as_json()["records"] == 3
 
 
 PLAIN = {
-    "one partition, named once": ("Got partition=4 offset=1\n" + repeat_line("Got offset={}", (2, 4, 3)), (12, 1, 0)),
     "short levels": ("[INF] Got offset=3\n[WRN] Got offset=2\n", (12, 1, 0)),
     "a module with a telling name": (repeat_line("INFO shop::stats: handled offset={}", (1, 3, 2)), (12, 1, 0)),
     "no offset yet": ("Topic offset -1001\n" + repeat_line("Offset: {}", (7, 8, 9)), (0, 0, 0)),

@@ -17,7 +17,6 @@ from typing import Any, NamedTuple
 from precede.checker.spark.hdfs import HdfsPath
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.checker.support.shell import format_command
 from ..tables import shorten
 from . import (
     clock_lines,
@@ -44,7 +43,7 @@ from .shiviz import KNOWN_PARSERS, resolve_parser
 from .span_files import find_separator, has_span_rows
 from .span_formats import SPANS_MARKER
 from .span_rows import find_span_columns
-from .text_fields import INNER, find_time
+from .text_fields import INNER
 from .vocabulary import Vocabulary
 
 NDJSON, JSON, CSV, PAIRS, SENTENCES, CLOCKS = "NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks"
@@ -59,7 +58,6 @@ LINE_READERS: dict[str, line_formats.LineReader] = {
 """The parser of each format with one event on a line. A new row here is detected and read everywhere: in one process,
 on Spark and with --follow. Of two that explain the same lines, the earlier one wins."""
 SAMPLE_LINES = 2000
-MAX_GUESSED_LENGTH = 2000  # of a line that a suggested --parser is tried on
 MAX_SAMPLE_LINE_LENGTH = 100_000
 TAIL_BYTES = 2**16
 MAX_SAMPLE_SIZE = 2**20
@@ -135,7 +133,7 @@ class LogFormat:
     skip: int = 0
     first_record: FirstRecord | None = None  # for text
     text: text_lines.TextReader | None = None
-    statements: Sequence[text_lines.SampledLine] = ()  # the first records of text
+    statements: Sequence[tuple[int, Record]] = ()  # the first records of text, with their lines
 
     @property
     def lines_per_event(self) -> int:
@@ -296,30 +294,15 @@ def _unknown_format_message(path: LogPath, head: str, options: ReadOptions) -> s
     example = r"(?<host>\w+) (?<kind>\w+) (?<message>\w+)"
     if options.words.sought and not options.format:
         name = shorten(options.words.sought[0])
-        lines = list(encodings.split_block(1, head[:MAX_SAMPLE_LINE_LENGTH])) or [(number, line)]
-        typical = lines[len(lines) // 2]  # the first lines are often about the start of the program
         return (
             f"{path}:{number}: neither `{shorten(line.expandtabs(1))}` nor the lines after it report a record with "
             f"`{name}` and a number; give --sequence the word before the number, --deliver the verb of such a line, "
-            f"or {_advise_parser(typical, options)}"
+            f"or {_describe_parser(options)}"
         )
     return (
         f"{path}:{number}: `{shorten(line.expandtabs(1))}` and the lines after it are not {tried}; "
         f"describe an event with --parser, such as '{example}'"
     )
-
-
-def _advise_parser(line: Line, options: ReadOptions) -> str:
-    """Return words for a --parser that reads this line, with the values that it finds there."""
-    number, whole = line
-    expression, text = text_lines.suggest_parser(whole, options.words), whole[:MAX_GUESSED_LENGTH]
-    found = expression and shiviz.compile_regex(expression).search(text)
-    # Any further number, apart from the logger's time, may be the partition or the true position.
-    numbers = len(re.findall(r"\d+", find_time(text)[1]))
-    if not (expression and found) or numbers != len(re.findall(r"\d+", " ".join(found.groups()))):
-        return _describe_parser(options)
-    values = ", ".join(f"{name} {shorten(value)}" for name, value in found.groupdict().items())
-    return f"{format_command('--parser', expression)} if line {number:,} has {values}"
 
 
 def _describe_parser(options: ReadOptions) -> str:
@@ -382,9 +365,8 @@ def _detect_text(lines: Sequence[Line], options: ReadOptions, rival: _Fit | None
     if rival and not _explains_more(records, lines, rival):
         return None
     reasons = []
-    for at, reason in unread[:1]:  # a parser that is made for this line could drop the records
-        advice = _describe_parser(options) if records else _advise_parser((at, dict(lines)[at]), options)
-        reasons.append(f"in line {at:,}, {reason}; mend or remove such lines, or give {advice}")
+    for at, reason in unread[:1]:
+        reasons.append(f"in line {at:,}, {reason}; mend or remove such lines, or give {_describe_parser(options)}")
     if not records:
         if options.words.is_lenient:
             return None
@@ -401,8 +383,8 @@ def _detect_text(lines: Sequence[Line], options: ReadOptions, rival: _Fit | None
     layout = replace(layout, has_other_output=True, incomplete_reasons=reasons)
     # The example is the first delivery, or else the first receipt or send.
     number = min(records, key=lambda n: (("deliver", "receive", "send").index(records[n][STATEMENT_KIND]), n))
-    statements, kind = reader.list_samples(lines), records[number][STATEMENT_KIND]
-    streams = {one.record[TEMPLATE] for one in statements if one.record[STATEMENT_KIND] == kind}
+    statements = [(at, one) for at, one in entries if isinstance(one, dict)]
+    streams = {one[TEMPLATE] for _, one in statements if one[STATEMENT_KIND] == records[number][STATEMENT_KIND]}
     # A parser would pass over the lines that were not read, choose one of their values, or join streams.
     is_unsafe = unread or len(streams) > 1 or reader.hides_partitions or reader.spread or len(entries) > len(lines)
     parser = None if is_unsafe else text_lines.build_parser(dict(lines)[number], records[number], options.words)

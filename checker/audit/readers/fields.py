@@ -26,7 +26,7 @@ from .vocabulary import Vocabulary
 CONTAINER, TIMESTAMP = "(container)", "(time stamp)"
 """The pseudo-fields in which readers store the container name and the timestamp that prefix a line."""
 LINE = "(line)"
-"""The pseudo-field for a whole line, among the examples of a layout."""
+"""The pseudo-field for a whole line: among the examples of a layout, and in a record of `text_lines`."""
 STATEMENT, STATEMENT_KIND, TEMPLATE = "(statement)", "(kind)", "(template)"
 """The pseudo-fields of `text_lines`. The first has four parts, with tabs between them: the line's template, its values
 that may name a stream, its step, and its data. The last is for --field, and has the first two of these. The second is

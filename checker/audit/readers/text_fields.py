@@ -12,9 +12,10 @@ from __future__ import annotations
 import json
 import re
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
+from .encodings import Line
 from .failure_fields import LEVEL
 from .fields import TIMESTAMP, Record, normalise_name, to_string
 from .line_formats import STANDARD_STREAMS, split_logger_prefix
@@ -87,19 +88,10 @@ _NAME_AND_SIGN = r"[A-Za-z_][\w.]*+(?::[ \d]| = )"
 _PAIR = re.compile(
     rf"""(?<![\w.@-])["']?(?P<name>[A-Za-z_@][\w.@-]*+)["']?(?P<sign>=| = |: ?(?!{_NAME_AND_SIGN}))(?:{_VALUE})"""
 )
-REDELIVERY_NAME = re.compile(r"(?i:\w{0,9}(?:redeliver|attempt|delivery_?count)\w*+|retry\w*+|(?:re)?tries|delivered)")
-_REDELIVERY = re.compile(
-    rf"(?:[,;|] ?| \| )?(?:(?<![\w.@-])|(?P<open>[(\[]))(?P<name>{REDELIVERY_NAME.pattern})"
-    r"(?: ?[:=] ?(?P<value>\d++|(?i:true|false))(?![\w.:/-])|(?<=[(\[]redelivered))(?(open)[)\]])"
-)
-"""Matches a field that marks a repeat, with its punctuation. It tells of no other step, so it is no prose."""
-_UNIT = re.compile(r" [mnuµ]?s\b")
+_NO_PAIR = re.compile(r"[\w.]++::[A-Za-z]|time[=: ]++[\d.]++ [mnuµ]?s\b")  # the path of a module, or a duration
+_PROSE = re.compile(r"(?!(?i:true|false)$)[^\W\d_]++:*+")
 _END_OF_VALUE = re.compile(r"\0|\s*+(?:[,;|)}]|/ |$)")
 _OBJECT_START = re.compile(r"""(?:(?<![\w.])(?P<name>payload|value|body|data|headers) ?[=:] ?(?:b?')?)?(?=\{\s*+")""")
-_OTHER_NAMES = {
-    "topic": re.compile(r"(?:kafka)?(?:received)?topic(?:name)?"),
-    "partition": re.compile(r".*partition(?:id|no|number)?|part|p|tp"),
-}
 
 # Notations in which names and values do not alternate.
 _SLASHED = re.compile(r"(?<!\S)([A-Za-z]++(?>/[A-Za-z]++)++)[:=]? ([\w.-]++(?>/[\w.-]++)++)")
@@ -123,7 +115,7 @@ _DESTINATION = re.compile(
     r"\b(?:in)?to (?:\w++ )?((?>(?:topic|partition)[ =:]++[^\s,;:\0]++,? ?)++)(?!(?:at |with )?\0)", re.IGNORECASE
 )
 """Matches where a record may be sent, as in "routed to topic a", unless the position is a part of that address."""
-_UNNAMED_PARTITION = re.compile(r"(?:\b(?:from|on|in) ([\w.-]+[-/:]\d++)|[\w.-] ?\[++(\d++)\]++),? (?:at |@ ?)?$")
+_UNNAMED_PARTITION = r"(?:\b(?:from|on|in) ([\w.-]+[-/:]\d++)|(?<=[\w.-]) ?\[++(\d++)\]++),? (?:at |@ ?)?"
 """Matches how Kafka's clients print a partition before an offset: `from orders-0 at`, or `orders [0] at`."""
 
 
@@ -134,7 +126,7 @@ class Scan:
     rest: str
     fields: Record = field(default_factory=dict)
     conflicts: set[str] = field(default_factory=set)
-    head: str = ""  # the part of `rest` before the position
+    line: Line = (0, "")
     sequel: str = ""  # the text that may be a part of the key, or name the topic or the partition
 
     @property
@@ -169,20 +161,21 @@ def list_sought(words: Vocabulary) -> list[str]:
     return list(dict.fromkeys((*words.sought, "partition", "topic")))
 
 
-def scan_line(line: str, words: Vocabulary) -> Scan:
+def scan_line(line: Line, words: Vocabulary) -> Scan:
     """Find all fields of a line. If it has no prose, that may be in a field such as `msg`, with further fields."""
-    scan = _scan_text(line.translate(_PUNCTUATION), words)
+    scan = _scan_text(line[1].translate(_PUNCTUATION), words)
     for _ in range(2):  # a collector may have wrapped the logger's record
         name = next((name for name in MESSAGE_FIELDS if isinstance(scan.fields.get(name), str)), None)
         if name is None or name in words.sought or list_words(scan.rest) or scan.is_cut_json:
             break
         inner = _scan_text(scan.fields.pop(name).strip(), words)
         outer = {name: value for name, value in scan.fields.items() if value not in STANDARD_STREAMS}
-        scan = Scan(inner.rest, inner.fields | outer, scan.conflicts | inner.conflicts, inner.head, inner.sequel)
+        scan = replace(inner, fields=inner.fields | outer, conflicts=scan.conflicts | inner.conflicts)
     if not scan.find(words.sought[0]):  # as in {"body": "msg no. 6"}
         for text in [value for name, value in scan.fields.items() if isinstance(value, str) and is_in_payload(name)]:
             for name in words.sought:
                 _take_sought(Scan(text, scan.fields, scan.conflicts), name, words)
+    scan.line = line
     return scan
 
 
@@ -201,7 +194,7 @@ def _scan_text(text: str, words: Vocabulary) -> Scan:
         phrase = rf"(?i){_NAME_START}({build_label(words.sought[0])}) ((?:for|of)(?: [^\s:=,]++){{1,3}}) ?[:=] ?(?=\d)"
         scan.sequel = "".join(match[2] for match in re.finditer(phrase, scan.rest))
         scan.rest = re.sub(phrase, r"\2, \1=", scan.rest)
-    scan.rest = _REDELIVERY.sub(lambda mark: _take_redelivery(scan, mark, words), _respell(scan.rest, words))
+    scan.rest = _respell(scan.rest, words)
     for name in list_sought(words):
         if name not in words.sought and scan.find(words.sought[0]):
             scan.sequel += "".join(_DESTINATION.findall(scan.rest))
@@ -210,7 +203,6 @@ def _scan_text(text: str, words: Vocabulary) -> Scan:
     scan.sequel += "".join(_SEQUEL.findall(scan.rest))
     scan.rest = _PAIR.sub(lambda pair: _take_pair(scan, pair), scan.rest.replace(OPEN_BLANK, BLANK))
     scan.rest = scan.rest.partition(f"{BLANK}  = ")[0]  # Go's examples print "offset 7: key = payload", with no key too
-    _find_stream(scan, words.sought[0])
     return scan
 
 
@@ -229,8 +221,9 @@ def _take_objects(scan: Scan) -> None:
 
 
 def _respell(text: str, words: Vocabulary) -> str:
-    """Rewrite the notations in which names and values do not alternate to `name=value`."""
+    """Write other notations of the position, the partition and the topic as `name=value`."""
     position = words.sought[0]
+    label = rf"{_NAME_START}(?i:{build_label(position)})"
 
     def pair_up(match: re.Match[str]) -> str:
         names, values = match[1].split("/"), match[2].split("/")
@@ -238,26 +231,27 @@ def _respell(text: str, words: Vocabulary) -> str:
         return " ".join(map("{}={}".format, names, values)) if is_pairs else match[0]
 
     def name_coordinates(match: re.Match[str]) -> str:
-        label, topic, partition, at_sign, number = match.groups()
-        if at_sign and is_offset(position) and (label or normalise_name(position) == "offset"):
+        name, topic, partition, at_sign, number = match.groups()
+        if at_sign and is_offset(position) and (name or normalise_name(position) == "offset"):
             return f" topic={topic} partition={partition} {position}={number} "
-        if at_sign and label:  # only offsets are compared within their partition whatever the key
+        if at_sign and name:  # only offsets are compared within their partition whatever the key
             return f" topic={topic}/{partition} {position}={number} "
         # The middle number may be a partition, or count files as in `binlog:3:100`.
-        is_open = label and is_offset(position) and "partition" not in text.lower()
+        is_open = name and is_offset(position) and "partition" not in text.lower()
         return f" topic={topic} place={partition} {position}={number} " if is_open else match[0]
 
     if words.is_lenient and not is_offset(position):  # "offset orders-0" names a partition
-        text = re.sub(rf"({_NAME_START}(?i:{build_label(position)})){_TAGGED_NUMBER}", r"\1=\2", text)
+        text = re.sub(rf"({label}){_TAGGED_NUMBER}", r"\1=\2", text)
     if words.is_lenient and position.lower() == "offset":
         text = _BARE_COORDINATES.sub(r"topic=\1 partition=\2 offset=\3", text)
     text = _SLASHED.sub(pair_up, text) if "/" in text else text
-    return _compile_coordinates(position).sub(name_coordinates, text) if _TWO_NUMBERS.search(text) else text
-
-
-@lru_cache(64)
-def _compile_coordinates(position: str) -> re.Pattern[str]:
-    return re.compile(rf"({_NAME_START}(?i:{build_label(position)})(?> ?[:=] ?| ))?{_COORDINATES}")
+    if _TWO_NUMBERS.search(text):
+        text = re.sub(rf"({label}(?> ?[:=] ?| ))?{_COORDINATES}", name_coordinates, text)
+    text = re.sub(r"kafka_received(Topic|Partition)(?:Id)?=([\w.-]++)", r"\1=\2, \g<0>", text)  # Spring
+    if is_offset(position) and not _compile_field("partition", False).search(text):
+        text = re.sub(rf"{_UNNAMED_PARTITION}(?={label})", r"\g<0> partition=\1\2 ", text)
+        text = re.sub(r"brokerName=([\w.-]++),? queueId=(\d++)", r"\g<0> partition=\1/\2", text)  # RocketMQ
+    return text
 
 
 @lru_cache(64)
@@ -266,11 +260,6 @@ def build_label(name: str) -> str:
     parts = re.findall(r"[A-Z]?[a-z]+|[A-Z]+|\d+", name) or [name]
     is_abbreviated = name.endswith(".") or parts[-1].lower() in ("no", "nr", "num", "seq")
     return "[ _.-]?".join(map(re.escape, parts)) + (r"\.?" if is_abbreviated else "")
-
-
-@lru_cache(64)
-def _compile_label(name: str) -> re.Pattern[str]:
-    return re.compile(build_label(name), re.IGNORECASE)
 
 
 @lru_cache(64)
@@ -300,7 +289,7 @@ def _take_sought(scan: Scan, name: str, words: Vocabulary) -> None:
         is_qualified = bool(word and word[1].lower() not in _PLAIN_WORDS) and not leads
         return is_qualified, before.count('"') % 2 == 1, not (match["sign"] or leads), match in passed
 
-    if not (label := _compile_label(name).search(text)):  # much quicker than the whole pattern
+    if not (label := re.search(build_label(name), text, re.IGNORECASE)):  # much quicker than the whole pattern
         return
     found = list(_compile_field(name, is_position).finditer(text, label.start() - 2))  # a quote may come first
     rivals = found if is_position and found[1:] else ()
@@ -317,7 +306,6 @@ def _take_sought(scan: Scan, name: str, words: Vocabulary) -> None:
         if doubts == fewest:
             value = match["whole"] + second[0] if second else _read_value(match)
             scan.add(known if known and "." not in known else name, value)
-            scan.head = text[: match.start()] if is_position and not end else scan.head
         elif match in passed:
             scan.fields[INNER] = f"{scan.fields.get(INNER, '')} {_read_value(match)}"
         if doubts == fewest or is_position:
@@ -335,34 +323,12 @@ def _read_value(match: re.Match[str]) -> str:
 
 def _take_pair(scan: Scan, pair: re.Match[str]) -> str:
     """Move a `name=value` to `scan`. A colon is common in prose, so it needs a further sign of a value."""
-    is_word = (pair["bare"] or "").rstrip(":").isalpha() and not _END_OF_VALUE.match(pair.string, pair.end())
-    if re.match(r"[\w.]++::[A-Za-z]", pair[0]):  # the path of a module
+    is_word = _PROSE.fullmatch(pair["bare"] or "") and not _END_OF_VALUE.match(pair.string, pair.end())
+    is_prose = is_word and "=" not in pair["sign"] and pair["name"] != "stream"  # NATS prints "stream: ORDERS seq: 7"
+    if is_prose or _NO_PAIR.match(pair.string, pair.start()):
         return pair[0]
-    if is_word and "=" not in pair["sign"] and pair["name"] != "stream":  # NATS prints "stream: ORDERS seq: 7"
-        return pair[0]
-    if not (pair["name"] == "time" and _UNIT.match(pair.string, pair.end())):  # a duration says nothing about order
-        scan.add(pair["name"], _read_value(pair))
+    scan.add(pair["name"], _read_value(pair))
     return BLANK
-
-
-def _take_redelivery(scan: Scan, mark: re.Match[str], words: Vocabulary) -> str:
-    if any(_is_called(mark["name"], wanted) for wanted in words.sought):
-        return mark[0]
-    scan.add(mark["name"], mark["value"])
-    return BLANK
-
-
-def _find_stream(scan: Scan, position: str) -> None:
-    """Add the topic and the partition if they have other names, or none. Else all offsets would be compared."""
-    for wanted, names in _OTHER_NAMES.items():
-        if not scan.find(wanted):
-            scan.add(
-                wanted, next((one for name, one in scan.fields.items() if names.fullmatch(normalise_name(name))), "")
-            )
-    if is_offset(position) and not scan.find("partition"):
-        unnamed = _UNNAMED_PARTITION.search(scan.head[-MAX_PREFIX_LENGTH:])
-        queue = filter(None, map(scan.get, ("brokerName", "queueId")))  # RocketMQ counts its queues per broker
-        scan.add("partition", "/".join(queue) if scan.find("queueId") else unnamed and (unnamed[1] or unnamed[2]))
 
 
 def list_words(text: str) -> list[str]:

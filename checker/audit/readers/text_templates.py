@@ -18,11 +18,13 @@ from .failure_fields import holds_levels, is_error_field, is_level_field
 from .fields import TEMPLATE, TIMESTAMP, to_string
 from .line_formats import LOGGER_PREFIX
 from .message_fields import MIN_COUNTER_VALUES, counts_records, is_consumers_own
-from .text_fields import BLANK, INNER, REDELIVERY_NAME, Scan, list_sought, list_words
+from .text_fields import BLANK, INNER, Scan, list_sought, list_words
 from .vocabulary import CONFIRMATIONS, PLAIN_WORDS, TEXT_VERBS, Vocabulary
 
 _PAYLOAD_TEXT = re.compile(r"""(?i)\b(?:payload|body|value) ?[=:]? ?(?:\{[^{}]{0,500}\}|"[^"]{0,500}"|'[^']{0,500}')""")
-_EMPTY_FIELD = re.compile(r"(?<!\w)\w++[:=] ?(?=,)")
+_EMPTY_FIELD = re.compile(r"(?<!\w)\w++[:=] ?(?=,)|[(\[](?i:redelivered)[)\]]|\(\0\)|\[\0\]?")
+"""Matches a field without a value, and the brackets that a field has left behind."""
+_REDELIVERY = re.compile(r"(?i:\w{0,9}(?:redeliver|attempt|delivery_?count)\w*+|retry\w*+|(?:re)?tries|delivered)")
 _QUANTITY = re.compile(
     r"(?<![\w.-])(?:\d++(?:\.\d++)? ?(?:[mnuµ]?s|sec\w*+|milli\w*+|bytes)\b|\d++\.\d++(?![\w.]))"
     r"|(?<![^\s\0\1])(?!:|(?:[^\s\0\1:]*+:){4}|[^\s\0\1]*?::)[^\s\0\1]*?\d\d:\d\d:\d\d[^\s\0\1]*+"
@@ -69,7 +71,7 @@ def _is_level(token: str) -> bool:
 
 
 def _may_name_stream(name: str, value: str) -> bool:
-    if REDELIVERY_NAME.fullmatch(name):
+    if _REDELIVERY.fullmatch(name):
         return name.lower() == "delivered" and value.isalpha()  # NATS counts the attempts under that name
     is_own = is_consumers_own(name) and not _TAKER_NAME.search(name)
     is_known = is_own or is_level_field(name) or is_error_field(name) or _DATA_NAME.fullmatch(name)
@@ -96,7 +98,7 @@ def _find_verb(scan: Scan, text: str, words: Vocabulary) -> tuple[str | None, in
         if word in TEXT_VERBS:
             return word, TEXT_VERBS[word]
         if word in CONFIRMATIONS:  # an acknowledgement that counts the attempts is written for each delivery
-            is_record = word.startswith("ack") and any(map(REDELIVERY_NAME.fullmatch, scan.fields))
+            is_record = word.startswith("ack") and any(map(_REDELIVERY.fullmatch, scan.fields))
             return None if is_record else word, None
     return None, None
 
@@ -124,7 +126,7 @@ class Templates:
         records = [one for one in lines if one.message and one.kind != SEND and (one.kind or not one.verb)]
         records = [one for one in records if all(one.message[: len(set(words.sought))])] or records  # with the key
         data = _find_data([one for one in lines if one.message])
-        names = [cls(data).name(one) for one in records]
+        names = [cls(data).spell(one)[0] for one in records]
         first, sizes = dict(zip(names, records, strict=True)), Counter(names)
         messages = Counter(name for name, _ in {*zip(names, (one.message for one in records), strict=True)})
         most = max(messages.values(), default=0)
@@ -151,26 +153,21 @@ class Templates:
             has_starts=steps == {True, False} and not has_deliveries,
         )
 
-    def name(self, line: Statement) -> str:
-        """Return the template of a line: its wording, with the values that are words and may recur."""
-        values = ((name, value) for name, value in line.values.items() if (line.wording, name) not in self.data)
-        fields = (f"{name}={value}" for name, value in values if name != SEQUEL and not re.search(r"\d", value))
-        return " ".join(" ".join([line.wording, *fields]).split()) or "-"
+    def spell(self, line: Statement) -> tuple[str, str, str]:
+        """Return the template of a line, its values that may name a stream, and its data.
 
-    def spell_values(self, line: Statement, is_data: bool) -> str:
-        """Return the values of a line that are data, or those that may name a stream."""
-        values = (value for name, value in line.values.items() if ((line.wording, name) in self.data) == is_data)
-        return " ".join(" ".join(values).split())
+        The template is the wording, and after a bar each value that is a word and may recur.
+        """
+        values = {name: " ".join(value.split()) for name, value in line.values.items()}
+        data = [values.pop(name) for name in line.values if (line.wording, name) in self.data]
+        fields = (f"{name}={value}" for name, value in values.items() if name != SEQUEL and not re.search(r"\d", value))
+        return " | ".join([line.wording or "-", *fields]).replace("\t", " "), " ".join(values.values()), " ".join(data)
 
-    def is_left_out(self, line: Statement) -> bool:
-        """Return whether a known verb shows that a line is about another step than the records are."""
-        return bool(line.verb) and (line.kind in (None, SEND) or (line.kind == RECEIVE and self.has_deliveries))
-
-    def name_step(self, line: Statement) -> str:
-        """Return the step of the handling, as far as known verbs tell it. A message may have one line for each."""
-        if line.verb and self.is_left_out(line):
-            return line.verb
-        return "start" if self.has_starts and (line.verb or "").endswith("ing") else ""
+    def find_step(self, line: Statement) -> tuple[str, bool]:
+        """Return the step that known verbs tell, and whether it is left out. A message may have one line for each."""
+        if line.verb and (line.kind in (None, SEND) or (line.kind == RECEIVE and self.has_deliveries)):
+            return line.verb, True
+        return "start" if self.has_starts and (line.verb or "").endswith("ing") else "", False
 
 
 def _find_plain(verbs: dict[str, str], records: set[str]) -> set[str]:

@@ -9,9 +9,10 @@ from typing import Any
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict
 from ..readers.detection import LogFormat
-from ..readers.fields import TEMPLATE
+from ..readers.fields import LINE, STATEMENT, TEMPLATE, Record
 from ..readers.records import build_events_table
-from ..readers.text_lines import SampledLine
+from ..readers.text_templates import list_selectors
+from ..readers.vocabulary import TEXT_VERBS
 from ..tables import format_option, shorten
 from .check import check_records
 from .extents import group_extents, may_have_gap
@@ -34,24 +35,25 @@ def describe_templates(outcome: SequenceOutcome, command: str) -> dict[str, Any]
         return None
     file = min(texts, key=lambda file: all(one.file != file for one in outcome.counts.examples))
     form, by_template = texts[file], defaultdict(list)
-    for line in form.statements:
-        by_template[line.template].append(line)
+    for line, record in form.statements:
+        by_template[record[STATEMENT].partition("\t")[0]].append((line, record))
     if len(by_template) == 1 and not outcome.rests_on_templates:
         return None
-    templates, items = sorted(by_template.values(), key=len, reverse=True), []
-    for number, lines in enumerate(templates[:MAX_TEMPLATES], 1):
-        example = " ".join(lines[0].text.split())
+    templates, items = sorted(by_template, key=lambda one: len(by_template[one]), reverse=True), []
+    for number, template in enumerate(templates[:MAX_TEMPLATES], 1):
+        lines = by_template[template]
+        example = " ".join(lines[0][1][LINE].split())
         example = example[:MAX_EXAMPLE_LENGTH] + "..." * (len(example) > MAX_EXAMPLE_LENGTH)
-        others = [other for other in templates if other is not lines]
-        options = _select(lines, others, form.layout.words.selects_lines) if lines[1:] and others else None
+        others = [other for other in templates if other != template]
+        options = _select(template, others, form.layout.words.selects_lines) if lines[1:] and others else None
         item = {"number": number, "lines": len(lines), "example": example}
         item |= {"alone": _check_alone(lines, form, outcome.rules)}
         items.append(item | {"command": f"{command} {options}" if options else None})
-    differ = len({line.record[TEMPLATE] for line in form.statements}) > 1 and TEMPLATE not in form.layout.words.sought
+    differ = len({record[TEMPLATE] for _, record in form.statements}) > 1 and TEMPLATE not in form.layout.words.sought
     return {
         "file": outcome.files[file],
-        "first_line": form.statements[0].number,
-        "last_line": form.statements[-1].number,
+        "first_line": form.statements[0][0],
+        "last_line": form.statements[-1][0],
         "count": len(templates),
         "items": items,
         "as_one_stream": f"{command} --field text=",
@@ -73,10 +75,10 @@ def format_templates(templates: dict[str, Any]) -> Iterator[str]:
         yield f"if lines that differ are separate streams: {templates['as_separate_streams']}"
 
 
-def _check_alone(lines: Sequence[SampledLine], form: LogFormat, rules: SequenceRules) -> str:
+def _check_alone(lines: Sequence[tuple[int, Record]], form: LogFormat, rules: SequenceRules) -> str:
     """Return the result for the lines of one template, in their order."""
     rules = rules._replace(ignored_causes=("sends", "no_partition", "no_topic"), order=None)
-    events = build_events_table(((line.number, line.record) for line in lines), form.layout, 0, "")
+    events = build_events_table(lines, form.layout, 0, "")
     counts = check_records(select_records(events, rules, ())[0], rules)
     for one in counts.examples[:1] if counts.count_disorder(rules.allow_repeats) else ():
         how = "again" if one.value == one.other_value else f"after {shorten(one.other_value)}"
@@ -90,19 +92,22 @@ def _check_alone(lines: Sequence[SampledLine], form: LogFormat, rules: SequenceR
     return "rises" if counts.pairs else "nothing to compare"
 
 
-def _select(lines: Sequence[SampledLine], others: Sequence[Sequence[SampledLine]], has_selection: bool) -> str | None:
+def _list_words(template: str) -> tuple[list[str], list[str]]:
+    """Return the words by which --other can select a template, a known verb first, and those for --deliver."""
+    wording, *fields = template.split(" | ")
+    words = sorted(list_selectors("" if wording == "-" else wording), key=lambda word: word not in TEXT_VERBS)
+    return words, words + [value.lower() for one in fields if (value := one.partition("=")[2]).isalpha()]
+
+
+def _select(template: str, others: Sequence[str], has_selection: bool) -> str | None:
     """Return the options that select one template and none of the `others`; None if no words can."""
-    rest = [line for other in others for line in other]
-    options = []
-    if not has_selection:  # a further word for --deliver would only add lines
-        words = (lines[0].words + lines[0].values)[:MAX_WORDS]
-        shared = [word for word in words if all(word in x.words + x.values for x in lines)]
-        if word := min(shared, key=lambda word: sum(word in x.words + x.values for x in rest), default=None):
-            options, rest = [format_option("--deliver", word)], [x for x in rest if word in x.words + x.values]
-    own = {word for line in lines for word in line.words + line.values}
+    (_, own), rest, options = _list_words(template), list(map(_list_words, others)), []
+    if own and not has_selection:  # a further word for --deliver would only add lines
+        best = min(own[:MAX_WORDS], key=lambda word: sum(word in selecting for _, selecting in rest))
+        options, rest = [format_option("--deliver", best)], [other for other in rest if best in other[1]]
     while rest:
-        word = next((word for word in rest[0].words if word not in own), None)
+        word = next((word for word in rest[0][0] if word not in own), None)
         if word is None or len(options) > MAX_TEMPLATES:
             return None
-        options, rest = [*options, format_option("--other", word)], [x for x in rest if word not in x.words]
+        options, rest = [*options, format_option("--other", word)], [other for other in rest if word not in other[0]]
     return " ".join(options)
