@@ -244,6 +244,11 @@ def test_replaying_and_shrinking_a_wrong_result_do_not_name_no_failure(capsys):
         assert "the replica's own check is" in text and "NoFailure" not in text
 
 
+def test_the_wrapper_of_yjs_does_not_check_the_private_snapshot_of_a_list():
+    assert run(["node", "yjs", "-o", "replica.js"]) == 0
+    assert "Y.snapshot(" in (source := Path("replica.js").read_text()) and "typeListToArraySnapshot" not in source
+
+
 class TwoBugsInOneDocument:
     """The peers lose a `bump`, and apply a `tag` twice."""
 
