@@ -199,7 +199,7 @@ class ArrayRows:
             row.update(
                 lowest=numbers[one["rank_min"]], highest=numbers[one["rank_max"]], size=one["rank_count_distinct"]
             )
-        return found
+        return list(found)
 
     def list_keys(self, limit: int) -> list[str]:
         keys = pc.unique(self._read(["key"], self.record)["key"]).drop_null()

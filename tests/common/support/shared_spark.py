@@ -27,6 +27,7 @@ FILES = (
     "test_audit_sequence_exports.py",
     "test_audit_sequence_oracle.py",
     "test_audit_sequence_windows.py",
+    "test_audit_templates.py",
     "test_audit_splits.py",
     "test_explore.py",
     "test_explore_lost.py",
