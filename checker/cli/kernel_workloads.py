@@ -46,7 +46,6 @@ COMMANDS = (
     "check ks --sends 2 --engine states --duplicate 1 --lose 1 --crash 1 --restart 1",
     "check ks --sends 2 --engine states --channel fifo",
     "check ks --sends 2 --engine states --search dfs",
-    "check ks --sends 2 --engine states --search random --walks 10",
     "check ks --sends 2 --engine states --fingerprints",
     "check ks --sends 2 --engine states --symmetry",
     "check null --sends 2 --engine states --symmetry --property Delivery --property NoNeedlessDelay",

@@ -8,6 +8,7 @@ them: `run.apply(SendEvent(1, frozenset({2})))` calls the model, updates the sta
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
 from precede.checker.support.errors import ImpureModel, ModelError
@@ -22,6 +23,7 @@ from .system import FAULT_KINDS, ImpossibleStep, System
 __all__ = ["HELD_BACK", "Copy", "ImpossibleStep", "Run", "StepTaken", "Transit"]
 
 Choice = TypeVar("Choice")
+_describe_step = lru_cache(1024, typed=True)(describe)  # random runs repeat the same few events
 
 HELD_BACK = "its delivery condition does not hold"
 """The `ImpossibleStep.reason` for a packet that the channel offers, but the model does not take yet."""
@@ -65,6 +67,7 @@ class Run(System):
 
     _packet_count = 0
     """The number of the latest packet."""
+    _after_send, _after_receive = staticmethod(after_send), staticmethod(after_receive)
 
     def apply(self, event: Event) -> StepTaken:
         """Execute one event. Raises ImpossibleStep, with the reason, if it is not enabled."""
@@ -91,13 +94,13 @@ class Run(System):
     def _send(self, event: SendEvent) -> StepTaken:
         p, dests = event.process, event.dests
         message = self._next_message(p, dests)
-        description = describe(event, message)
+        description = _describe_step(event, message)
         if reason := self._why_not_send(p, dests):
             raise _impossible(description, reason)
         if self.bounds.channel == "rendezvous" and self.ways_to_send(p, dests):
             return self._send_rendezvous(event, message, description)
         step = _choose_step(self._send_steps(p, dests), event.alternative, description, "the model does not send now")
-        effect = after_send(self.locals[p], step, message, self.takes_own, self.batches)
+        effect = self._after_send(self.locals[p], step, message, self.takes_own, self.batches)
         return self._apply_effect(StepTaken(event, message, called=self._visible_step_name(step.name)), p, effect)
 
     def _send_rendezvous(self, event: SendEvent, message: Message, description: str) -> StepTaken:
@@ -116,7 +119,7 @@ class Run(System):
         return result._replace(met=received)
 
     def _receive(self, event: ReceiveEvent) -> StepTaken:
-        description, p = describe(event), event.process
+        description, p = _describe_step(event), event.process
         transit = self._find_packet(event, description)
         if transit.message != event.message:
             raise _impossible(description, f"there, {format_message_or_signal(transit.message)} is in transit")
@@ -125,7 +128,7 @@ class Run(System):
         step = _choose_step(self._receive_steps(transit), event.alternative, description, HELD_BACK)
         del self.in_transit[transit.number]
         message = transit.sent.message if transit.sent else None
-        effect = after_receive(self.locals[p], step, transit, self.batches)
+        effect = self._after_receive(self.locals[p], step, transit, self.batches)
         return self._apply_effect(StepTaken(event, message, transit, self._visible_step_name(step.name)), p, effect)
 
     def _visible_step_name(self, name: str) -> str:

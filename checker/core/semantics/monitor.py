@@ -37,6 +37,7 @@ class Monitor:
     def __init__(self, properties: tuple[str | UserProperty, ...]) -> None:
         self.names = frozenset(map(property_name, properties))
         self._user_properties = tuple(p for p in properties if isinstance(p, UserProperty))
+        self._judges_only_deliveries = self.names <= {DELIVERY.name, *DELIVERY_STEP_PROPERTIES}
         self.refused: dict[str, Mapping[str, Any]] = {}
         """For each violated user property, the latest arguments for which it returned False."""
         self.evaluated: Counter[str] = Counter()
@@ -50,9 +51,10 @@ class Monitor:
 
     def wrong_after(self, run: Run, before: Locals, taken: StepTaken) -> frozenset[str]:
         """Return the names of the properties that the step `taken` violates; `before` are the previous local states."""
-        changed = [p for p, _ in taken.states]
-        wrong = {name for name in DELIVERY_STEP_PROPERTIES if name in self.names and name in taken.wrong}
-        wrong.update(self._state_violations(run, changed))
+        if self._judges_only_deliveries:
+            return self.names & taken.wrong
+        wrong = set(self.names & taken.wrong)
+        wrong.update(self._state_violations(run, [p for p, _ in taken.states]))
         wrong.update(self._packet_violations(run, [t for t in taken.transmitted if t.number in run.in_transit]))
         wrong.update(self._signal_violations(run, taken))
         wrong.update(self._step_violations(run, before, taken))

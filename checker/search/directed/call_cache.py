@@ -12,9 +12,15 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.scenario import Scenario
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.local_steps import LocalState, Transit, after_receive, after_send
+from precede.models import Message, Step
 
 MAX_CACHED_CALLS = 400_000
 """The cache is emptied when it holds this many results."""
+MAX_SHARED_STEPS = 50_000
+"""Likewise for the table of `SharingRun`, whose entries have causal pasts."""
 
 CallCoverage = tuple[str, bytes]
 """A method of the model, and which labelled statements ran, changed a variable or waited in one call of it."""
@@ -45,3 +51,36 @@ class CachedCalls(ModelCalls):
         answer, coverage = known
         self.covered.add(coverage)
         return answer
+
+
+class SharingRun(Run):
+    """A run that takes its local steps from the table `shared`, where earlier runs have left theirs.
+
+    All runs begin with the same objects, so a local state that is reached in the same way is the same object, and is
+    looked up by its `id`. Each entry keeps the objects of its key alive. A repeated call adds nothing to `covered`.
+    """
+
+    def __init__(self, calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, shared: dict[Any, Any]) -> None:
+        super().__init__(calls, bounds, scenario)
+        if len(shared) >= MAX_SHARED_STEPS:
+            shared.clear()
+        self._shared, self.locals = shared, dict(shared.setdefault("start", self.locals))
+
+    def _share(self, key: tuple[Any, ...], compute: Callable[..., Any], *arguments: Any) -> Any:
+        if (known := self._shared.get(key)) is None:
+            known = self._shared[key] = compute(*arguments), arguments, [*self.locals.values()]
+        return known[0]
+
+    def _send_steps(self, process: int, dests: frozenset[int]) -> Any:
+        return self._share((id(self.locals[process]), dests), super()._send_steps, process, dests)
+
+    def _receive_steps(self, transit: Transit, local: LocalState | None = None) -> Any:
+        local = local or self.locals[transit.packet.to]
+        return self._share((id(local), id(transit.packet)), super()._receive_steps, transit, local)
+
+    def _after_send(self, local: LocalState, step: Step, message: Message, *options: bool) -> Any:
+        return self._share((id(local), id(step), message), after_send, local, step, message, *options)
+
+    def _after_receive(self, local: LocalState, step: Step, transit: Transit, batches: bool) -> Any:
+        key = id(local), id(step), id(transit.sent), transit.carried
+        return self._share(key, after_receive, local, step, transit, batches)

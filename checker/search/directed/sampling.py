@@ -23,6 +23,9 @@ from ..series import OnProgress
 from .search import ENDED_EARLY, GuidedSearch
 from .shrinking import Shrinker
 
+RUNS_PER_REPORT = 16
+"""To report progress and read the memory in use costs a tenth of a short run of a model."""
+
 
 def search_randomly(problem: Problem, on_progress: OnProgress = None) -> Result:
     """Take the problem's number of independent random runs, or end soon after a violation.
@@ -37,7 +40,8 @@ def search_randomly(problem: Problem, on_progress: OnProgress = None) -> Result:
         with record_early_stop(watch):
             for walk in search.take_runs(options.walks, watch, ends_early=True):
                 refuses_sends |= walk.has_refused_send
-                watch.must_stop(0, stats.steps, 0, stats.depth)
+                if calls.program or stats.runs % RUNS_PER_REPORT == 1:
+                    watch.must_stop(0, stats.steps, 0, stats.depth)
         result = report_samples(problem, search, watch)
     if len(stats.found) == len(checked):
         stopped = "every requested property is decided"

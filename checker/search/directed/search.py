@@ -16,7 +16,7 @@ from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, field
 from math import inf
 from random import Random
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor, Limits
@@ -28,9 +28,9 @@ from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.vacuity import REQUIRED_EVENTS
 from precede.checker.support.errors import ImpureModel, ModelError, PropertyError
 from ..failures import replay_failure
-from .call_cache import CachedCalls
+from .call_cache import CachedCalls, SharingRun
 from .intents import Intent, Script, build_script
-from .walks import Biases, Walk, draw_biases, draw_destinations
+from .walks import Biases, Walk, draw_biases, draw_destinations, measure_overtaking
 
 Mutation = Callable[[Script, Bounds, Biases, Random], Script]
 
@@ -108,6 +108,7 @@ class GuidedSearch:
         self._undecided = {property_name(p): p for p in properties}  # the properties that are not violated yet
         self._feature_counts: Counter[Hashable] = Counter()  # how many runs have had each
         self._corpus: list[CorpusRun] = []
+        self._shared_steps: dict[Any, Any] = {}
 
     def run(
         self,
@@ -147,7 +148,8 @@ class GuidedSearch:
         self.calls.covered.clear()
         properties = tuple(self._undecided.values())
         monitor = Monitor(properties)
-        walk = Walk(self.calls, self.bounds, monitor, biases, rng, self._scenario)
+        run = None if self._mutates else SharingRun(self.calls, self.bounds, self._scenario, self._shared_steps)
+        walk = Walk(self.calls, self.bounds, monitor, biases, rng, run)
         script: Script = ()
         if self._corpus and rng.random() < MUTATION_RATE:
             script = mutate(self._select_from_corpus(rng), self.bounds, biases, rng)
@@ -212,7 +214,7 @@ def extract_features(walk: Walk, calls: CachedCalls) -> set[Hashable]:
             features.add(("facts", None if asserted is None else len(asserted)))
             features.add(("known", len(local.past.sent), len(local.past.required())))
     features.add(("waits", len(walk.refused_packets)))
-    features.update(("overtaken", *measure) for measure in walk.overtaking)
+    features.update(("overtaken", *measure) for measure in map(measure_overtaking, walk.pasts))
     return features
 
 

@@ -15,7 +15,6 @@ from precede.checker.core.causal_past import Past
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.property_records import DELIVERY
 from precede.checker.core.result import Event, SendEvent
-from precede.checker.core.scenario import Scenario
 from precede.checker.core.semantics import ImpossibleStep, Run, StepTaken
 from precede.checker.core.semantics.monitor import Monitor
 from .intents import IntentResolver, Script
@@ -96,10 +95,10 @@ class Walk:
         monitor: Monitor,
         biases: Biases,
         rng: Random,
-        scenario: Scenario | None = None,
+        run: Run | None = None,
     ) -> None:
-        self.run = Run(calls, bounds, scenario)
-        if scenario is not None:  # it says who sends, and how often
+        self.run = run or Run(calls, bounds)
+        if self.run.scenario is not None:  # it says who sends, and how often
             biases = biases._replace(sends=bounds.sends, members=tuple(self.run.processes))
         self._bounds, self._monitor, self._biases, self._rng = bounds, monitor, biases, rng
         # What has happened, for the caller:
@@ -107,7 +106,7 @@ class Walk:
         self.violations = dict.fromkeys(monitor.wrong_at_start(self.run), 0)  # by property: the steps up to it
         self.deliveries = 0
         self.has_refused_send = False  # whether the model may have refused one
-        self.overtaking: set[tuple[int, int]] = set()  # the values of `measure_overtaking` along the run
+        self.pasts: list[Past] = []  # of each process after each of its steps
         self.refused_packets: set[int] = set()  # those that could not be received when they were first in line
         # What steers the next step. Packets are known by their `Transit.number`.
         self._priority: dict[int, float] = {}  # the packet with the lowest value is received first
@@ -159,7 +158,7 @@ class Walk:
             self._last_deliverer = process
             self.deliveries += 1
         self._record_violations(self._monitor.wrong_after(self.run, before, step))
-        self.overtaking.update(measure_overtaking(self.run.locals[p].past) for p, _ in step.states)
+        self.pasts += [self.run.locals[p].past for p, _ in step.states]
         return True
 
     def _record_violations(self, violated: frozenset[str]) -> None:

@@ -213,14 +213,14 @@ def test_random_walks_detect_an_asymmetry_that_the_representatives_hide(monkeypa
     monkeypatch.setattr(process_symmetry, "UNREDUCED_STATES", NO_FULL_LEVELS)
     with pytest.raises(UsageError, match="process numbers matter"):
         explore_orbits(Deaf(), bounds)
-    monkeypatch.setattr(process_symmetry.UnreducedWalks, "walks", 0)
+    monkeypatch.setattr(process_symmetry, "SAMPLE_WALKS", 0)
     assert (
         explore_orbits(Deaf(), bounds, "CausalOrder").distinct_states == 13
     )  # too few: P1 cannot represent the others
 
 
 @pytest.mark.parametrize("stopped", ["interrupted", "the time limit of 600 s was reached"])
-@pytest.mark.parametrize(("test", "method"), [("UnreducedSearch", "levels"), ("UnreducedWalks", "run")])
+@pytest.mark.parametrize(("test", "method"), [("UnreducedSearch", "levels"), ("SymmetrySearch", "_check_random_runs")])
 def test_nothing_holds_if_a_symmetry_test_is_cut_short(
     test: str, method: str, stopped: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

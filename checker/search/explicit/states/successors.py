@@ -9,11 +9,7 @@ They write into `buffers`.
 
 from __future__ import annotations
 
-from typing import NamedTuple
-
-import numpy as np
-
-from precede.checker.support.native.arrays import Int32s, Int64s, Word, Words
+from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from ..checks.local_checks import DEADLOCK, NEEDLESS_DELAY
 from ..steps.causal_pasts import is_subset
@@ -75,15 +71,6 @@ ROWS_AHEAD, LOOK_UPS_AHEAD, STEPS_AHEAD = 16, 8, 3
 
 NO_PACKET = -1
 """In place of the index of a received packet."""
-
-
-class RandomWalk(NamedTuple):
-    """A random walk from the initial state."""
-
-    row: Int32s  # its current state
-    path: Int64s  # its actions so far; it ends when this array is full
-    length: Int64s  # (1): how many they are
-    random: Words  # (1): the state of a 64-bit xorshift generator, never 0
 
 
 @inlined
@@ -334,30 +321,3 @@ def expand_states(space: SpaceTables, buffers: ThreadBuffers, even: Int32s, odd:
         if not expand_state(space, buffers, select_row(even, odd, number), number):
             missing.rows[missing.row_count[0]] = number
             missing.row_count[0] += 1
-
-
-@kernel
-def walk_at_random(space: SpaceTables, buffers: ThreadBuffers, walk: RandomWalk, budget: int) -> bool:
-    """Continue a walk by uniformly random steps; return whether it has ended.
-
-    Stops at a state without successors, a missing local step or a new violation, or after `budget` steps.
-    """
-    successors, found, random = buffers.successors, buffers.found, walk.random
-    known = found.mask[0]
-    for _ in range(budget):
-        successors.size[0] = 0
-        if not expand_state(space, buffers, walk.row, 0):
-            buffers.missing.row_count[0] = 1
-            return False
-        if found.mask[0] != known:
-            return False
-        if successors.size[0] == 0 or walk.length[0] == len(walk.path):
-            return True
-        random[0] ^= random[0] << np.uint64(13)  # Marsaglia's xorshift64
-        random[0] ^= random[0] >> np.uint64(7)
-        random[0] ^= random[0] << np.uint64(17)
-        chosen = np.int64(random[0] % np.uint64(successors.size[0]))
-        walk.row[:] = successors.row[chosen]
-        walk.path[walk.length[0]] = successors.action[chosen]
-        walk.length[0] += 1
-    return False

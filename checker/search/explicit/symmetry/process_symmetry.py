@@ -6,14 +6,14 @@ permutations identify its orbit (`symmetry_hashes`). That needs a direct model, 
 
 This is sound only if the model treats all processes alike. Three tests look for an exception. The first levels are
 explored in full and must be closed under permutation. Permuted calls must give permuted results throughout. At the end,
-random walks sample the unreduced states.
+random runs must remain possible when they are permuted, and violate nothing new.
 
 Each stored state was really reached from a stored parent, so a counterexample needs no permutation.
 """
 
 from __future__ import annotations
 
-from itertools import permutations
+from itertools import cycle, permutations
 from math import factorial
 from typing import Any
 
@@ -23,13 +23,13 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, explain_global_property
+from precede.checker.core.result import Event, ReceiveEvent, SendEvent
 from precede.checker.core.scenario import Scenario
+from precede.checker.core.semantics import ImpossibleStep, Run
 from precede.checker.support.errors import SymmetryRefused
 from precede.models import Model
 from ..searches.breadth_first import BreadthFirstSearch
 from ..searches.hash_compaction import HashCompactionSearch
-from ..searches.random_walks import RandomWalks
-from ..searches.search import Search
 from ..state_space import StateSpace
 from ..states.fingerprints import count_pairs
 from ..storage.step_tables import MissingSteps
@@ -52,7 +52,7 @@ MAX_PROCESSES = 5
 UNREDUCED_STATES = 5_000
 """Levels are explored in full until they contain more than this many states."""
 SAMPLE_WALKS = 300
-"""The number of random walks through the unreduced states after the search."""
+"""The number of random runs after the search."""
 
 SYMMETRY_OPTION = SymmetryRefused.option
 NOT_APPLICABLE = "does not apply"
@@ -107,7 +107,7 @@ def require_symmetric_problem(
         require_symmetry(loaded.name, loaded.readings, bounds, loaded.settings)
 
 
-class SymmetryTest(Search):
+class UnreducedSearch(BreadthFirstSearch):
     """A search without reduction that tests the model's symmetry for the search `reduced`, and stops with it.
 
     It reports no progress, and its states do not count against the limit on states.
@@ -121,16 +121,6 @@ class SymmetryTest(Search):
     def compute_missing(self, missing: MissingSteps) -> bool:
         """Compute the missing local steps and check their symmetry; return False if interrupted."""
         return super().compute_missing(missing) and self.reduced.check_symmetry(missing)
-
-
-class UnreducedSearch(SymmetryTest, BreadthFirstSearch):
-    """Explores all states of the first levels."""
-
-
-class UnreducedWalks(SymmetryTest, RandomWalks):
-    """Takes random walks through the unreduced states."""
-
-    walks = SAMPLE_WALKS
 
 
 class SymmetrySearch(HashCompactionSearch):
@@ -153,8 +143,8 @@ class SymmetrySearch(HashCompactionSearch):
         if self.watch.reason is None:
             super().run()
         if self.complete:
-            self.complete = False  # also if the walks are aborted
-            UnreducedWalks(self).run()
+            self.complete = False  # also if the runs are aborted
+            self._check_random_runs()
             self.complete = self.watch.reason is None
 
     def fingerprint(self, rows: Array, count: int, hashes: Array, orbits: Array) -> None:
@@ -217,6 +207,18 @@ class SymmetrySearch(HashCompactionSearch):
         if hashed.error[0]:
             raise SymmetryRefused(f"{NOT_APPLICABLE}: {REASONS[int(hashed.error[0])]}")
 
+    def _check_random_runs(self) -> None:
+        """Raise UsageError if a random run shows what the representatives have hidden."""
+        from ...directed.search import GuidedSearch
+
+        bounds, properties = self.space.bounds, tuple(self.monitor.by_name.values())
+        sampler = GuidedSearch(self.space.calls.loaded, bounds, properties, mutates=False)
+        renamings = cycle([0, *(images + 1).tolist()] for images in self.permutations.process[1:])
+        for walk, renaming in zip(sampler.take_runs(SAMPLE_WALKS, self.watch, False), renamings, strict=False):
+            is_new = walk.violations.keys() - self.watch.violated
+            if is_new or not _is_possible(Run(sampler.calls, bounds), walk.schedule, renaming):
+                raise SymmetryRefused(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, since a renamed run takes another course")
+
     def _check_first_levels(self) -> None:
         """Raise UsageError unless each of the first levels is closed under permutation."""
         search = UnreducedSearch(self)
@@ -232,6 +234,19 @@ class SymmetrySearch(HashCompactionSearch):
                 raise SymmetryRefused(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, {since}")
             if search.states > UNREDUCED_STATES:
                 return
+
+
+def _is_possible(run: Run, schedule: list[Event], renaming: list[int]) -> bool:
+    """Return whether the run can follow the schedule with each process p renamed to `renaming[p]`."""
+    try:
+        for event in schedule:
+            if isinstance(event, SendEvent):
+                run.take(SendEvent(renaming[event.process], frozenset(renaming[d] for d in event.dests)))
+            elif isinstance(event, ReceiveEvent) and event.message:
+                run.take(ReceiveEvent(renaming[event.process], (renaming[event.message[0]], event.message[1])))
+    except ImpossibleStep:
+        return False
+    return True
 
 
 def build_permutations(space: StateSpace) -> Permutations:
