@@ -1,8 +1,8 @@
 """Model-checks a problem: chooses the engine, runs it, and merges the results if both engines were needed.
 
 `model_check` is the entry, and `_choose_engine_and_search` has the decision. With `--engine auto`, a simple problem
-goes to histories at once. Others begin with the state engine, which ends small problems and finds short
-counterexamples. If many states remain, a rule tells which engine is faster (`is_faster_than_states`).
+goes to histories at once. For others, the searches with one and two sends predict the size. Small ones stay with the
+state engine, and for large ones a rule tells which engine is faster (`is_faster_than_states`).
 Properties that histories leave undecided go back to the state engine.
 
 Histories may call the model in ways that no run does, so an error there counts only once a run confirms it. Whenever a
@@ -329,8 +329,8 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
         has_costly_calls = calls >= MANY_CALLS and not problem.calls.loaded.built_in
         if may_buffer and has_costly_calls and is_left_to_states and (result := _try_buffers(problem, engines)):
             return result
-        if is_small:
-            return search_states(problem, engines.run_states)
+        if is_small or _needs_no_first_search(problem, engines.series):
+            return search_states(problem, engines.run_states, is_large=not is_small)
     max_states = INITIAL_SEARCH_STATES if problem.scenario else SHORT_SEARCH_STATES
     first = engines.run_states(problem, max_states)
     if first.stop_reason is not StopReason.STATE_LIMIT:
@@ -340,6 +340,13 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
         with suppress(MoreThanBuffers):
             return merge_violations(first, _run_histories_then_states(rest, engines, SHORTENING_STATES))
     return search_states(problem, engines.run_states, first)
+
+
+def _needs_no_first_search(problem: Problem, series: Series) -> bool:
+    """Return whether a large problem stays with global states anyway, and no short counterexample is known."""
+    if problem.calls.model.direct or is_faster_than_states(problem.calls, problem.bounds, problem.properties, None):
+        return False
+    return all(small.result.verdict != Verdict.VIOLATED for small in series.searches)
 
 
 def _try_buffers(problem: Problem, engines: _EngineRunner) -> Result | None:

@@ -37,16 +37,18 @@ def may_reduce(problem: Problem) -> bool:
     return allows_reduction(problem.calls, problem.bounds, problem.properties)
 
 
-def search_states(problem: Problem, run: RunStates, first: Result | None = None) -> Result:
+def search_states(problem: Problem, run: RunStates, first: Result | None = None, is_large: bool = False) -> Result:
     """Search global states, with reduction if it applies and the problem is large.
 
-    `first` is the result of a full search that has reached its limit on states, if there was one.
+    `first` is the result of a full search that has reached its limit on states, if there was one. If the problem is
+    known to be large, the full search ends at the first step that the reduction could save.
     """
     if first is None:
         if not may_reduce(problem):
             return run(problem, None)
         # A "probe" is a full search that obeys the limit only once it has met a step that the reduction could save.
-        first = run(replace(problem, search=SearchOptions("states", keep="probe")), FULL_SEARCH_STATES)
+        probe = replace(problem, search=SearchOptions("states", keep="probe"))
+        first = run(probe, 1 if is_large else FULL_SEARCH_STATES)
         if first.stop_reason is not StopReason.STATE_LIMIT:
             return first
     problem.calls.forget_marks()

@@ -112,7 +112,8 @@ def test_small_searches_are_done_before_the_memory_limit_is_reached(monkeypatch)
     monkeypatch.setattr(deepening, "FIRST_PAUSE", 600)
     for module in (limits, deepening):
         monkeypatch.setattr(module, "current_memory", lambda: memory[0])
-    result = check("rst", sends=3, engine="states", memory_limit=5000)
+    # Workers would start if the calls are slow, and their real memory would count.
+    result = check("rst", sends=3, engine="states", memory_limit=5000, workers=1)
     assert (result.verdict, result.completed["sends"]) == ("incomplete", 2)
 
 
@@ -175,7 +176,7 @@ def test_engine_choice_estimate_and_completed_bound_share_their_searches(searche
     result = run_json(capsys, "centralised", "--sends", "3")
     assert result["completed"]["sends"] == 2
     small = {key: n for key, n in searches.items() if key[1] < 3}
-    assert small == {(engine, sends): 1 for engine in ("states", "reduced") for sends in (1, 2)}
+    assert small == {("states", 1): 1, ("states", 2): 1}
 
 
 @pytest.mark.slow

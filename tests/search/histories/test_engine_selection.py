@@ -82,6 +82,21 @@ def test_a_model_with_acknowledgements_is_searched_with_reduction_and_no_trial_o
     assert (result.verdict, result.reduced, result.distinct_states) == ("holds", True, 213_657)
 
 
+def test_a_large_problem_with_acknowledgements_leaves_the_full_search_at_its_first_idle_receipt(monkeypatch):
+    searches, explore = [], dispatch.explore
+
+    def spy(calls, bounds, properties, **options):
+        result = explore(calls, bounds, properties, **options)
+        searches.extend([(options["keep"], result.distinct_states)] * (bounds.sends == 3))
+        return result
+
+    monkeypatch.setattr(dispatch, "SMALL_PROBLEM_STATES", 1500)
+    monkeypatch.setattr(dispatch, "explore", spy)
+    assert model_check(build_problem(f"{SPEED}/retrying.py", 3, 3)).verdict == "holds"
+    (first, discarded), last = searches
+    assert (first, last) == ("probe", ("reduced", 10_137)) and discarded < 2_000
+
+
 @pytest.mark.parametrize("model", ["deep.py:Right", "sequencer.py"])
 def test_trying_the_closure_for_buffers_changes_no_verdict(model, monkeypatch):
     monkeypatch.setattr(dispatch, "MANY_CALLS", 1)
