@@ -137,7 +137,7 @@ class MinimalityResult(JobResult):
     def why_incomplete(self) -> str | None:
         """Why the result is incomplete: the work was stopped, or no examined past had a message. None if neither."""
         evidence = require_evidence(
-            Verdict.HOLDS, self.evaluated, reason="no examined state or copy has a message in its past",
+            Verdict.HOLDS, self.evaluated, reason="no examined state or packet has a message in its past",
             remedy="look at why `send` returns no step",
         )  # fmt: skip
         return self.stopped or evidence.note or None
@@ -154,7 +154,7 @@ class MinimalityResult(JobResult):
         yield f"{loaded.name}: {self.calls.model.title}{', readings ' + readings if readings else ''}"
         yield self._describe_verdict() + "\n"
         counts = self.held, self.decided, self.needed, self.indistinguishable
-        rows = [[kind, *(f"{count[kind]:,}" for count in counts)] for kind in KINDS]
+        rows = [[kind.replace("copies", "packets"), *(f"{count[kind]:,}" for count in counts)] for kind in KINDS]
         heading = ["", "distinct", "looked at", "facts needed", "of these by any algorithm"]
         yield from format_table([heading, *rows], right=(1, 2, 3, 4))
         statistics = self._describe_statistics() if self.verbose else ()
@@ -187,9 +187,9 @@ class MinimalityResult(JobResult):
             others = f"not the only one: {self.not_unique:,}; not the required set: {self.not_required:,}"
             yield f"smallest sets that are {others}"
         if self.disordered:
-            yield f"{self.disordered:,} states and copies after a violation of causal order were left out"
+            yield f"{self.disordered:,} states and packets after a violation of causal order were left out"
         for what, wrong in self.wrong.items():
-            yield f"{what}, in {self.wrong_holders[what]:,} states and copies: {wrong.explanation}"
+            yield f"{what}, in {self.wrong_holders[what]:,} states and packets: {wrong.explanation}"
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object that `--json` prints."""

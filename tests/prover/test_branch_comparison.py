@@ -40,7 +40,7 @@ SOURCE = """class Model:
 
 def compare_branches(model):
     strategy, samples = sample_short_runs(model)
-    return strategy.compare_branches(samples)
+    return strategy.compare_branches(samples) + strategy.compare_lowered()
 
 
 def lines_of(function) -> range:
@@ -84,7 +84,8 @@ def test_faults_planted_in_the_interpreter_behind_a_threshold_are_caught():
     tried = dict(
         islice(planted_faults.try_drawn_faults(1, ("Computed", "Crowd", "History", "Acknowledged", "Fifo")), 5)
     )
-    assert [caught.by_search for caught in tried.values()] == [True] * 5, tried
+    assert [caught.lowered for caught in tried.values()] == [True] * 5, tried
+    assert all(caught.by_search for fault, caught in tried.items() if fault.model in ("Computed", "Acknowledged"))
 
 
 @pytest.mark.slow

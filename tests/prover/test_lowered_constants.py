@@ -75,13 +75,34 @@ class Power(thresholds.Vectors):
 
 
 @pytest.mark.slow
+def test_a_threshold_that_is_computed_from_small_constants_is_lowered():
+    fault, _ = next(planted_faults.try_drawn_faults(2, ["Vectors"]))
+    with planted_faults.planted(fault):
+        strategy, _ = sample_short_runs(Power)
+        with pytest.raises(Unsupported, match="differ from Python"):
+            strategy.compare_lowered()
+
+
+class Square(thresholds.Vectors):
+    def is_late(self, seen, packet):
+        return len(seen) > 2 and seen[packet.sender - 1] > len(seen) * 6 * 6
+
+
+@pytest.mark.slow
 def test_only_the_search_for_calls_reaches_a_threshold_without_a_large_constant():
     fault, _ = next(planted_faults.try_drawn_faults(2, ["Vectors"]))
     with planted_faults.planted(fault):
-        strategy, samples = sample_short_runs(Power)
+        strategy, samples = sample_short_runs(Square)
         strategy.compare_lowered()
     with pytest.raises(Unsupported, match="differ from Python"):
         strategy.compare_branches(samples)
+
+
+@pytest.mark.slow
+def test_a_branch_for_a_large_collection_is_compared_with_lowered_constants():
+    strategy, samples = sample_short_runs(thresholds.Crowd)
+    searched = strategy.compare_branches(samples)
+    assert searched.uncompared and not (searched + strategy.compare_lowered()).uncompared
 
 
 WINDOW = 500
@@ -92,11 +113,11 @@ def test_constants_are_lowered_wherever_they_stand_and_are_restored():
 
     class Limited(thresholds.Vectors):
         def start(self, me, processes, default=900):
-            return [self.limit, WINDOW, captured, default, 1_000, -0xFF, 6]
+            return [self.limit, WINDOW, captured, default, 1_000, -0xFF, 6, "é", 1 << 5, (5 * 6) * 6, 2 * 3]
 
     model = Limited()
     before = model.start(1, 2)
     with pytest.raises(KeyboardInterrupt), lower_constants(model, 2):
-        assert model.start(1, 2) == [2, 2, 2, 2, 2, -2, 6]
+        assert model.start(1, 2) == [2, 2, 2, 2, 2, -2, 6, "é", 2, 2, 6]
         raise KeyboardInterrupt
     assert model.start(1, 2) == before

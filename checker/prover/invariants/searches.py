@@ -28,6 +28,7 @@ from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict, worst_exit_code
 from ..long_runs import run_long
 from ..long_runs.background import BackgroundRuns
+from ..notation.prose import reword
 from .base.sampling import Samples
 from .outcome import Outcome
 from .report import INTERNAL_ERROR
@@ -71,7 +72,7 @@ class Searches:
 
     def report_progress(self, text: str) -> None:
         """Show progress, and enforce the time limit."""
-        self.on_text(text)
+        self.on_text(reword(text))
         self.seconds_left()
 
     def seconds_left(self) -> float | None:

@@ -72,9 +72,9 @@ class StrategyTrial:
                 proved, conjuncts = self._prove_by_induction(strategy, samples)
                 asked = [name for name in proved if name in self.outcome.names]  # without the lemma
                 if asked and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
-                    branches, lowered = strategy.compare_branches(samples), strategy.compare_lowered()
-                    self.outcome.calls += branches.calls + lowered.calls
-                    self.outcome.values += branches.values + lowered.values
+                    branches = strategy.compare_branches(samples) + strategy.compare_lowered()
+                    self.outcome.calls += branches.calls
+                    self.outcome.values += branches.values
                     self.outcome.uncompared = branches.uncompared
                     self._record_proof(strategy, asked, conjuncts)
                     self.outcome.has_causal_order_lemma = asked != proved

@@ -31,9 +31,9 @@ from ...trusted.symexec.translation.protocol import translate_protocol
 from ...trusted.theories.base.conditions import DirectConditions
 from ...trusted.theories.components import Component, find_components
 from ...trusted.theories.theory import SYSTEM, Conjunct, Theory
-from ..comparison.calls import Tally
 from ..comparison.lowering import compare_lowered
-from ..comparison.search import BranchReport, compare_branches
+from ..comparison.search import compare_branches
+from ..comparison.trials import BranchReport
 from . import incremental_templates
 from .candidates import CandidateGenerator
 from .houdini import Budget, InvariantSearch
@@ -90,7 +90,7 @@ class Strategy(ABC, Generic[Encoding]):
         """Compare the formulas with Python beyond the sampled runs. Raises Unsupported if they disagree."""
         return compare_branches(self.loaded.model, self.encoding, self.bounds.dests, samples.compared, self.on_progress)
 
-    def compare_lowered(self) -> Tally:
+    def compare_lowered(self) -> BranchReport:
         """Compare formulas and Python for the model with small constants. Raises Unsupported if they disagree."""
         model = self.loaded.model
         model = model.inner if isinstance(model, DecodingModel) else model

@@ -27,7 +27,8 @@ _LABEL_VARIABLE = re.compile(r"__(old\d+|mutable|error)__")
 class Branch(NamedTuple):
     """One `outcome` of a test: true or false, for a loop whether it has another item, for `except` whether it catches.
 
-    `span` tells the tests of a line apart. It is the same for the two copies that Python makes of a `while` test.
+    `span` tells the tests of a line apart. It is the same for the two copies that Python makes of a `while` test,
+    and does not depend on where a test ends, which a lowered constant changes.
     """
 
     file: str
@@ -148,7 +149,8 @@ def _read_jump(code: CodeType, instructions: list[dis.Instruction], index: int, 
         return None
     # The links of `a < b < c` have one position, and differ in that of their last operand.
     has_columns = place.col_offset is not None
-    span = str([one.positions for one in before[-2:] if _is_in(one, place)] if has_columns else jump.offset)
+    starts = [one.positions[::2] for one in before[-2:] if one.positions and _is_in(one, place)]  # line and column
+    span = str(starts if has_columns else jump.offset)
     jumps_if = jump.opname.endswith(("_IF_TRUE", "_IF_TRUE_OR_POP", "_IF_NONE"))
     jumps = Branch(code.co_filename, place.lineno or code.co_firstlineno, span, outcome=jumps_if)
     falls = jumps._replace(outcome=not jumps_if)

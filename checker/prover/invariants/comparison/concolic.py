@@ -14,7 +14,7 @@ from __future__ import annotations
 import operator
 import sys
 from collections import Counter
-from collections.abc import Callable, Collection, Sized
+from collections.abc import Callable, Collection
 from random import Random
 from types import CodeType
 from typing import Any, NamedTuple
@@ -159,10 +159,7 @@ class Execution(Variation):
         self.notes: list[Note] = []
         self._files = files
         self.values: list[int] = []
-        """The value of each variable."""
-        self.positions: dict[int, int] = {}
-        """For each variable that is a number of the call, its position there. The others are *sizes*: results of
-        `len`, and numbers of processes."""
+        """The value of each variable, by the position of its number in the call."""
         self._note_counts = Counter[Site]()
 
     def make(self, value: int, text: str, variables: frozenset[int]) -> int:
@@ -171,23 +168,11 @@ class Execution(Variation):
         number.execution, number.text, number.variables = self, text, variables
         return number
 
-    def _add_variable(self, value: int) -> int:
-        index = len(self.values)
-        self.values.append(value)
-        return self.make(value, f"x{index}", frozenset([index]))
-
     def change_number(self, path: str, number: int) -> int:
         """Make a variable of a number."""
-        self.positions[len(self.values)] = len(self.positions)
-        return self._add_variable(number)
-
-    def change_process(self, number: int) -> int:
-        """Make a size of the number of a process."""
-        return self._add_variable(number)
-
-    def measure(self, collection: Sized) -> int:
-        """Stand in for `len`."""
-        return self._add_variable(len(collection))
+        index = len(self.values)
+        self.values.append(number)
+        return self.make(number, f"x{index}", frozenset([index]))
 
     def note(self, relation: str, a: int, b: int) -> None:
         """Note a comparison, if the model's code has called the operator that calls this method."""
@@ -196,20 +181,6 @@ class Execution(Variation):
         if frame.f_code.co_filename in self._files and self._note_counts[site] < MAX_NOTES:
             self._note_counts[site] += 1
             self.notes.append(Note(site, relation, text_of(a), text_of(b), _variables_of(a, b), int(a) - int(b)))
-
-
-class SizeChange(NamedTuple):
-    """The value that a `len` or the number of a process has had, and the one that it should have."""
-
-    old: int
-    new: int
-
-
-class Solution(NamedTuple):
-    """New `numbers` by their position in the call, and the `sizes` that a collection or the system should have."""
-
-    numbers: dict[int, int]
-    sizes: list[SizeChange]
 
 
 class Renumbering(Variation):
@@ -226,31 +197,24 @@ class Renumbering(Variation):
 
 def solve_outcome(
     execution: Execution, index: int, sign: int, context: z3.Context, rng: Random, allowance: Allowance
-) -> Solution | None:
-    """Find few changes of the variables that give `notes[index]` this sign, with its sides as close as possible."""
-    note, old, positions = execution.notes[index], execution.values, execution.positions
+) -> dict[int, int] | None:
+    """Find new values of few variables that give `notes[index]` this sign, with its sides as close as possible."""
+    note, old = execution.notes[index], execution.values
     path, variables = _find_path(note, execution.notes[:index])
     allowance.spend(QUERY_WORK + 50 * len(path))
-    sizes = [i for i in variables if i not in positions]
 
     difference = f"(- {note.left} {note.right})"
     relation = "distinct" if note.relation == "=" and sign else _RELATION_OF_SIGN[sign]
     facts = [f"({relation} {difference} 0)", *(earlier.fact for earlier in path)]
-    facts += [f"(>= x{i} {old[i]})" for i in sizes]  # nothing can be made smaller
 
-    # In the order in which they are given up: keep the numbers, keep the sizes, stay at the boundary, stay above 0.
-    numbers = [i for i in rng.sample(variables, len(variables)) if i in positions]
-    wishes = [f"(= x{i} {text_of(old[i])})" for i in (*numbers, *sizes)]
+    # In the order in which they are given up: keep the numbers, stay at the boundary, stay above 0.
+    wishes = [f"(= x{i} {text_of(old[i])})" for i in rng.sample(variables, len(variables))]
     wishes += [f"(= {difference} {text_of(sign)})", f"(and true {' '.join(f'(>= x{i} 0)' for i in variables)})"]
     with defer_signals():
         values = _satisfy(variables, facts, wishes, context, allowance)
     if values is None:
         return None
-    changed = {i: new for i, new in values.items() if new != old[i]}
-    return Solution(
-        numbers={positions[i]: new for i, new in changed.items() if i in positions},
-        sizes=[SizeChange(old[i], new) for i, new in changed.items() if i not in positions],
-    )
+    return {i: new for i, new in values.items() if new != old[i]}
 
 
 def _find_path(note: Note, earlier: list[Note]) -> tuple[list[Note], list[int]]:

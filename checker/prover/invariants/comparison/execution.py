@@ -9,7 +9,7 @@ from __future__ import annotations
 import io
 import logging
 import traceback
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from dataclasses import dataclass, field
 from functools import partial
@@ -74,7 +74,7 @@ class TracedModel:
 
     def run(self, call: Call, allowance: Allowance) -> CallResult:
         """Make the call on copies of its arguments. Raises OutOfWork."""
-        return self._run(call, copy_each(call.arguments), allowance, shadows={})
+        return self._run(call, copy_each(call.arguments), allowance)
 
     def run_concolically(self, call: Call, allowance: Allowance) -> Execution:
         """Make the call with traced integers, and return their notes. Raises OutOfWork."""
@@ -82,17 +82,15 @@ class TracedModel:
         state, argument = copy_each((call.state, call.argument))
         traced = execution.apply(self._encoding, call._replace(state=state, argument=argument))
         try:
-            self._run(call, traced.arguments, allowance, shadows={"len": execution.measure})
+            self._run(call, traced.arguments, allowance)
         finally:  # no later call may get a traced integer from a cache
             clear_decoded_values()
             for function in self._encoding.translation.checked_caches:
                 function.cache_clear()
         return execution
 
-    def _run(
-        self, call: Call, arguments: tuple[Any, ...], allowance: Allowance, shadows: Mapping[str, Any]
-    ) -> CallResult:
-        """Make the call on these arguments. The model sees the `shadows` in place of the built-ins of these names."""
+    def _run(self, call: Call, arguments: tuple[Any, ...], allowance: Allowance) -> CallResult:
+        """Make the call on these arguments."""
         result, spent_before = CallResult(call), allowance.spent
 
         def make_range(*limits: int) -> range:
@@ -104,7 +102,7 @@ class TracedModel:
             return made
 
         allowance.spend(SETUP_WORK)
-        shadows = {"range": _RangeStandIn("range", (), {"make": staticmethod(make_range)}), **shadows}
+        shadows = {"range": _RangeStandIn("range", (), {"make": staticmethod(make_range)})}
         with _isolated(), self.tracer.trace(partial(allowance.spend, 1), shadows) as taken:
             try:
                 result.steps = self._collect_steps(call.method, getattr(self._model, call.method)(*arguments))

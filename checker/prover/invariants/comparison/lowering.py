@@ -2,7 +2,7 @@
 
 A mistranslation of `control[:256]` or `deque(maxlen=4096)` shows only in large runs, and has no branch for search.py to
 aim at. With 2 in place of the constant, short runs show it. The lowered model is usually a wrong algorithm, but it is
-translated anew, and its formulas must still agree with its code.
+translated anew, and its formulas must still agree with its code. The branches that it takes count as compared.
 
 The model is changed in place and then restored: to execute its module again would repeat that module's side effects.
 """
@@ -10,9 +10,8 @@ The model is changed in place and then restored: to execute its module again wou
 from __future__ import annotations
 
 import ast
-import io
 import linecache
-import tokenize
+import operator
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from enum import Enum
@@ -29,26 +28,29 @@ from precede.models import Model
 from ...long_runs.model_code import ModelCode
 from ...trusted.symexec.errors import Unsupported
 from ...trusted.symexec.translation.delta_encoding import clear_decoded_values
-from .calls import Call, Encoding, Tally
+from .calls import Call, Encoding
 from .fuzzer import SMALL, STAGE_WORK, Fuzzer
+from .trials import BranchReport
 
 LOWERED = (2, 1)
 """In each round, one of these takes the place of all large constants. With 1, a backlog of two is beyond any limit."""
 RUNS = (3, 4, 2, 6, 3, 5, 4, 3)
 """The numbers of processes of the runs of one round."""
 RUN_LENGTH = 40
+GROWING = {ast.Add: operator.add, ast.Mult: operator.mul, ast.Pow: operator.pow, ast.LShift: operator.lshift}
+"""The operators that make a large constant of small ones, as in `6**6`."""
 SUFFIX = " (lowered)"
 """It ends the name under which a lowered source is known to `linecache`."""
 
 
 def compare_lowered(
     model: Model, translate: Callable[[], Encoding], load: str, on_progress: Callable[[str], None]
-) -> Tally:
+) -> BranchReport:
     """Compare the lowered model with the formulas that `translate` makes of it, if it has a large constant.
 
     Raises Unsupported, with a line of the model, if they differ and no obligation is false.
     """
-    tally = Tally()
+    report = BranchReport()
     for small in LOWERED if any(x > SMALL for x in ModelCode([model]).constants) else ():
         with lower_constants(model, small):
             try:
@@ -63,9 +65,8 @@ def compare_lowered(
                 file, line = error.place or ("the model", 1)
                 what = f"with {small} for each constant above {SMALL}, {error.what}"
                 raise Unsupported(what, error.instead).at((file.removesuffix(SUFFIX), line)) from None
-            tally.compared += fuzzer.trials.tally.compared
-            tally.values += fuzzer.trials.tally.values
-    return tally
+            report += fuzzer.trials.report(SUFFIX)
+    return report
 
 
 @contextmanager
@@ -141,11 +142,28 @@ def _compile_lowered(functions: list[FunctionType], small: int) -> list[tuple[Fu
 
 
 def _lower_literals(source: str, small: int) -> str:
-    """Return the source with `small` for each large integer. All code stays in its line and column."""
-    lines = io.StringIO(source).readlines()
-    for token in tokenize.generate_tokens(io.StringIO(source).readline):
-        with suppress(ValueError):  # a float
-            if token.type == tokenize.NUMBER and int(token.string, 0) > SMALL:
-                (row, start), (_, end) = token.start, token.end
-                lines[row - 1] = lines[row - 1][:start] + str(small).ljust(end - start) + lines[row - 1][end:]
-    return "".join(lines)
+    """Return the source with `small` for each large constant. All code stays in its line and column."""
+    lines = [bytearray(line) for line in source.encode().splitlines(keepends=True)]  # columns count bytes
+
+    def lower(node: ast.AST) -> int | None:
+        """Lower the constants in a node; return its new value if it is an integer constant itself."""
+        if isinstance(node, ast.JoinedStr):  # Python 3.11 has no true columns inside
+            return None
+        match node, [lower(part) for part in ast.iter_child_nodes(node)]:
+            case ast.Constant(int() as value), _:
+                pass
+            case ast.BinOp(op=op), [int() as left, _, int() as right] if type(op) in GROWING:
+                value = GROWING[type(op)](left, right)
+            case _:
+                return None
+        assert isinstance(node, ast.expr) and node.end_col_offset
+        if value <= SMALL:
+            return value
+        if node.end_lineno != node.lineno:
+            return None
+        start, end = node.col_offset, node.end_col_offset
+        lines[node.lineno - 1][start:end] = str(small).ljust(end - start).encode()
+        return small
+
+    lower(ast.parse(source))
+    return b"".join(lines).decode()

@@ -1,7 +1,7 @@
 """The variations with which the search inspects and changes calls. `variation.Variation` walks through a call's parts.
 
 For a state with `clock=[1, 0]` and `seen={(2, 1)}`, where 2 is a process: `Shift(5)` gives `[6, 5]` and `{(2, 6)}`,
-`Growth` adds entries such as `(2, 2)` to `seen`, and `Nudge` changes a few parts at random.
+and `Nudge` changes a few parts at random.
 """
 
 from __future__ import annotations
@@ -12,19 +12,16 @@ from random import Random
 from typing import Any
 
 from ...trusted.smt.terms import INT
-from ...trusted.symexec.encoding.shapes import Entries, Vector, walk_shapes
-from ...trusted.symexec.encoding.tabulation import entry_key
+from ...trusted.symexec.encoding.shapes import Entries
 from .calls import Call, Encoding
 from .variation import Variation
 
 
 class Survey(Variation):
-    """Lists the numbers and the collections of a call, with their paths."""
+    """Lists the numbers of a call, with their paths."""
 
     def __init__(self, encoding: Encoding, call: Call) -> None:
         self.numbers: list[tuple[str, int]] = []
-        self.collections: dict[str, list[Any]] = {}
-        """For each path, the entries of the largest collection there."""
         self.parts = 0
         """How many numbers, Booleans and collections there are."""
         self.apply(encoding, call)
@@ -41,8 +38,7 @@ class Survey(Variation):
         return flag
 
     def change_entries(self, path: str, shape: Entries, entries: list[Any]) -> list[Any]:
-        """Note a collection."""
-        self.collections[path] = max(self.collections.get(path, []), entries, key=len)
+        """Count a collection."""
         self.parts += 1
         return entries
 
@@ -108,29 +104,3 @@ class Nudge(Variation):
         if self.rng.random() < 0.5:
             return entries[:i] + entries[i + 1 :]
         return [*entries, _derive_entry(shape, entries[i], self.rng.choice((1, 2)), self.processes)]
-
-
-@dataclass
-class Growth(Variation):
-    """Adds entries to the collections at one `path`, until they have `size` or there are no more processes."""
-
-    path: str
-    size: int
-    processes: int
-    examples: dict[int, Any]
-    """Entries from which the new ones are derived, by the number of processes of the system that has had them."""
-
-    def change_entries(self, path: str, shape: Entries, entries: list[Any]) -> list[Any]:
-        """Grow a collection."""
-        if path != self.path:
-            return entries
-        # An entry of a smaller system will do, unless it has an item for each process.
-        has_vector = any(isinstance(part, Vector) for part in walk_shapes(shape.item))
-        fitting = [n for n in self.examples if n == self.processes or (n < self.processes and not has_vector)]
-        by_key = {entry_key(shape, entry): entry for entry in entries}
-        for amount in range(self.size + len(entries)):
-            if not fitting or len(by_key) >= self.size:
-                break
-            entry = _derive_entry(shape, self.examples[max(fitting)], amount, self.processes)
-            by_key.setdefault(entry_key(shape, entry), entry)
-        return list(by_key.values())

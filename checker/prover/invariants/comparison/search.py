@@ -5,8 +5,10 @@ runs, and goes through these stages:
 
 1. Z3 chooses numbers for each outcome of a comparison that those calls lack (concolic.py).
 2. Counters are shifted to both sides of each constant of the model.
-3. Collections and the number of processes grow, to the sizes that Z3 asks for, and beyond (fuzzer.py).
-4. Calls are varied at random.
+3. Calls are varied at random.
+4. Senders address themselves.
+
+A branch that needs a large collection or many processes is left to lowering.py.
 
 A fault behind a threshold may show only on some of the calls that get there. So a call that takes a new branch is
 *explored* in turn: it is solved and varied again, and a short run goes on from it.
@@ -19,7 +21,6 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from itertools import product, zip_longest
 from typing import Any
 
@@ -28,11 +29,12 @@ import z3
 from precede.models import Message, Model
 from ...trusted.symexec.translation.handlers import SymbolicProtocol
 from ...trusted.symexec.translation.model_interface import STATE
+from .branches import Branch
 from .calls import Call, Encoding
-from .concolic import Execution, Renumbering, Site, SizeChange, Solution, solve_outcome
-from .fuzzer import MAX_SIZE, SMALL, STAGE_WORK, Fuzzer
-from .mutators import Nudge, Shift
-from .trials import ATTEMPTS, CALL_WORK, CELL_WORK, MAX_WORK
+from .concolic import Execution, Renumbering, Site, solve_outcome
+from .fuzzer import SMALL, STAGE_WORK, Fuzzer
+from .mutators import Nudge, Shift, Survey
+from .trials import ATTEMPTS, CALL_WORK, CELL_WORK, MAX_WORK, BranchReport
 
 Goal = tuple[Site, int]
 """An outcome of a comparison in the model's code: its instruction, and the sign of the difference of its sides."""
@@ -40,16 +42,6 @@ FAR = 10 * SMALL
 """A number beyond this one is out of reach of the short runs, and thresholds closer than this count as one."""
 DEFAULT_THRESHOLD = 1000
 """Counters are shifted to this number if the model has no large constant."""
-
-
-@dataclass(frozen=True)
-class BranchReport:
-    """How many further `calls` and `values` were compared, and the lines with a branch that never was."""
-
-    calls: int
-    values: int
-    uncompared: list[tuple[str, int]]
-    work: int
 
 
 def compare_branches(
@@ -71,8 +63,9 @@ class _Search(Fuzzer):
         self.context = z3.Context()
         self.attempts = Counter[Goal]()
         """How often Z3 was asked for each outcome. One that the short runs have counts as asked for often enough."""
-        self.wanted_sizes: dict[SizeChange, list[Call]] = {}
-        """The sizes that Z3 has asked for and that are not tried yet, with the calls in which it has."""
+        self.largest = 2**31 if encoding.translation.uses_arrays else 2**130  # NumPy's numbers must not overflow
+        self.thresholds = {x for x in self.trials.model.code.constants if SMALL < x < self.largest}
+        """The numbers at which the model may change its behaviour: its constants, and those that Z3 has found."""
 
     def run(self, seeds: Sequence[Call]) -> BranchReport:
         ordinary = self._trace_seeds(seeds)
@@ -80,17 +73,15 @@ class _Search(Fuzzer):
         self._explore(MAX_WORK // 4)
         self._shift_counters(ordinary)
         self._explore(MAX_WORK // 8)
-        self._reach_wanted_sizes(ordinary)
         self._vary_at_random(ordinary)
         self._explore(MAX_WORK // 8)
-        self._reach_wanted_sizes(ordinary)
         self._send_to_oneself(ordinary)
-        self.try_growing_sizes(ordinary)
         self._explore(MAX_WORK // 8)
-        lines = {(one.file, one.line) for one in self.trials.find_missing()}
+        report = self.trials.report()
         for method in {call.method for call in seeds} - {call.method for call in ordinary}:  # too long to be traced
-            lines.add(self.trials.locate(next(call for call in seeds if call.method == method)))
-        return BranchReport(self.trials.tally.calls, self.trials.tally.values, sorted(lines), self.trials.work)
+            file, line = self.trials.locate(next(call for call in seeds if call.method == method))
+            report.missing.add(Branch(file, line, "", True))
+        return report
 
     def _trace_seeds(self, seeds: Sequence[Call]) -> list[Call]:
         """Note the branches of the short runs, and return some of their calls for each path."""
@@ -102,14 +93,12 @@ class _Search(Fuzzer):
                 if i < len(calls) and (method != "start" or i < 2):
                     by_method[method].append(calls[i])
         turns = zip_longest(*(by_method[method] for method in sorted(by_method)))
-        ordinary = [call for turn in turns for call in turn if call]
-        for call in ordinary[:100]:
-            self.survey(call)  # to collect examples of entries
-        return ordinary
+        return [call for turn in turns for call in turn if call]
 
-    def _reach_wanted_sizes(self, ordinary: Sequence[Call]) -> None:
-        self.reach_sizes(self.wanted_sizes, ordinary)
-        self.wanted_sizes = {}
+    def _survey(self, call: Call) -> Survey:
+        survey = Survey(self.encoding, call)
+        self.trials.work += CELL_WORK * survey.parts
+        return survey
 
     def _execute(self, call: Call) -> Execution | None:
         """Return the comparisons that a call makes; None if it takes too long, or traced integers do not fit it."""
@@ -141,27 +130,22 @@ class _Search(Fuzzer):
                 if solution:
                     self._try_solution(call, solution)
 
-    def _try_solution(self, call: Call, solution: Solution) -> None:
-        """Try the call with the new numbers, and note the threshold and the sizes that the solution shows."""
-        magnitude = max(map(abs, solution.numbers.values()), default=0)
+    def _try_solution(self, call: Call, numbers: dict[int, int]) -> None:
+        """Try the call with the new numbers, and note the threshold that they show."""
+        magnitude = max(map(abs, numbers.values()))
         if magnitude >= self.largest:
             return
-        if solution.numbers and (result := self.trials.vary(call, Renumbering(solution.numbers))):
-            call = result.call
-            if magnitude > FAR:
-                self.trials.beyond.append(call)
-                if all(abs(magnitude - known) > FAR for known in self.thresholds):
-                    self.thresholds.add(magnitude)
-        for change in solution.sizes:
-            if max(change.old, SMALL) < change.new <= MAX_SIZE:
-                self.wanted_sizes.setdefault(change, []).append(call)
+        if (result := self.trials.vary(call, Renumbering(numbers))) and magnitude > FAR:
+            self.trials.beyond.append(result.call)
+            if all(abs(magnitude - known) > FAR for known in self.thresholds):
+                self.thresholds.add(magnitude)
 
     def _explore(self, work: int) -> None:
         """Look around the calls that have taken a rare branch."""
         for call in self.trials.within(work, self.trials.unexplored_calls()):
             if execution := self._execute(call):
                 self._solve(call, execution)
-            parts = self.survey(call).parts
+            parts = self._survey(call).parts
             for _ in self.trials.within(CALL_WORK // 2, range(4)):
                 self.trials.vary(call, Nudge(self.rng, 2 / (parts + 1), call.processes))
             self.run_from(call, [self.rng.randint(1, call.processes)], length=6, work=CALL_WORK)
@@ -173,7 +157,7 @@ class _Search(Fuzzer):
         rounds = product(calls[: 12 * ATTEMPTS], self.rng.sample(thresholds, len(thresholds)))
         work = STAGE_WORK * 3 // 2 if self.thresholds else STAGE_WORK // 2
         for call, threshold in self.trials.within(work, rounds):
-            if not (numbers := self.survey(call).numbers):
+            if not (numbers := self._survey(call).numbers):
                 continue
             path, number = self.rng.choice(numbers)
             amount = threshold - number + self.rng.choice((-1, 0, 1, 1, 2 * SMALL))

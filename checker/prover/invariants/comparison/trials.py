@@ -32,7 +32,7 @@ Path = frozenset[Branch]
 MAX_WORK = 8_000_000
 """The work of the whole search. Only a model with thresholds or with branches that no call takes needs all of it."""
 CALL_WORK = 100_000
-"""The work of one call with its comparison, unless it takes a new branch or is meant to be large."""
+"""The work of one call with its comparison, unless it takes a new branch."""
 CELL_WORK = 10
 """The work of copying or varying one cell of a call."""
 ATTEMPTS = 6
@@ -68,6 +68,26 @@ class Coverage:
             self.path_counts.update(path)
 
 
+@dataclass(frozen=True)
+class BranchReport:
+    """How many further `calls` and `values` were compared, the branches that they have `taken`, and `missing` ones."""
+
+    calls: int = 0
+    values: int = 0
+    taken: set[Branch] = field(default_factory=set)
+    missing: set[Branch] = field(default_factory=set)
+
+    def __add__(self, other: BranchReport) -> BranchReport:
+        taken = self.taken | other.taken
+        missing = (self.missing | other.missing) - taken
+        return BranchReport(self.calls + other.calls, self.values + other.values, taken, missing)
+
+    @property
+    def uncompared(self) -> list[tuple[str, int]]:
+        """The file and the line of each test with a branch that never was compared."""
+        return sorted({(one.file, one.line) for one in self.missing})
+
+
 class Trials:
     """The calls that have been tried so far. Trying one raises Unsupported if it shows a fault of the translation."""
 
@@ -83,6 +103,12 @@ class Trials:
     def find_missing(self) -> list[Branch]:
         """Return the branches that no compared call has taken so far."""
         return self.model.tracer.find_missing(self.coverage.reached, self.coverage.path_counts)
+
+    def report(self, suffix: str = "") -> BranchReport:
+        """Return what was compared so far, without the `suffix` of the names of files."""
+        found = self.coverage.path_counts, self.find_missing()
+        taken, missing = ({one._replace(file=one.file.removesuffix(suffix)) for one in part} for part in found)
+        return BranchReport(self.tally.calls, self.tally.values, taken, missing)
 
     @contextmanager
     def attempt(self, limit: int = CALL_WORK) -> Iterator[Allowance]:
@@ -140,16 +166,16 @@ class Trials:
             return count * estimate_size(self.encoding.control, packets[0].control) if packets else 0
         return 0
 
-    def vary(self, call: Call, variation: Variation, *, insists: bool = False) -> CallResult | None:
+    def vary(self, call: Call, variation: Variation) -> CallResult | None:
         """Try a variation of a call."""
         try:
             changed = variation.apply(self.encoding, call)
         except (*WRONG_TYPE, OverflowError):  # an earlier step has broken an obligation, or a number is too large
             return None
-        return self._try(changed, insists=insists)
+        return self._try(changed)
 
-    def _try(self, candidate: Call, *, insists: bool = False) -> CallResult | None:
-        """Run a call, and compare it if it is cheap or takes a new branch, or if the caller `insists`.
+    def _try(self, candidate: Call) -> CallResult | None:
+        """Run a call, and compare it if it is cheap or takes a new branch.
 
         Return None if the call is not admitted or takes too long. Raises Unsupported.
         """
@@ -163,18 +189,18 @@ class Trials:
                 result = self.model.run(call, allowance)
         if result:
             self.coverage.reached.update(result.branches)
-            self._compare_if_worthwhile(result, copy_work + CELL_WORK * self._size_of_results(result), insists)
+            self._compare_if_worthwhile(result, copy_work + CELL_WORK * self._size_of_results(result))
         return result
 
-    def _compare_if_worthwhile(self, result: CallResult, copy_work: int, insists: bool) -> None:
+    def _compare_if_worthwhile(self, result: CallResult, copy_work: int) -> None:
         """Compare a call with more work the less its branches have been compared. `copy_work` grows with its size."""
         path = frozenset(result.branches)
         if is_new := self.coverage.has_new_branch(path):
             limit = MAX_WORK // 3
         else:
-            limit = MAX_WORK // 10 if insists or self.coverage.has_rare_branch(path) else CALL_WORK
+            limit = MAX_WORK // 10 if self.coverage.has_rare_branch(path) else CALL_WORK
         is_likely_to_finish = limit > 8 * copy_work
-        if is_likely_to_finish or is_new or insists:
+        if is_likely_to_finish or is_new:
             with self.attempt(limit) as allowance:
                 allowance.spend(copy_work)
                 self._compare(result, allowance)

@@ -20,7 +20,7 @@ from typing import Any
 import numpy as np
 
 from precede.models import Message, Packet, Signal
-from ...trusted.smt.terms import BOOL, INT, PROCESS, Term
+from ...trusted.smt.terms import BOOL, INT, PROCESS
 from ...trusted.symexec.encoding.concrete import field_values
 from ...trusted.symexec.encoding.shapes import Entries, Fields, Fixed, Padded, Scalar, Shape, Vector, has_order
 from ...trusted.symexec.encoding.tabulation import entry_key
@@ -49,13 +49,9 @@ class Variation:
         """Return the new value of a Boolean."""
         return flag
 
-    def change_process(self, number: int) -> int:
-        """Return a stand-in, of the same value, for the number of a process or the count of processes."""
-        return number
-
     def change_member(self, number: int) -> int:
         """Return the new value of a process that a state or a packet stores, and that could be any other."""
-        return self.change_process(number)
+        return number
 
     def change_choice(self, value: Any, choices: Sequence[Any]) -> Any:
         """Return the value or one of the `choices`: another of a few strings, or None for an optional value."""
@@ -68,25 +64,20 @@ class Variation:
     def apply(self, encoding: Encoding, call: Call) -> Call:
         """Return the changed call. The given one stays as it is."""
         if call.method == "start":
-            return Call("start", self.change_process(call.process), self.change_process(call.processes))
+            return call
         state, argument = self.rewrite(encoding.state, call.state, STATE), call.argument
         if isinstance(argument, Message):
             argument = self._rewrite_message(argument, MESSAGE)
         elif argument is not None:
             path, shape = argument_shape(encoding, call)
-            argument = argument._replace(
-                sender=self.change_process(argument.sender),
-                to=self.change_process(argument.to),
-                control=self.rewrite(shape, argument.control, path),
-            )
+            argument = argument._replace(control=self.rewrite(shape, argument.control, path))
         if isinstance(argument, Packet):
             argument = argument._replace(message=self._rewrite_message(argument.message, MESSAGE))
         return call._replace(state=state, argument=argument)
 
     def _rewrite_message(self, message: Message, path: str) -> Message:
         number = self.change_number(path, message.number)
-        dests = frozenset(map(self.change_process, sorted(message.dests))) if path == MESSAGE else message.dests
-        return Message(self.change_process(message.sender), number if number > 0 else message.number, dests)
+        return message._replace(number=number) if number > 0 else message
 
     def rewrite(self, shape: Shape | None, value: Any, path: str) -> Any:
         """Return the changed value."""
@@ -101,8 +92,6 @@ class Variation:
                 return self.change_member(value - offset) + offset
             case Fixed(value=Untracked(kind=kind)) if kind is int and type(value) is int:
                 return self.change_number(path, value)  # the formulas claim not to depend on it
-            case Fixed(value=Term()) if type(value) is int:  # the process's own number, or the count of processes
-                return self.change_process(value)
             case Vector(item=item):
                 return _with_items(value, [self.rewrite(item, x, path) for x in value])
             case Fields():

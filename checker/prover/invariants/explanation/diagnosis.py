@@ -54,7 +54,7 @@ class Remedy:
 
     def lines(self) -> Iterator[str]:
         """Yield the part of the report. Code is not indented, so that it can be pasted."""
-        yield f"\n{'not covered' if self.is_limit else 'next'}: {self.text}"
+        yield f"\n{'not covered' if self.is_limit else 'next'}: {reword(self.text)}"
         if self.statement:
             yield f"  {self.statement.where}: {self.statement.code}"
         if self.command:

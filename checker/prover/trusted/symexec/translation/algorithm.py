@@ -246,7 +246,7 @@ def _extract_control(evaluator: Evaluator, packets: Value, message: SymTuple) ->
         # Find the values of the loop variables that give the copy to TO. Exactly one branch must have it.
         solution, is_for_to = smt.solve(bound, smt.and_(test, sym.equal(to, RANK(TO))))
         if len(solution) < len(bound):
-            raise Unsupported("the copies are not made by one loop over the destinations")
+            raise Unsupported("the packets are not made by one loop over the destinations")
         evaluator.require(smt.not_(smt.and_(is_for_to, smt.or_(*(other for other, _ in cases)))), text)
         cases.append((is_for_to, sym.substitute(control, solution)))
     evaluator.require(smt.implies(DEST(ME, NUMBER, TO), smt.or_(*(is_for_to for is_for_to, _ in cases))), text)
