@@ -16,7 +16,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.portable import free_memory
 from precede.checker.support.subprocesses import Usage, run_measured
-from .measurement import Measurement
+from .measurement import Measurement, Timing
 
 PROMELA_FOLDER = Path(__file__).with_name("promela")
 MODELS = ("ks", "rst")
@@ -25,7 +25,7 @@ MAX_PROCESSES = 6
 MAX_MESSAGES = 30
 """A set of messages is a signed 32-bit integer, with `sends` bits for each process."""
 
-COMPILER_OPTIONS = ("-O3", "-w", "-DSAFETY", "-DNOREDUCE", "-DNOFAIR", "-DNOBOUNDCHECK", "-DNOCOMP")
+COMPILER_OPTIONS = ("-w", "-DSAFETY", "-DNOREDUCE", "-DNOFAIR", "-DNOBOUNDCHECK", "-DNOCOMP")
 """The fastest options that we found for a search that stores every state in full."""
 
 
@@ -68,17 +68,8 @@ def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
 
     Raises EnvironmentProblem if SPIN or the compiler fails, or if SPIN's verdict or counts differ from precede's.
     """
-    with TemporaryDirectory(prefix="precede-spin-") as name:
-        folder = Path(name)
-        for file in PROMELA_FOLDER.glob("*.pml"):
-            shutil.copyfile(file, folder / file.name)
-        shutil.copyfile(PROMELA_FOLDER / f"{reference.model}.pml", folder / "algorithm.pml")
-        (folder / "bound.h").write_text(generate_bound_header(bounds))
-        memory_limit = f"-DMEMLIM={free_memory() >> 20}"  # it then stops, instead of swapping
-        commands = ("spin", "-a", "system.pml"), ("gcc", *COMPILER_OPTIONS, memory_limit, "-o", "pan", "pan.c")
-        build_time = sum(_run_program(folder, *command)[1].seconds for command in commands)
-        hash_bits = max(12, reference.distinct_states.bit_length() + 1)
-        text, search = _run_program(folder, str(folder / "pan"), "-n", f"-w{hash_bits}")
+    hash_bits = max(12, reference.distinct_states.bit_length() + 1)
+    text, build_time, search = _build_and_search(reference.model, bounds, "-O3", hash_bits)
     text = text.replace("reached -DMEMLIM bound", "out of memory")
     if problem := re.search(r"^pan:(?:\d+:)? (assertion violated|invalid end state|out of memory)", text, re.M):
         raise EnvironmentProblem(f"SPIN did not explore the whole bound: {problem[1]}")
@@ -93,6 +84,33 @@ def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
     tool, seconds = f"SPIN {version[1]}" if version else "SPIN", max(0.001, round(search.seconds, 3))
     numbers = states, transitions - 1, seconds, search.peak_memory_bytes
     return Measurement(reference.model, tool, *numbers, compile_seconds=round(build_time, 3))
+
+
+def time_spin_to_bug(model: str, bounds: Bounds) -> Timing:
+    """Time SPIN from the Promela source to its first violation, which it does not shrink.
+
+    The compiler does not optimise, since that would take longer than it saves. Raises EnvironmentProblem.
+    """
+    text, build_time, search = _build_and_search(model, bounds, "-O0", hash_bits=20)
+    if not re.search(r"^pan:(?:\d+:)? assertion violated", text, re.M):
+        raise EnvironmentProblem("SPIN found no violation")
+    seconds, note = round(build_time + search.seconds, 3), f"with {build_time:.1f} s to compile"
+    return Timing("violated", _parse_count(text, "states, stored"), seconds, search.peak_memory_bytes, note)
+
+
+def _build_and_search(model: str, bounds: Bounds, optimisation: str, hash_bits: int) -> tuple[str, float, Usage]:
+    """Return the output of SPIN's verifier, the seconds to build it, and the usage of its search."""
+    with TemporaryDirectory(prefix="precede-spin-") as name:
+        folder = Path(name)
+        for file in PROMELA_FOLDER.glob("*.pml"):
+            shutil.copyfile(file, folder / file.name)
+        shutil.copyfile(PROMELA_FOLDER / f"{model}.pml", folder / "algorithm.pml")
+        (folder / "bound.h").write_text(generate_bound_header(bounds))
+        memory_limit = f"-DMEMLIM={free_memory() >> 20}"  # it then stops, instead of swapping
+        compiler = "gcc", optimisation, *COMPILER_OPTIONS, memory_limit, "-o", "pan", "pan.c"
+        build_time = sum(_run_program(folder, *words)[1].seconds for words in (("spin", "-a", "system.pml"), compiler))
+        text, search = _run_program(folder, str(folder / "pan"), "-n", f"-w{hash_bits}")
+    return text, build_time, search
 
 
 def _parse_count(text: str, label: str) -> int:

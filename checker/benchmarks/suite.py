@@ -14,6 +14,7 @@ import shlex
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory, TemporaryFile
@@ -38,7 +39,8 @@ class Case:
 
     `variant` is a name and other arguments to compare with. `peers` is the Promela model and the bounds with which the
     state engine and SPIN, and with `with_tlc` also TLC, answer the same question. `first_use` runs the job with an
-    empty cache, so that precede must first compile its inner loops (kernels).
+    empty cache, so that precede must first compile its inner loops (kernels). `bug` is a wrong Promela model and its
+    bounds, in which SPIN seeks the same mistake. `forces_engines` compares the default engine with the `ENGINES`.
     """
 
     arguments: str
@@ -46,9 +48,27 @@ class Case:
     peers: tuple[str, Bounds] | None = None
     with_tlc: bool = False
     first_use: bool = False
+    bug: tuple[str, Bounds] | None = None
+    forces_engines: bool = False
     subcommand: Literal["check", "prove", "tlc"] = "check"
 
 
+ENGINES = ("--engine states", "--engine histories")
+STYLES = {
+    "matrix": "buffers.py:Matrix --sends 4",
+    "objects": "buffers.py:Objects --sends 5",
+    "dicts": "buffers.py:Dicts --sends 5",
+    "list": "deep.py:Right --sends 5",
+    "broker": "protocols.py:Broker --sends 5",
+    "gossip": "protocols.py:Gossip --sends 4",
+    "reliable": "protocols.py:Reliable --sends 4 --crash 1 --partial-sends",
+    "flood": "protocols.py:Flood --sends 5",
+    "retrying": "protocols.py:Retrying --sends 4",
+    "lossy": "protocols.py:Retrying --sends 3 --lose 1",
+    "waiting": "protocols.py:StopAndWait --sends 6",
+    "stable": "protocols.py:Stable --sends 4",
+}
+"""Right models in users' styles: four each with buffers, with relays and with acknowledgements."""
 CRASH = "--sends 2 --crash 1 --partial-sends --self network " + " ".join(
     f"--property {name}" for name in (CAUSAL_ORDER.name, AGREEMENT.name, DELIVERY.name, INTEGRITY.name)
 )
@@ -84,6 +104,8 @@ CASES = {
     "deep-buffer": Case("deep.py:RoomForFive --sends 7"),
     "deep-auto": Case("deep.py:RoomForFour --sends auto"),
     "deep-five": Case("deep.py:FourCounters --processes 5"),
+    "deep-matrix": Case("buffers.py:SmallMatrix --sends 6", bug=("small-buffer", Bounds(3, 6))),
+    **{f"style-{name}": Case(arguments, forces_engines=True) for name, arguments in STYLES.items()},
     "losses": Case("hybrid-buffering --lose 1 --sends 3"),
     "acknowledgements": Case("birman-joseph-stable --sends 2"),
     "program": Case(f"{_program_option('resending.py')} --sends 2 --lose 1"),
@@ -104,6 +126,7 @@ USER_FILES = {
     "majority_echo.py": Path(programs.__file__).with_name("examples") / "majority_echo.py",
     "buffers.py": Path(__file__).with_name("models") / "buffers.txt",
     "deep.py": Path(__file__).with_name("models") / "deep.txt",
+    "protocols.py": Path(__file__).with_name("models") / "protocols.txt",
     "clocks.py": Path(__file__).with_name("models") / "readme.txt",
     "my_algorithm.py": Path(__file__).with_name("models") / "tutorial.txt",
     "Lanes.tla": Path(__file__).with_name("models") / "lanes.txt",
@@ -162,6 +185,10 @@ class Suite:
             yield variant[0], lambda: self._run(replace(case, arguments=variant[1]), folder)
         if self.baseline and not case.first_use:  # another version may not know how to ignore its kernels
             yield "baseline", lambda: self._run(case, folder, self.baseline)
+        for engine in ENGINES if case.forces_engines else ():
+            yield engine, partial(self._run, Case(f"{case.arguments} {engine}"), folder)
+        if case.bug:
+            yield "SPIN", partial(_run_spin_to_bug, *case.bug)
         if case.subcommand == "tlc":
             yield "TLC", lambda: _run_plain_tlc(case, folder)
         if peers := case.peers:
@@ -196,6 +223,11 @@ class Suite:
     def _run_tlc(self, model: str, bounds: Bounds) -> Timing:
         result = run_tlc_on(model, bounds, self.workers, time_limit=self.seconds)
         return Timing(result.verdict, result.distinct_states, round(result.seconds, 3), note=result.stopped)
+
+
+def _run_spin_to_bug(model: str, bounds: Bounds) -> Timing:
+    missing = spin.find_missing_program()
+    return Timing(verdict="skipped", note=missing) if missing else spin.time_spin_to_bug(model, bounds)
 
 
 def _run_plain_tlc(case: Case, folder: Path) -> Timing:

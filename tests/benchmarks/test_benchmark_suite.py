@@ -3,6 +3,7 @@
 import json
 import re
 import shlex
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -14,6 +15,7 @@ from precede.checker.benchmarks.suite import CASES, USER_FILES, Case, combine_ro
 from precede.checker.cli import run
 from precede.checker.cli.commands.bench import bench
 from precede.checker.core.bounds import Bounds
+from precede.checker.support.errors import EnvironmentProblem
 
 
 def timings(*seconds, verdict="holds"):
@@ -83,3 +85,25 @@ def test_a_small_case_runs_every_tool_on_the_same_question(monkeypatch, capsys):
     rows = json.loads(capsys.readouterr().out)["timings"]
     assert [t["tool"] for t in rows] == ["precede", "baseline", "--engine states", "SPIN"]
     assert {t["verdict"] for t in rows} == {"holds"} and [t["states"] for t in rows[2:]] == [484, 484]
+
+
+@pytest.mark.external
+@pytest.mark.skipif(spin.find_missing_program() is not None, reason="no SPIN here")
+def test_spin_and_precede_find_the_same_bug(capsys):
+    assert run(["bench", "--case", "deep-matrix", "--json", "-"]) == 0
+    rows = [(t["tool"], t["verdict"]) for t in json.loads(capsys.readouterr().out)["timings"]]
+    assert rows == [("precede", "violated"), ("SPIN", "violated")]
+    with pytest.raises(EnvironmentProblem, match="no violation"):
+        spin.time_spin_to_bug("small-buffer", Bounds(3, 3))
+
+
+@pytest.mark.slow
+@pytest.mark.sample(2)
+@pytest.mark.parametrize("name", benchmark_suite.STYLES)
+def test_a_style_holds_with_each_engine(name, monkeypatch, capsys):
+    case = CASES[f"style-{name}"]
+    monkeypatch.setitem(CASES, "ks", replace(case, arguments=f"{case.arguments} --sends 2"))
+    assert run(["bench", "--case", "ks", "--json", "-"]) == 0
+    verdicts = {t["tool"]: t["verdict"] for t in json.loads(capsys.readouterr().out)["timings"]}
+    assert verdicts.pop("--engine histories") in ("holds", "incomplete")  # histories leave Delivery open under losses
+    assert verdicts == {"precede": "holds", "--engine states": "holds"}

@@ -105,6 +105,9 @@ inline arrive(j, m) {
      fi
   :: else -> break
   od;
+#ifdef ROOM
+  assert(holds[j] <= ROOM);  /* Delivery: a packet beyond the room is dropped, and never delivered */
+#endif
   skip
 }
 
