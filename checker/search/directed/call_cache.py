@@ -81,6 +81,6 @@ class SharingRun(Run):
     def _after_send(self, local: LocalState, step: Step, message: Message, *options: bool) -> Any:
         return self._share((id(local), id(step), message), after_send, local, step, message, *options)
 
-    def _after_receive(self, local: LocalState, step: Step, transit: Transit, batches: bool) -> Any:
+    def _after_receive(self, local: LocalState, step: Step, transit: Transit, batches: bool = True) -> Any:
         key = id(local), id(step), id(transit.sent), transit.carried
         return self._share(key, after_receive, local, step, transit, batches)
