@@ -29,6 +29,8 @@ from .failures import FailingRun
 
 LIMITS = Limits(200_000, 10)
 """States and seconds. A hint is not worth a long wait."""
+MAX_SENDS = 4
+"""A missing own copy shows within the default bound. Beyond it, the searches would only use up their `LIMITS`."""
 
 
 def suggest_self_messages(
@@ -46,6 +48,8 @@ def suggest_self_messages(
     if violated not in (DELIVERY.name, NO_FAILURE) or calls.model.self_messages != "forbidden":
         return None
     sends = max(1, sum(isinstance(event, SendEvent) for event in schedule) + fails_in_send)
+    if sends > MAX_SENDS:
+        return None
     # Only a second message can overtake another, and so show whether a "direct" model has a buffer of its own.
     counts = (2, 1) if sends == 1 and calls.model.direct else (sends,)
     for count, mode in product(counts, ("network", "at-send")):

@@ -70,6 +70,12 @@ def test_a_deep_bug_is_sampled_and_shrunk_but_not_called_shortest(model, options
     assert "is left open" in text_of(report) and "shortest" not in text_of(report)
 
 
+@pytest.mark.slow
+def test_a_deep_bug_is_not_searched_again_for_the_hint_about_own_messages(monkeypatch):
+    monkeypatch.setattr("precede.checker.search.self_hint.check_briefly", lambda *_: pytest.fail("searched again"))
+    assert run_check(CheckOptions(model=ROOM_FOR_FOUR, sends=6)).exit_code == 11
+
+
 @pytest.fixture
 def at_once(monkeypatch):
     """Let every check count as long, and sample a little."""
