@@ -21,15 +21,22 @@ import msgpack
 from precede.models import Message
 from .journal import Journal, list_records
 from .link import weigh
-from .packets import Content, flatten_content
+from .packets import Content, flatten_stamped
 
 MessageId = tuple[int, int]
 """(sender, number)."""
 
 MIN_SWEEP_WEIGHT = 64
 MIN_CAPACITY, CAPACITY_PER_LIMIT = 100_000, 10
-"""A destination that has no connection with the sender reports nothing, so beyond this weight the oldest copies go.
-Back-pressure stops all sends long before so many messages are undelivered."""
+
+
+def find_capacity(limit: int) -> int:
+    """Return the weight of the messages of one sender, or for one destination, beyond which the oldest copies go.
+
+    A destination that has no connection with the sender reports nothing. Back-pressure stops all sends long before so
+    many messages are undelivered.
+    """
+    return max(MIN_CAPACITY, CAPACITY_PER_LIMIT * limit)
 
 
 class ContentTable:
@@ -84,7 +91,7 @@ class ContentTable:
         if is_send:
             self.unsent.add(id)
         if self._journal:
-            self._journal.add(f"content:{message.sender}:{message.number}", msgpack.packb(flatten_content(content)))
+            self._journal.add(f"content:{message.sender}:{message.number}", msgpack.packb(flatten_stamped(content)))
 
     def mark_transmitted(self, messages: Iterable[Message]) -> None:
         """Note that a packet carries these messages."""
@@ -137,7 +144,7 @@ class RetainedCopies:
     """Encoded contents of this process's messages, by destination and number. A `journal` records them."""
 
     def __init__(self, limit: int, journal: Journal | None) -> None:
-        self._capacity, self._journal = max(MIN_CAPACITY, CAPACITY_PER_LIMIT * limit), journal
+        self._capacity, self._journal = find_capacity(limit), journal
         self._copies: dict[int, OrderedDict[int, bytes]] = defaultdict(OrderedDict)
         self._weights: dict[int, int] = defaultdict(int)
 
@@ -147,7 +154,7 @@ class RetainedCopies:
 
     def add(self, to: int, content: Content) -> None:
         """Keep the copy of a new message for one destination."""
-        self._keep(to, content.message.number, msgpack.packb(flatten_content(content), buf_size=1024))
+        self._keep(to, content.message.number, msgpack.packb(flatten_stamped(content), buf_size=1024))
         while self._weights[to] > self._capacity:
             self.discard(to, next(iter(self._copies[to])))
 

@@ -395,6 +395,20 @@ class Core:
         return self._succession.transition.explain_conflict()
 
     @property
+    def retained(self) -> int:
+        """How many delivered messages of other members are kept, since a third member may lack them."""
+        return self._epoch.retention.count
+
+    @property
+    def old_peers(self) -> list[int]:
+        """The peers that run precede 0.9 or earlier, as far as their frames have shown."""
+        return self._epoch.old_peers
+
+    def explain_no_handover(self) -> str | None:
+        """Return why the survivors might differ if a member died now, such as a peer of an earlier release; or None."""
+        return self._epoch.explain_no_handover()
+
+    @property
     def undeliverable(self) -> Collection[Undeliverable]:
         """The messages that will never be delivered, oldest first. They are stored until `dismiss`."""
         return self._undeliverable.items.values()
@@ -415,10 +429,11 @@ class Core:
         self._drain_outbox()
         if self._epoch.failure:
             raise self._epoch.failure
-        history, self._epoch.scheduler.history = self._epoch.scheduler.history, []
+        scheduler = self._epoch.scheduler
         # An epoch begins only here, so that no greeting reveals it before it is stored.
         if ended := self._succession.advance():
             self._begin_epoch(ended)
+        history, scheduler.history = scheduler.history, []
         deliveries = self._inbox.take_new()
         if not self._confirms:
             self._inbox.confirm(self._inbox.count)
@@ -427,8 +442,8 @@ class Core:
         return Output(self._take_changes(), frames, deliveries, history)
 
     def _begin_epoch(self, ended: Epoch) -> None:
-        reason = "the algorithm could not deliver it without the members that have left"
-        for content, _ in ended.list_undelivered():
+        reason = "it may depend on a message that was lost with the members that have left"
+        for content in ended.undeliverable:
             fields = ended.roster.translate(content.message, content.payload)
             self._undeliverable.append(Undeliverable(*fields, ended.roster.epoch, reason))
         self._epoch = self._succession.epoch

@@ -8,11 +8,15 @@ An epoch connects these parts, which know the members by their ranks:
     Scheduler        chooses the model's steps, and carries them out
     ContentTable     the payloads that a model which is not direct may still need
     RetainedCopies   this node's messages that such a model has not transmitted straight to their destinations
+    VectorClock      the stamps of this node's messages
+    Retention        the delivered messages of others that a third member may lack
+    Handover         passes those on and delivers them, if their sender leaves
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Mapping
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from precede.models import Model
@@ -22,16 +26,19 @@ from .codec import Codec, unpack
 from .contents import ContentTable, RetainedCopies
 from .destinations import Destinations
 from .errors import AlgorithmError, FrameError, PeerRefused
-from .events import Sent
-from .frames import Frame, encode_frame
+from .events import Sent, make_tuple
+from .frames import Frame, Report, encode_frame
+from .handover import Handover
 from .inbox import Inbox
 from .journal import Journal, list_records
 from .link import Counters, Link
 from .membership import Membership
-from .packets import HANDOVER, Content, PacketCodec
+from .packets import HANDOVER, Content, PacketCodec, encode_handover
 from .process import Process
-from .roster import Roster
+from .retention import Retention
+from .roster import Change, Roster, join_numbers
 from .scheduler import Scheduler
+from .stamps import UNKNOWN, VectorClock
 
 MAX_UNSENT = 64
 """The most messages that a model may keep before it transmits them. Such a buffer is part of the model's state, which
@@ -87,9 +94,12 @@ class Epoch:
         self._backlog = Backlog(processes, may_overtake=not needs_fifo_offers, journal=journal)
         self._contents = ContentTable(self._rank, processes, journal)
         self._copies = RetainedCopies(limit, journal)
+        self._clock = VectorClock(processes)
+        self.retention = Retention(self._rank, processes, limit, journal)
+        self._handover = Handover(self._rank, processes, self._clock, self.retention, journal)
         self.scheduler = Scheduler(
             self._rank, roster, self._process, self._packets, self.links, self._backlog, self._contents, self._copies,
-            inbox, setup.is_overdue,
+            self._clock, self.retention, inbox, setup.is_overdue,
         )  # fmt: skip
         if roster.epoch > 1:  # a peer that is still in the epoch before would drop the packets
             for link in self.links.values():
@@ -100,6 +110,8 @@ class Epoch:
         """The last packet on which the model has failed."""
         self.failure: AlgorithmError | None = None
         """The failure of the model in a step that no call had asked for."""
+        self.undeliverable: list[Content] = []
+        """After `finish`: the messages for this node that are here and will never be delivered."""
 
     def find_link(self, peer: int) -> Link:
         """Return the link with a peer."""
@@ -136,8 +148,17 @@ class Epoch:
                 self._admit(frame.sender, link, packet)
         finally:
             self.settle()
+        if frame.report:
+            self._read_report(frame.sender, frame.report, is_heartbeat=frame.wants_status)
         if self.failure:
             raise self.failure
+
+    def _read_report(self, rank: int, report: Report, is_heartbeat: bool) -> None:
+        baselines = self._clock.baselines
+        baselines[rank] = max(baselines[rank], report.baseline)
+        # A sender that is restored from a backup may use the numbers again that no peer has got.
+        highest = max(self._clock.delivered[rank], baselines[rank])
+        self.retention.hear(rank, [min(number, highest) for number in report.stable], is_heartbeat)
 
     def _admit(self, rank: int, link: Link, packet: bytes) -> None:
         """Pass the next packet of a link to the model.
@@ -145,9 +166,11 @@ class Epoch:
         If the model fails on it, either the packet is malformed or the model has a bug. It is rejected, which makes the
         peer send it again. Only a second failure on the same bytes is blamed on the model.
         """
-        if not self._is_direct and packet.startswith(HANDOVER):  # a retained copy from `freeze`, not for the model
-            self._contents.add(self._packets.decode_handover(packet))
-            return
+        if packet[:1] == HANDOVER:  # not for the model
+            item = self._packets.decode_handover(packet)
+            if not self._is_direct and isinstance(item, Content) and item.message.sender == rank:  # from `freeze`
+                return self._contents.add(item)
+            return self._handover.take(item)
         arrival = self._packets.decode(rank, link.received + 1, packet)
         try:
             self.scheduler.admit(arrival)
@@ -189,13 +212,53 @@ class Epoch:
         self.scheduler.is_frozen = True
         for rank, link in self.links.items():
             for data in self._copies.take(rank):
-                link.enqueue(HANDOVER + data)
+                content = self._packets.read_content(unpack(data))
+                link.enqueue(encode_handover(content if link.takes_reports else replace(content, stamp=b"")))
+
+    def hand_over(self, change: Change) -> None:
+        """Pass on the messages of those who leave to each survivor that may lack them."""
+        if not self._has_old_survivor(change):
+            leavers, undelivered = self._list_leavers(change), [content for content, _ in self.list_undelivered()]
+            for rank, link in self.links.items():
+                for packet in self._handover.build_packets(rank, leavers, undelivered) if rank not in leavers else ():
+                    link.enqueue(packet)
+
+    def finish(self, change: Change) -> None:
+        """Deliver what can be delivered without the model, and put the rest into `undeliverable`."""
+        self.undeliverable = [content for content, _ in self.list_undelivered()]
+        if not self._has_old_survivor(change):
+            deliverable, self.undeliverable = self._handover.divide(self._list_leavers(change), self.undeliverable)
+            self.scheduler.deliver_handed(deliverable)
+
+    def _list_leavers(self, change: Change) -> list[int]:
+        return [rank for rank, link in self.links.items() if not change.keeps(link.peer)]
+
+    def _has_old_survivor(self, change: Change) -> bool:
+        return any(map(change.keeps, self.old_peers))
+
+    @property
+    def old_peers(self) -> list[int]:
+        """The peers whose last frame was of a release up to 0.9."""
+        return [link.peer for link in self.links.values() if link.takes_reports is False]
+
+    def explain_no_handover(self) -> str | None:
+        """Return why the survivors might differ if a member died now; None if no reason is known."""
+        if len(self.links) < 2:
+            return None
+        if self.old_peers:
+            return f"process {join_numbers(self.old_peers)} runs precede 0.9 or earlier, which hands no messages over"
+        if self._clock.is_upgraded and UNKNOWN in self._clock.baselines:
+            return "this node has been upgraded, and does not know yet that all members have met each other since"
+        return None
 
     def take_frames(self, reachable: Container[int] | None) -> list[tuple[int, bytes]]:
         """Return the frames that are due, each with its peer. The state must be stored before they leave."""
         is_busy, may_release = self._is_busy(), not self._inbox.is_full
+        self.retention.keep_new()
+        baseline, stable = self._publish_baseline(), self._list_stable()
         frames = []
         for rank, link in self.links.items():
+            link.report = make_tuple(Report, (self._clock.delivered[rank], baseline, stable))
             link.stored_received, link.last_delivered = link.received, self._contents.last_delivered[rank]
             link.awaits_delivery = self._copies.has_any(rank)
             if may_release:
@@ -204,6 +267,20 @@ class Epoch:
                 for frame in link.take_frames(self.membership.build_header(rank), is_busy):
                     frames.append((link.peer, encode_frame(frame)))
         return frames
+
+    def _publish_baseline(self) -> int:
+        baselines = self._clock.baselines
+        if baselines[self._rank] == UNKNOWN and all(link.takes_reports for link in self.links.values()):
+            baselines[self._rank] = self.scheduler.sends
+        return baselines[self._rank]
+
+    def _list_stable(self) -> tuple[int, ...]:
+        """Return, by rank, up to which number each peer has the messages of this node that are for it."""
+        stable = [0] * (len(self.links) + 2)
+        for rank, link in self.links.items():
+            may_lack_some = link.unacknowledged or self._copies.has_any(rank)
+            stable[rank] = link.peer_delivered if may_lack_some else self.scheduler.sends
+        return tuple(stable)
 
     def build_greeting(self, peer: int, wants_answer: bool = False) -> bytes:
         """Return a frame without packets, which reports only what is stored."""
@@ -281,7 +358,9 @@ class Epoch:
         if self._stored_steps != scheduler.steps:
             journal.replace("state", self._process.pack_state())
             self._stored_steps = scheduler.steps
+        self.retention.write_records(journal)
         return {
+            "clock": self._clock.read_record(),
             "instances": self.membership.instances,
             "counters": (scheduler.sends, scheduler.events, scheduler.clock, scheduler.own_packets, self._inbox.count),
             "links": [link.read_counters() for link in self.links.values()],
@@ -301,6 +380,12 @@ class Epoch:
         contents = [self._packets.read_content(unpack(data)) for _, data in list_records(stored, "content")]
         self._contents.restore(contents, *record["marks"])
         self._copies.restore(stored)
+        if "clock" in record:
+            self._clock.restore(record["clock"])
+        elif scheduler.events:
+            self._clock.upgrade(scheduler.sends, self._contents.last_delivered)
+        self.retention.restore(stored, self._packets.read_content)
+        self._handover.restore(stored, self._packets)
         self._inbox.restore(deliveries, [data for _, data in list_records(stored, "delivery")])
 
     def retain_own_messages(self, stored: Mapping[str, bytes]) -> None:

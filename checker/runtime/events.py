@@ -77,8 +77,8 @@ class Waiting(NamedTuple):
 class Undeliverable(NamedTuple):
     """A message of `epoch` that will never be delivered, with the `reason`. The first four fields are as in `Sent`.
 
-    Either it is to this node, and was still held back when the members changed. Or it is from a transaction of this
-    node, and could not be sent; then its `number` is 0.
+    Either it is to this node, and may depend on a message that was lost with a member. Or it is from a transaction of
+    this node, and could not be sent; then its `number` is 0.
     """
 
     sender: int
@@ -119,10 +119,15 @@ class Status(_StatusFields):
 
     `held_back` have arrived and wait for others, `unconfirmed` are delivered and wait for the application, and
     `undeliverable` wait for `dismiss`. `change` says what a change of the members waits for, `failure` why the node has
-    stopped, and `blocked` what its sends wait for; each is None otherwise. All but `blocked` form a named tuple.
+    stopped, and `blocked` what its sends wait for; each is None otherwise. `retained` counts the messages of others
+    that are kept in case their sender dies, and `no_handover` says why the survivors might then differ, if they might.
+    The fields up to `failure` form a named tuple.
     """
 
     blocked: str | None = None
+    retained: int = 0
+    no_handover: str | None = None
 
     def __repr__(self) -> str:
-        return f"{super().__repr__()[:-1]}, blocked={self.blocked!r})"
+        further = f"blocked={self.blocked!r}, retained={self.retained}, no_handover={self.no_handover!r}"
+        return f"{super().__repr__()[:-1]}, {further})"

@@ -6,6 +6,9 @@ of `Frame`. Every frame stands alone, so a transport may lose, repeat and reorde
 Version 2 is such a frame inside an `Envelope`, which says to which epoch it belongs. Envelopes appear with the first
 request to change the members. Until then a node writes version 1, so that a group can be upgraded one member at a time.
 The envelope has the members' numbers, and the frame inside it their ranks.
+
+Releases up to 0.9 refuse a frame with the field `report`, so it goes only to a peer that has shown that it takes one. A
+node shows that by the long form of the array's header, which means the same to those releases.
 """
 
 from __future__ import annotations
@@ -28,6 +31,19 @@ BATCH_BYTES = 60_000
 """Small packets share a frame up to this size, which still fits into a UDP datagram."""
 INSTANCE_BYTES = 4
 _HEADER_BYTES = 5
+_LONG_ARRAY = b"\xdc\x00\x0b"
+"""MessagePack's `array 16` for the eleven fields before `report`."""
+
+
+class Report(NamedTuple):
+    """What the sender of a frame knows for a later hand-over."""
+
+    delivered: int
+    """The highest number of the receiver's messages that it has delivered."""
+    baseline: int
+    """As `stamps` explains; -1 while it has none."""
+    stable: tuple[int, ...]
+    """By rank: up to which number that process has the sender's messages for it."""
 
 
 class Frame(NamedTuple):
@@ -55,6 +71,8 @@ class Frame(NamedTuple):
     """The number of the first of `packets`. Without packets: 1 more than the number of the last message of `to` that
     the sender has delivered, if the model is not direct, or else 1."""
     packets: tuple[bytes, ...]
+    report: Report | tuple[()] | None = ()
+    """Empty if the receiver may not take one. None in a frame from a release up to 0.9."""
 
 
 Header = tuple[int, int, int, bytes]
@@ -64,17 +82,17 @@ _FIELD_TYPES = (int, int, int, bytes, int, int, bool, bool, int, int, tuple)
 
 def encode_frame(frame: Frame) -> bytes:
     """Return the bytes of a frame."""
-    return _pack_checked(WIRE_VERSION, frame)
+    body = msgpack.packb(frame if frame.report else frame[:-1], buf_size=4096)
+    return _add_header(WIRE_VERSION, _LONG_ARRAY + body[1:] if frame.report == () else body)
 
 
-def _pack_checked(version: int, fields: tuple[Any, ...]) -> bytes:
+def _add_header(version: int, body: bytes) -> bytes:
     """Return an array with its version and checksum before it."""
-    body: bytes = msgpack.packb(fields, buf_size=4096)
     return bytes([version]) + crc32(body).to_bytes(4) + body
 
 
 def _unpack_checked(version: int, data: bytes) -> Any:
-    """Undo `_pack_checked`. Raises FrameError."""
+    """Return the array behind the header. Raises FrameError."""
     if not _HEADER_BYTES < len(data) <= MAX_FRAME_BYTES:
         raise FrameError(f"a frame has {_HEADER_BYTES + 1} to {MAX_FRAME_BYTES:,} bytes, not {len(data):,}")
     body = data[_HEADER_BYTES:]
@@ -89,8 +107,15 @@ def _unpack_checked(version: int, data: bytes) -> Any:
 def decode_frame(data: bytes) -> Frame:
     """Return the frame in `data`; its packets stay encoded. Raises FrameError."""
     fields = _unpack_checked(WIRE_VERSION, data)
+    report: Report | tuple[()] | None
+    if type(fields) is tuple and len(fields) == len(Frame._fields):
+        _require_types(fields[-1], (int, int, tuple))
+        fields, report = fields[:-1], Report(*fields[-1])
+        _require({int}.issuperset(map(type, report.stable)))
+    else:
+        report = () if data.startswith(_LONG_ARRAY, _HEADER_BYTES) else None
     _require_types(fields, _FIELD_TYPES)
-    frame = Frame(*fields)
+    frame = Frame._make((*fields, report))
     counters = frame.received, frame.released, frame.acknowledged, frame.first - 1
     _require(min(counters) >= 0 and {bytes}.issuperset(map(type, frame.packets)))
     return frame
@@ -131,7 +156,7 @@ class Envelope(NamedTuple):
 
 def encode_envelope(envelope: Envelope) -> bytes:
     """Return the bytes of an envelope."""
-    return _pack_checked(ENVELOPE_VERSION, envelope)
+    return _add_header(ENVELOPE_VERSION, msgpack.packb(envelope, buf_size=4096))
 
 
 def decode_envelope(data: bytes) -> Envelope | None:

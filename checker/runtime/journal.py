@@ -9,10 +9,13 @@
 | `content:S:N` | message N of process S, while a model with buffers or relays may still deliver or transmit it |
 | `delivery:N` | delivery N, until the application confirms it |
 | `copy:P:N` | this node's message N, which such a model has not transmitted straight to P, until P has delivered it |
+| `kept:N` | delivered messages of one sender, until all their destinations have them |
+| `stable:S` | how far each process has the messages of process S |
+| `handed:N` | what a survivor has handed over, until the epoch ends |
 | `outbox:N` | a message that the node has accepted, until the model can send it |
 | `undeliverable:N` | a message that will never be delivered, until the application dismisses it |
 
-In `held`, `content` and `copy`, processes and messages have the model's numbers.
+From `held` to `handed`, except in `delivery`, processes and messages have the model's numbers.
 """
 
 from __future__ import annotations
@@ -26,8 +29,8 @@ import msgpack
 
 from .codec import unpack
 
-STORED_VERSION = 2
-EPOCH_KINDS = ("out:", "held:", "content:", "copy:")
+STORED_VERSION = 3
+EPOCH_KINDS = ("out:", "held:", "content:", "copy:", "kept:", "stable:", "handed:")
 """The records that end with their epoch."""
 _NUMBERED_KINDS = (*EPOCH_KINDS, "delivery:", "outbox:", "undeliverable:")
 
@@ -60,7 +63,7 @@ class Journal:
         self._changes = {}
 
     def add(self, key: str, record: bytes) -> None:
-        """Add a record under a key that is not in use."""
+        """Add a record under a key that is not in use. Just before `take`, it may also replace one."""
         self._changes[key] = record
 
     def remove(self, key: str) -> None:

@@ -21,7 +21,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from .errors import StateLost
-from .frames import BATCH_BYTES, Frame, Header
+from .frames import BATCH_BYTES, Frame, Header, Report
 from .journal import Journal, list_records
 
 UNIT_BYTES = 4096
@@ -94,6 +94,12 @@ class Link:
         # Telling and asking for the status
         self.last_delivered = self._reported_delivered = 0
         """The number of the peer's last message that is delivered here; the owner keeps it up to date, if at all."""
+        self.report: Report | tuple[()] = ()
+        """What each frame repeats for a later hand-over; the owner keeps it up to date."""
+        self.peer_delivered = 0
+        """The highest `Report.delivered` of the peer."""
+        self.takes_reports: bool | None = None
+        """False if the peer runs a release up to 0.9; None until a frame of it has come."""
         self._reported = (0, 0, False)
         """The status that the peer was last told: (received, released, is busy)."""
         self.owes_status = False
@@ -170,6 +176,9 @@ class Link:
             )
         self._may_transmit, self._is_silent = True, False
         self.is_peer_busy = frame.is_busy
+        self.takes_reports = frame.report is not None
+        if frame.report:
+            self.peer_delivered = max(self.peer_delivered, frame.report.delivered)
         self._peer_released = max(self._peer_released, min(frame.released, self._sent_weight))
         self.owes_status |= frame.wants_status or bool(frame.packets)
         if frame.received > self._acknowledged:
@@ -262,12 +271,13 @@ class Link:
         _, released, is_busy = self._reported
         return Frame(
             *header, self.stored_received, released, is_busy, wants_status=False, acknowledged=self._acknowledged,
-            first=1, packets=(),
+            first=1, packets=(), report=self.report if self.takes_reports else (),
         )  # fmt: skip
 
     def _build_frame(self, header: Header, is_busy: bool, first: int, packets: tuple[bytes, ...] = ()) -> Frame:
         wants_status = self._wants_status and not packets  # packets are acknowledged anyway
-        return Frame(*header, self.received, self._released, is_busy, wants_status, self._acknowledged, first, packets)
+        status = self.received, self._released, is_busy, wants_status, self._acknowledged
+        return Frame(*header, *status, first, packets, self.report if self.takes_reports else ())
 
     def _take_batch(self) -> tuple[bytes, ...]:
         batch = [self._queued.popleft()]

@@ -80,6 +80,8 @@ class Membership:
             raise FrameError(f"process {self._me} has got a frame from {frame.sender} to {frame.to}")
         if len(frame.instances) != len(self.instances) or _split(frame.instances)[frame.sender - 1] == _UNKNOWN:
             raise FrameError("a frame has the wrong fields")
+        if frame.report and len(frame.report.stable) != self._processes + 1:
+            raise FrameError("a frame has the wrong fields")
         return self._roster.find_member(frame.sender)
 
     def merge(self, frame: Frame) -> None:

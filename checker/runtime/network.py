@@ -394,6 +394,9 @@ class Network:
         peer.add(connection, self._count_received(peer))
         connection.on_data = peer.note_contact
         self._core.resend(peer.number)
+        if peer.number in self._core.old_peers and len(self.peers) > 1:
+            problem = "it runs precede 0.9 or earlier. Until it is upgraded, the survivors may differ if a member dies"
+            self._problems.report_peer(peer, f"process {peer.number}", problem)
         self._on_change()
 
     async def _serve(self, peer: Peer, connection: Connection) -> None:

@@ -398,6 +398,7 @@ class Node:
             failure=str(failure) if failure else None,
         )  # fmt: skip
         status.blocked = self._driver.explain_blocked()
+        status.retained, status.no_handover = core.retained, core.explain_no_handover()
         return status
 
     @property

@@ -33,7 +33,7 @@ def pack_node_record(identity: Identity, roster: Roster, me: int, fields: dict[s
 def unpack_node_record(stored: Mapping[str, bytes], other_checksum: int) -> dict[str, Any]:
     """Return the fields of the record. Raises StorageError for an unknown version or a wrong checksum."""
     record = dict(unpack(stored["node"]))
-    if record["version"] not in (1, STORED_VERSION):
+    if record["version"] not in range(1, STORED_VERSION + 1):
         raise StorageError(
             f"the stored state has version {record['version']!r:.20}, and this precede reads the versions up to "
             f"{STORED_VERSION}"

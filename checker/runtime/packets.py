@@ -5,6 +5,10 @@ nil for a signal.
 
 For a direct model the contents are just the payload. For any other model they list `[message, clock, payload]` for each
 message that the packet carries.
+
+The stamps of these messages (`stamps`) come first, in a form that releases up to 0.9 pass over: the packet is the map
+`{1: stamps, 1: [message, control, contents]}`, of which they decode the last entry as a list. `stamps` is binary data:
+the one stamp for a direct model, and else an array with one for each content.
 """
 
 from __future__ import annotations
@@ -12,7 +16,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any
+from struct import Struct
+from typing import Any, NamedTuple
+
+import msgpack
 
 from precede.models import Message, Packet, Signal
 from .codec import Codec, require_shallow, unpack
@@ -22,8 +29,10 @@ from .frames import MAX_PACKET_BYTES
 from .process import Transmission
 
 HANDOVER = b"\xc1"
-"""MessagePack never uses this byte. Here it starts a packet that is not for the model: the `[message, clock, payload]`
-of a message that may not have reached its destination when an epoch ends."""
+"""MessagePack never uses this byte. Here it starts a packet that is not for the model, when an epoch ends: either
+`Skips`, or the `[message, clock, payload, stamp]` of a message that may not have reached its destination."""
+_STAMPED, _STAMP_HEADER, _AFTER_STAMP = b"\x82\x01\xc6", Struct(">3sI"), b"\x01"
+"""The start of the map up to the length of its stamps; that with the length; and its second key."""
 
 Addressed = tuple[int, bytes]
 """An encoded packet with the process that it goes to."""
@@ -36,6 +45,14 @@ class Content:
     message: Message
     clock: int
     payload: bytes
+    stamp: bytes = b""  # empty if it has come from or through an earlier release
+
+
+class Skips(NamedTuple):
+    """For each of the `pairs` (last, number): `sender` sent the receiver nothing after `last`, up to `number`."""
+
+    sender: int
+    pairs: tuple[tuple[int, int], ...]
 
 
 @dataclass(slots=True)
@@ -59,25 +76,31 @@ class PacketCodec:
 
     def encode_direct(self, transmissions: list[Transmission], content: Content) -> list[Addressed]:
         """Return the packets with which a direct model sends one message. Raises AlgorithmError if one is too long."""
-        header = _flatten_message(content.message)
-        return [(sent.to, self._pack(header, sent.control, content.payload)) for sent in transmissions]
+        start, header = _enclose_stamps(content.stamp), _flatten_message(content.message)
+        return [(sent.to, self._pack(start, (header, sent.control, content.payload))) for sent in transmissions]
 
     def encode(self, sent: Transmission, find_content: Callable[[Message], Content | None]) -> bytes:
         """Return any other model's packet. A message without content is only named. Raises AlgorithmError."""
         messages = dict.fromkeys([sent.message, *sent.carried] if sent.message else sent.carried)
-        contents = [flatten_content(content) for message in messages if (content := find_content(message))]
-        return self._pack(_flatten_message(sent.message) if sent.message else None, sent.control, contents)
+        contents = list(filter(None, map(find_content, messages)))
+        start = _enclose_stamps(self._codec.pack([content.stamp for content in contents])) if contents else b""
+        header = _flatten_message(sent.message) if sent.message else None
+        return self._pack(start, (header, sent.control, list(map(flatten_content, contents))))
 
-    def _pack(self, *parts: Any) -> bytes:
-        data = self._codec.pack(parts)
+    def _pack(self, start: bytes, parts: tuple[Any, ...]) -> bytes:
+        data = start + self._codec.pack(parts)
         if len(data) > MAX_PACKET_BYTES:
             raise AlgorithmError(f"the model makes a packet of {len(data):,} bytes; the limit is {MAX_PACKET_BYTES:,}")
         return data
 
     def decode(self, sender: int, number: int, data: bytes) -> Arrival:
         """Return packet `number` of the link from `sender`. Raises FrameError."""
-        require_shallow(data)
-        parts = self._codec.decode(data)
+        stamps, rest = b"", data
+        if data[:3] == _STAMPED:
+            end = 7 + int.from_bytes(data[3:7])
+            stamps, rest = data[7:end], data[end + 1 :]
+        require_shallow(rest)
+        parts = self._codec.decode(rest)
         is_mutable = bool(self._codec.mutables)
         try:
             header, control, contents = parts
@@ -86,8 +109,12 @@ class PacketCodec:
                 if type(contents) is not bytes or message.sender != sender or self._me not in message.dests:
                     raise ValueError("not a copy of the sender's own message to this process")
                 packet = make_tuple(Packet, (sender, self._me, message, control))
-                return Arrival(number, data, packet, (Content(message, 0, contents),), is_mutable)
+                return Arrival(number, data, packet, (Content(message, 0, contents, stamps),), is_mutable)
             carried = tuple(map(self.read_content, tuple.__iter__(contents)))  # this raises for any other type
+            if stamps:
+                require_shallow(stamps)
+                for content, stamp in zip(carried, unpack(stamps), strict=True):
+                    content.stamp = bytes.__bytes__(stamp)  # and so does this
             if header is None:
                 return Arrival(number, data, Signal(sender, self._me, control), carried, is_mutable)
             return Arrival(
@@ -96,20 +123,25 @@ class PacketCodec:
         except (TypeError, ValueError) as error:
             raise FrameError(f"a packet of process {sender} has the wrong fields") from error
 
-    def decode_handover(self, data: bytes) -> Content:
-        """Return the content of a packet that starts with `HANDOVER`. Raises FrameError."""
+    def decode_handover(self, data: bytes) -> Content | Skips:
+        """Undo `encode_handover`. Raises FrameError."""
         require_shallow(data[1:])
         try:
-            return self.read_content(unpack(data[1:]))
+            if len(fields := unpack(data[1:])) != len(Skips._fields):
+                return self.read_content(fields)
+            sender, pairs = fields
+            if type(sender) is not int or any(tuple(map(type, pair)) != (int, int) for pair in pairs):
+                raise TypeError("not skips")
+            return Skips(sender, tuple(map(tuple, pairs)))
         except (TypeError, ValueError) as error:
             raise FrameError("a packet has the wrong fields") from error
 
     def read_content(self, fields: Any) -> Content:
-        """Undo `flatten_content`. Raises TypeError or ValueError."""
-        header, clock, payload = fields
-        if type(clock) is not int or type(payload) is not bytes:
+        """Undo `flatten_content` or `flatten_stamped`. Raises TypeError or ValueError."""
+        header, clock, payload, stamp = (*fields, b"") if len(fields) == 3 else fields
+        if type(clock) is not int or type(payload) is not bytes or type(stamp) is not bytes:
             raise TypeError("not the content of a message")
-        return Content(self._read_message(header), clock, payload)
+        return Content(self._read_message(header), clock, payload, stamp)
 
     def _read_message(self, header: Any) -> Message:
         sender, number, dests = header
@@ -125,8 +157,24 @@ class PacketCodec:
 
 
 def flatten_content(content: Content) -> tuple[Any, ...]:
-    """Return a content as a tree for MessagePack."""
+    """Return a content without its stamp as a tree for MessagePack."""
     return _flatten_message(content.message), content.clock, content.payload
+
+
+def flatten_stamped(content: Content) -> tuple[Any, ...]:
+    """Return a whole content as a tree for MessagePack."""
+    return _flatten_message(content.message), content.clock, content.payload, content.stamp
+
+
+def encode_handover(item: Content | Skips) -> bytes:
+    """Return a packet that starts with `HANDOVER`. An earlier release takes only a content without a stamp."""
+    tree = item if isinstance(item, Skips) else flatten_stamped(item) if item.stamp else flatten_content(item)
+    packed: bytes = msgpack.packb(tree, buf_size=1024)
+    return HANDOVER + packed
+
+
+def _enclose_stamps(stamps: bytes) -> bytes:
+    return _STAMP_HEADER.pack(_STAMPED, len(stamps)) + stamps + _AFTER_STAMP
 
 
 def _flatten_message(message: Message) -> tuple[Any, ...]:

@@ -24,8 +24,10 @@ from .inbox import Inbox
 from .link import Link
 from .packets import Addressed, Arrival, Content, PacketCodec
 from .process import Outcome, Process
+from .retention import Retention
 from .roster import Roster
-from .step_records import Cause, StepRecord, describe_step
+from .stamps import VectorClock
+from .step_records import Cause, StepRecord, describe_handover, describe_step
 
 MAX_STEPS_AT_ONCE = 10_000
 """After so many steps the rest waits for a tick, so that a model that never rests cannot block its caller."""
@@ -43,11 +45,13 @@ class Scheduler:
 
     def __init__(
         self, me: int, roster: Roster, process: Process, packets: PacketCodec, links: dict[int, Link], backlog: Backlog,
-        contents: ContentTable, copies: RetainedCopies, inbox: Inbox, is_overdue: Callable[[], bool] | None,
+        contents: ContentTable, copies: RetainedCopies, vector_clock: VectorClock, retention: Retention, inbox: Inbox,
+        is_overdue: Callable[[], bool] | None,
     ) -> None:  # fmt: skip
         self._me, self._process, self._packets, self._links = me, process, packets, links
         self._backlog, self._contents, self._inbox = backlog, contents, inbox
         self._roster, self._copies, self._is_overdue = roster, copies, is_overdue
+        self._vector_clock, self._retention = vector_clock, retention
         self._is_direct = process.model.direct
         self.is_frozen = False
         """Whether the model takes no more steps, since its epoch ends. Packets then stay in the backlog."""
@@ -98,7 +102,7 @@ class Scheduler:
             self._refused_send = message, depends_on
             return None
         self._refused_send = None
-        content = Content(message, self.clock + 1, payload)
+        content = Content(message, self.clock + 1, payload, self._vector_clock.build_stamp())
         if self._is_direct:
             encoded = self._packets.encode_direct(outcome.transmissions, content)
         else:
@@ -108,6 +112,7 @@ class Scheduler:
             for to in sorted(dests - reached - {self._me}):
                 self._copies.add(to, content)
         self.sends += 1
+        self._vector_clock.note_send(self.sends, dests)
         self.events += 1
         sent = make_tuple(Sent, (*self._roster.translate(message, payload), self._roster.earlier_events + self.events))
         self.history.append(sent)
@@ -287,7 +292,16 @@ class Scheduler:
             self.transmitted_packets += 1
             self.transmitted_bytes += len(data)
 
+    def deliver_handed(self, contents: list[Content]) -> None:
+        """Deliver messages without the model, as the last events of the epoch."""
+        if contents and self.step_records is not None:
+            self.step_records.append(describe_handover(map(_get_message, contents)))
+        for content in contents:
+            self._deliver(content, has_more=False)
+
     def _deliver(self, content: Content, has_more: bool) -> None:
+        self._vector_clock.note_delivery(content)
+        self._retention.new[content.message.sender].append(content)
         self.events += 1
         event = self._roster.earlier_events + self.events
         fields = *self._roster.translate(content.message, content.payload), event, self._inbox.count + 1, has_more

@@ -9,7 +9,7 @@ All processes have the model's numbers, 1 to n. For example:
 
 from __future__ import annotations
 
-from collections.abc import Set
+from collections.abc import Iterable, Set
 from pathlib import Path
 from typing import Any
 from zlib import crc32
@@ -58,6 +58,11 @@ def describe_step(cause: Cause, outcome: Outcome) -> StepRecord:
         if depends_on is not None:
             record["depends_on"] = depends_on
     return record | describe_effects(outcome)
+
+
+def describe_handover(delivered: Iterable[Message]) -> StepRecord:
+    """Return the last record of an epoch at whose end the runtime has delivered these messages without the model."""
+    return {"step": "handover", "delivers": list(map(_name, delivered))}
 
 
 def describe_effects(outcome: Outcome) -> StepRecord:

@@ -6,8 +6,9 @@ survivor accepts no new message, takes no packet of those who leave, and tells a
 1. It *drains*, in rounds. It enters the next round when all survivors have reached its own, and it has all packets that
    they had made by then. If no model has transmitted anything during a round, all that can be delivered is delivered.
 2. It *freezes*: its model takes no more steps. It sends each destination the messages that may not have reached it.
-3. It is *ready* when all survivors are frozen, and it has all their packets. It then needs nothing more of this epoch.
-4. It begins the next epoch when all survivors are ready, or when one of them has begun it.
+3. When all survivors are frozen, and it has all their packets, it *hands over* the messages of those who leave.
+4. It is *ready* when the survivors have acknowledged these. So once all are ready, nobody needs more of this epoch.
+5. It begins the next epoch when all survivors are ready, or when one of them has begun it.
 
 So at each member, all deliveries of one epoch precede those of the next, which keeps causal order across the change.
 
@@ -48,6 +49,7 @@ class Transition:
         """The change with which a survivor has begun the next epoch."""
         self._activity: Activity | None = None
         """What the model had done when the present round began; None after a restart."""
+        self._has_handed_over = False  # for the present request; a restart repeats that
         self._has_ticked = False  # in this round; a model with steps left gets a tick in each
         self._deadline: float | None = None  # when to repeat the progress; `_backoff` multiplies the interval
         self._backoff = 1
@@ -64,7 +66,7 @@ class Transition:
                     "a further member that has died"
                 )
         own = self.own or Progress(change)
-        self._begun, self._activity = None, self._epoch.read_activity()
+        self._begun, self._activity, self._has_handed_over = None, self._epoch.read_activity(), False
         self._publish(
             own._replace(change=change, last_active_round=own.round, last_useful_round=own.round, is_ready=False)
         )
@@ -101,9 +103,12 @@ class Transition:
         while self.own and not self._begun and not self.list_awaited():
             if self.own.is_ready:
                 return self.own.change
-            if self.own.is_frozen:
+            if self._has_handed_over:
                 self._promised.append(self.own.change)
                 self._publish(self.own._replace(is_ready=True))
+            elif self.own.is_frozen:
+                self._epoch.hand_over(self.own.change)
+                self._has_handed_over = True
             elif self._is_drained(self.own):
                 self._epoch.freeze()
                 self._publish(self.own._replace(is_frozen=True))
@@ -120,12 +125,14 @@ class Transition:
         return [peer for peer in sorted(self._find_survivors(own.change)) if not self._has_caught_up(peer, own)]
 
     def _has_caught_up(self, peer: int, own: Progress) -> bool:
-        theirs = self.heard.get(peer)
-        if theirs is None or theirs.change != own.change or self._epoch.find_link(peer).received < theirs.packets:
+        theirs, link = self.heard.get(peer), self._epoch.find_link(peer)
+        if theirs is None or theirs.change != own.change or link.received < theirs.packets:
             return False
         if own.is_ready:
             return theirs.is_ready
-        return theirs.is_frozen or (not own.is_frozen and theirs.round >= own.round)
+        if own.is_frozen:
+            return theirs.is_frozen and not link.unacknowledged
+        return theirs.is_frozen or theirs.round >= own.round
 
     def _is_drained(self, own: Progress) -> bool:
         draining = [own, *(self.heard[p] for p in self._find_survivors(own.change) if not self.heard[p].is_frozen)]

@@ -228,7 +228,8 @@ class TestLimits:
     def test_no_payload_is_kept_after_its_delivery(self, model):
         group = Group(model, durable=True)
         group.run_at_random(15)
-        assert [sorted(disk) for disk in group.disks.values()] == [["node", "state"]] * 3
+        group.exchange_heartbeats()
+        assert [{key.split(":")[0] for key in disk} for disk in group.disks.values()] == [{"node", "stable", "state"}] * 3
 
 
 class TestRestarts:

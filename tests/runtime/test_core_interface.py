@@ -300,7 +300,8 @@ class TestDependencies:
         for event in (delivery, first, None):
             last = two.send(b"", 3, event)
         two.send(b"", 3, last), two.send(b"", 3)
-        assert [msgpack.unpackb(packet)[1] for packet in take_frames(two)[3].packets] == [0, 2, 1, 0, 5, 6]
+        packets = [msgpack.unpackb(packet, strict_map_key=False)[1] for packet in take_frames(two)[3].packets]
+        assert [control for _, control, _ in packets] == [0, 2, 1, 0, 5, 6]
 
     def test_an_event_of_another_node_or_of_the_future_is_refused(self):
         core = start("gk", 2)
@@ -394,8 +395,8 @@ class TestStoredState:
     @pytest.mark.parametrize(
         ("fields", "text"),
         [
-            ({"version": 0}, "has version 0, and this precede reads the versions up to 2"),
-            ({"version": 3}, "has version 3, and this precede reads the versions up to 2"),
+            ({"version": 0}, "has version 0, and this precede reads the versions up to 3"),
+            ({"version": 4}, "has version 4, and this precede reads the versions up to 3"),
             ({"me": 1}, r"is that of process 1 of Null\(\) for 3 processes, but this is process 2 of Null"),
             ({"me": 3}, "is that of process 3 of"),
             ({"counters": 5}, r"is damaged \(TypeError"),

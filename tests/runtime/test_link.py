@@ -167,7 +167,8 @@ def test_a_link_agrees_with_a_plain_reference(limit, resend_after, base):
             assert (link.read_counters(), stored) == (plain.read_counters(), plain.list_records())
             for name in ("unacknowledged", "is_full", "is_peer_busy", "awaits_status"):
                 assert getattr(link, name) == getattr(plain, name), name
-            assert link.build_greeting(HEADER) == (*HEADER, saved, *plain.told[1:], False, plain.acknowledged, 1, ())
+            greeting = Frame(*HEADER, saved, *plain.told[1:], False, plain.acknowledged, 1, ())
+            assert link.build_greeting(HEADER) == greeting
 
 
 def test_a_packet_weighs_one_more_for_each_full_four_kibibytes():

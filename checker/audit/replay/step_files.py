@@ -50,7 +50,7 @@ class StepFile(NamedTuple):
                 return all(map(self._is_process, dests)) and type(record.get("depends_on", 0)) is int
             case {"step": "receive", "from": sender, "packet": int()}:
                 return self._is_process(sender)
-            case {"step": "internal", "choice": int()}:
+            case {"step": "internal", "choice": int()} | {"step": "handover"}:
                 return True
         return False
 

@@ -161,8 +161,12 @@ class _StepReplay:
                         self._replay_step(node)
                         node.advance()
             self._require_end()
+            handed = sum(map(self._match_handover, self.nodes.values()))
             steps = counted(self.steps_taken, "step")
-            finding = Finding(FOLLOWS, f"the model takes the same {steps}, with the same packets and deliveries")
+            text = f"the model takes the same {steps}, with the same packets and deliveries"
+            if handed:
+                text += f"; after these, the runtime delivered {counted(handed, 'message')} without it, at a change"
+            finding = Finding(FOLLOWS, text)
         except ReplayStop as stop:
             finding = stop.finding
             if not self.is_same_algorithm:
@@ -175,14 +179,26 @@ class _StepReplay:
         record = node.record
         if record.get("step") == "receive":
             return bool(record["packet"] <= self.links[record["from"], node.me].count)
-        return bool(record)
+        return bool(record) and record["step"] != "handover"
+
+    def _match_handover(self, node: _Node) -> int:
+        """Require that a node's log ends with what the runtime has delivered by itself, and return how much that is."""
+        for name in node.record.get("delivers", ()):
+            event = self._take_event(node, DELIVER, f"delivers {name}")
+            if int(self.execution.message[event]) not in self.model_names:
+                raise node.stop(UNDECIDED, f"was handed {shorten(name)}, whose send is not recorded")
+            if self.model_names[int(self.execution.message[event])] != name:
+                raise self._reject_event(node, event, f"delivers {shorten(name)}")
+        if node.events:
+            raise self._stop_at(node.events[0], UNDECIDED, f"the steps of process {node.me} end before its log")
+        return len(node.record.get("delivers", ()))
 
     def _require_end(self) -> None:
         """Stop if events or steps are left. A file that merely ends early may be that of a node that was killed."""
         for node in self.nodes.values():
             if node.events and not node.record:
                 raise self._stop_at(node.events[0], UNDECIDED, f"the steps of process {node.me} end before its log")
-        waiting = {me: node for me, node in self.nodes.items() if node.record}
+        waiting = {me: node for me, node in self.nodes.items() if node.record.get("step") == "receive"}
         for node in waiting.values():
             if node.record["from"] not in waiting:
                 raise node.stop(UNDECIDED, f"took {_name_packet(node.record)}, whose transmission is not recorded")

@@ -84,6 +84,11 @@ class Group:
                 return
             self.tick(0.5)
 
+    def exchange_heartbeats(self, without=()):
+        for sender, core in self.cores.items():
+            self.frames += [(sender, to, core.build_greeting(to, wants_answer=True)) for to in set(self.members) - {sender}]
+        self.run_until_quiet(without, rounds=2)
+
     def choose_destinations(self, sender):
         others = [p for p in self.members if p != sender or self.options.get("self_addressed")]
         load = self.cores[sender].model.load

@@ -1,0 +1,117 @@
+"""Lets the survivors of a change agree on the messages of those who leave, as the flush protocol of ISIS does.
+
+When all models are frozen, each survivor passes on the messages of the leavers that it has and another survivor may
+lack. When the epoch ends, each delivers what it has and its model has not delivered, in the order of the stamps. The
+model takes no part in that: its control information is made for one destination, and its coordinator may be gone.
+
+A message is delivered only if none for this process can be missing from its past. For a survivor, all of whose packets
+have arrived, that is certain. For a leaver, a *skip* `(last, number)` says that it sent nothing for this process after
+message `last` up to `number`. Skips and the stamps of the messages at hand must then join up without a gap.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Collection, Iterator, Mapping
+from math import inf
+
+from .contents import MessageId
+from .errors import FrameError
+from .journal import Journal, list_records
+from .packets import Content, PacketCodec, Skips, encode_handover
+from .retention import Retention
+from .stamps import PARTIAL, UNKNOWN, Stamp, VectorClock, read_stamp
+
+
+class Handover:
+    """What process `me` gives and gets at the end of an epoch. All processes are ranks."""
+
+    def __init__(
+        self, me: int, processes: int, clock: VectorClock, retention: Retention, journal: Journal | None
+    ) -> None:
+        self._me, self._processes, self._clock, self._retention = me, processes, clock, retention
+        self._journal = journal
+        self._handed: dict[MessageId, Content] = {}
+        """The messages for this process that it has got from others than their senders."""
+        self._skips: defaultdict[int, set[tuple[int, int]]] = defaultdict(set)
+        self._records = 0
+
+    def build_packets(self, to: int, leavers: Collection[int], undelivered: list[Content]) -> Iterator[bytes]:
+        """Yield the packets for one survivor. They include what was handed to this process, whose source may die."""
+        at_hand = {content.message[:2]: content for content in (*self._handed.values(), *undelivered)}
+        for sender in leavers:
+            stable = self._retention.find_stable(sender, to)
+            skips = {0: stable} if stable else {}
+            waiting = [content for (origin, _), content in at_hand.items() if origin == sender]
+            for content in (*self._retention.list_kept(sender), *waiting):
+                _, number, dests = content.message
+                if number <= stable or not (stamp := read_stamp(content, self._processes)):
+                    continue
+                if to in dests:
+                    yield encode_handover(content)
+                else:
+                    skips[stamp.previous[to]] = max(number, skips.get(stamp.previous[to], 0))
+            if skips:
+                yield encode_handover(Skips(sender, tuple(skips.items())))
+
+    def take(self, item: Content | Skips) -> None:
+        """Keep what a survivor has handed over, unless it is here already. Raises FrameError."""
+        if isinstance(item, Skips):
+            if self._skips[item.sender].issuperset(item.pairs):
+                return
+            self._skips[item.sender].update(item.pairs)
+        elif self._me not in item.message.dests:
+            raise FrameError("a message is handed to a process that is not its destination")
+        elif self._handed.setdefault(item.message[:2], item) is not item:
+            return
+        self._records += 1
+        if self._journal:
+            self._journal.add(f"handed:{self._records}", encode_handover(item))
+
+    def divide(self, leavers: Collection[int], undelivered: list[Content]) -> tuple[list[Content], list[Content]]:
+        """Return the messages to deliver, in causal order, and those that may depend on one that is lost."""
+        at_hand = {id: content for id, content in self._handed.items() if self._is_missing(*id)}
+        at_hand |= {content.message[:2]: content for content in undelivered}
+        waiting: defaultdict[int, deque[int]] = defaultdict(deque)  # the numbers, by sender
+        stamps: dict[MessageId, Stamp] = {}
+        for id in sorted(at_hand):
+            waiting[id[0]].append(id[1])
+            if stamp := read_stamp(at_hand[id], self._processes):
+                stamps[id] = stamp._replace(vector=self._clock.complete(stamp.vector))
+        gaps = {sender: self._find_gap(sender, stamps) for sender in leavers}
+
+        def is_settled(sender: int, number: int) -> bool:
+            """Return whether all messages for this process up to that one are delivered."""
+            return number < min(gaps.get(sender, inf), waiting[sender][0] if waiting[sender] else inf)
+
+        deliverable = []
+        for sender, number in sorted(stamps, key=lambda id: sum(stamps[id].vector)):  # a cause has a smaller sum
+            vector = stamps[sender, number].vector
+            causes = [(each, number - 1 if each == sender else vector[each]) for each in range(1, len(vector))]
+            if not vector[PARTIAL] and all(is_settled(*cause) for cause in causes):
+                waiting[sender].popleft()
+                deliverable.append(at_hand.pop((sender, number)))
+        return deliverable, [at_hand[id] for id in sorted(at_hand)]
+
+    def _find_arrived(self, sender: int) -> int:
+        """Return up to which number the messages of a sender for this process have arrived without a hand-over."""
+        return max(self._clock.delivered[sender], self._retention.find_stable(sender, self._me))
+
+    def _is_missing(self, sender: int, number: int) -> bool:
+        """Return whether a message has certainly not arrived. An earlier release did not record which ones had."""
+        arrived = self._find_arrived(sender)
+        return number > arrived and (not self._clock.is_upgraded or UNKNOWN < self._clock.baselines[sender] <= arrived)
+
+    def _find_gap(self, sender: int, stamps: Mapping[MessageId, Stamp]) -> int:
+        """Return the lowest number that a lost message of a leaver for this process may have."""
+        known = self._find_arrived(sender)
+        at_hand = [(stamp.previous[self._me], number) for (each, number), stamp in stamps.items() if each == sender]
+        for last, number in sorted([*self._skips[sender], *at_hand]):
+            if last <= known:
+                known = max(known, number)
+        return known + 1
+
+    def restore(self, stored: Mapping[str, bytes], packets: PacketCodec) -> None:
+        """Go on from the stored records."""
+        for _, data in list_records(stored, "handed"):
+            self.take(packets.decode_handover(data))
