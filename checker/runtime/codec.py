@@ -118,7 +118,7 @@ class Codec:
 
     def flatten(self, value: Any) -> Any:
         """Return the tree of a value, which shares nothing mutable with it. Raises UnsupportedValue."""
-        if _is_plain(value):
+        if type(value) in _SCALAR_TYPES or _is_plain(value):
             self.messages = self.mutables = _NOTHING
             return value
         self.messages, self.mutables, self._positions = [], [], {}

@@ -249,6 +249,8 @@ class Epoch:
             return f"process {join_numbers(self.old_peers)} runs precede 0.9 or earlier, which hands no messages over"
         if self._clock.is_upgraded and UNKNOWN in self._clock.baselines:
             return "this node has been upgraded, and does not know yet that all members have met each other since"
+        if senders := join_numbers(map(self.roster.find_member, self.retention.list_overflowed())):
+            return f"the messages of process {senders} that others may lack have been more than this node can keep"
         return None
 
     def take_frames(self, reachable: Container[int] | None) -> list[tuple[int, bytes]]:

@@ -162,7 +162,7 @@ class Link:
     def enqueue(self, packet: bytes) -> None:
         """Add a packet for the peer."""
         self._queued.append(packet)
-        self._sent_weight += weigh(packet)
+        self._sent_weight += 1 if len(packet) < UNIT_BYTES else weigh(packet)  # this saves a call
         if self._journal:
             self._journal.add(f"out:{self.peer}:{self.enqueued}", packet)
 
@@ -183,11 +183,11 @@ class Link:
         self.owes_status |= frame.wants_status or bool(frame.packets)
         if frame.received > self._acknowledged:
             self._deadline, self._backoff = None, 1
-        while self._acknowledged < frame.received:
-            (self._in_flight or self._queued).popleft()
-            self._acknowledged += 1
-            if self._journal:
-                self._journal.remove(f"out:{self.peer}:{self._acknowledged}")
+            for number in range(self._acknowledged + 1, frame.received + 1):
+                (self._in_flight or self._queued).popleft()
+                if self._journal:
+                    self._journal.remove(f"out:{self.peer}:{number}")
+            self._acknowledged = frame.received
 
     def put_in_order(self, frame: Frame) -> Iterator[bytes]:
         """Yield the packets that are next in sequence. Each counts as received only when the next is asked for, so one
@@ -207,7 +207,7 @@ class Link:
 
     def _count_received(self, packet: bytes) -> None:
         self.received += 1
-        self._received_weight += weigh(packet)
+        self._received_weight += 1 if len(packet) < UNIT_BYTES else weigh(packet)  # this saves a call
         if self._early and self.received in self._early:
             self._early_weight -= weigh(self._early.pop(self.received))
 

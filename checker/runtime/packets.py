@@ -8,7 +8,7 @@ message that the packet carries.
 
 The stamps of these messages (`stamps`) come first, in a form that releases up to 0.9 pass over: the packet is the map
 `{1: stamps, 1: [message, control, contents]}`, of which they decode the last entry as a list. `stamps` is binary data:
-the one stamp for a direct model, and else an array with one for each content.
+the stamp of the one message, or an array if there are several contents.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from typing import Any, NamedTuple
 import msgpack
 
 from precede.models import Message, Packet, Signal
-from .codec import Codec, require_shallow, unpack
+from .codec import MAX_LEVELS, Codec, require_shallow, unpack
 from .errors import AlgorithmError, FrameError
 from .events import make_tuple
 from .frames import MAX_PACKET_BYTES
@@ -77,13 +77,20 @@ class PacketCodec:
     def encode_direct(self, transmissions: list[Transmission], content: Content) -> list[Addressed]:
         """Return the packets with which a direct model sends one message. Raises AlgorithmError if one is too long."""
         start, header = _enclose_stamps(content.stamp), _flatten_message(content.message)
-        return [(sent.to, self._pack(start, (header, sent.control, content.payload))) for sent in transmissions]
+        encoded, control, data = [], None, b""
+        for sent in transmissions:
+            if not data or sent.control is not control:  # many models give all destinations the same
+                control, data = sent.control, self._pack(start, (header, sent.control, content.payload))
+            encoded.append((sent.to, data))
+        return encoded
 
     def encode(self, sent: Transmission, find_content: Callable[[Message], Content | None]) -> bytes:
         """Return any other model's packet. A message without content is only named. Raises AlgorithmError."""
-        messages = dict.fromkeys([sent.message, *sent.carried] if sent.message else sent.carried)
+        own = [sent.message] if sent.message else []
+        messages = dict.fromkeys(own + sent.carried) if sent.carried else own
         contents = list(filter(None, map(find_content, messages)))
-        start = _enclose_stamps(self._codec.pack([content.stamp for content in contents])) if contents else b""
+        stamps = [content.stamp for content in contents]
+        start = _enclose_stamps(stamps[0] if len(stamps) == 1 else self._codec.pack(stamps)) if stamps else b""
         header = _flatten_message(sent.message) if sent.message else None
         return self._pack(start, (header, sent.control, list(map(flatten_content, contents))))
 
@@ -96,10 +103,11 @@ class PacketCodec:
     def decode(self, sender: int, number: int, data: bytes) -> Arrival:
         """Return packet `number` of the link from `sender`. Raises FrameError."""
         stamps, rest = b"", data
-        if data[:3] == _STAMPED:
-            end = 7 + int.from_bytes(data[3:7])
+        if len(data) > 7 and (start := _STAMP_HEADER.unpack_from(data))[0] == _STAMPED:
+            end = 7 + start[1]
             stamps, rest = data[7:end], data[end + 1 :]
-        require_shallow(rest)
+        if len(rest) > MAX_LEVELS:  # this saves a call
+            require_shallow(rest)
         parts = self._codec.decode(rest)
         is_mutable = bool(self._codec.mutables)
         try:
@@ -111,7 +119,9 @@ class PacketCodec:
                 packet = make_tuple(Packet, (sender, self._me, message, control))
                 return Arrival(number, data, packet, (Content(message, 0, contents, stamps),), is_mutable)
             carried = tuple(map(self.read_content, tuple.__iter__(contents)))  # this raises for any other type
-            if stamps:
+            if len(carried) == 1:
+                carried[0].stamp = stamps
+            elif stamps:
                 require_shallow(stamps)
                 for content, stamp in zip(carried, unpack(stamps), strict=True):
                     content.stamp = bytes.__bytes__(stamp)  # and so does this
@@ -138,7 +148,7 @@ class PacketCodec:
 
     def read_content(self, fields: Any) -> Content:
         """Undo `flatten_content` or `flatten_stamped`. Raises TypeError or ValueError."""
-        header, clock, payload, stamp = (*fields, b"") if len(fields) == 3 else fields
+        header, clock, payload, stamp = fields if len(fields) == 4 else (*fields, b"")
         if type(clock) is not int or type(payload) is not bytes or type(stamp) is not bytes:
             raise TypeError("not the content of a message")
         return Content(self._read_message(header), clock, payload, stamp)

@@ -263,7 +263,7 @@ class Process:
                 result = result[0]
             # A short cut for most receipts, in which there is nothing to copy.
             if self._is_built_in_direct and type(result) is Step and not result.packets:
-                return Outcome(result.state, None, [], result.delivered, is_atomic=False)
+                return Outcome(result.state, None, [], result.delivered, False)
             steps = self._as_steps(method, result)
             for step in steps if self._dependency is None else self._select_dependent(steps, self._dependency):
                 return self._snapshot_step(method, step)
@@ -299,23 +299,28 @@ class Process:
         for message in delivered:
             if not isinstance(message, Message) or self._me not in message.dests:
                 raise self._error(method, f"delivers {message!r:.60}, which is no message to {self._me}")
-        transmissions = [self._snapshot_packet(method, packet) for packet in packets] if packets else []
+        transmissions = self._snapshot_packets(method, packets) if packets else []
         if self._is_built_in or not copies_state:
             return Outcome(state, None, transmissions, delivered, is_atomic)
         state, packed_state, message_count = self._snapshot_state(state)
         return Outcome(state, packed_state, transmissions, delivered, is_atomic, message_count=message_count)
 
-    def _snapshot_packet(self, method: str, packet: Any) -> Transmission:
-        if isinstance(packet, Packet) and isinstance(packet.message, Message):
-            message = packet.message
-        elif isinstance(packet, Signal):
-            message = None
-        else:
-            raise self._error(method, f"transmits {packet!r:.60}: give Signals, and Packets with one Message each")
-        if packet.sender != self._me or packet.to not in self._members:
-            raise self._error(method, f"transmits from {packet.sender!r} to {packet.to!r}, at process {self._me}")
-        control = self._codec.flatten(packet.control)
-        return Transmission(int(packet.to), message, control, self._codec.messages)
+    def _snapshot_packets(self, method: str, packets: Iterable[Any]) -> list[Transmission]:
+        transmissions: list[Transmission] = []
+        tree = None
+        for packet in packets:
+            if isinstance(packet, Packet) and isinstance(packet.message, Message):
+                sender, to, message, control = packet
+            elif isinstance(packet, Signal):
+                message, (sender, to, control) = None, packet
+            else:
+                raise self._error(method, f"transmits {packet!r:.60}: give Signals, and Packets with one Message each")
+            if sender != self._me or to not in self._members:
+                raise self._error(method, f"transmits from {sender!r} to {to!r}, at process {self._me}")
+            if not transmissions or control is not tree:  # an immutable value is its own tree, and is often repeated
+                tree = self._codec.flatten(control)
+            transmissions.append(Transmission(int(to), message, tree, self._codec.messages))
+        return transmissions
 
     def _snapshot_state(self, state: Any) -> tuple[Any, bytes | None, int]:
         """Return `state`, `packed_state` and `message_count` as in `Outcome`: one of the first two is None."""

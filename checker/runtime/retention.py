@@ -4,13 +4,15 @@ If a sender dies before that, the survivors hand these messages over (`handover`
 how far each destination has its messages, and repeats that in every frame.
 
 A kept message also shows that its sender's messages since the previous one to some process were not for that process,
-which must then not wait for them. So a message that is only for this process is kept too, without its payload.
+which must then not wait for them. So a message that is only for this process is kept too, without a large payload.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from math import inf
 from operator import attrgetter
 from typing import Any, NamedTuple
 
@@ -31,15 +33,19 @@ class _Batch(NamedTuple):
 
     serial: int
     contents: list[Content]
-    highest: int  # of their numbers
+    highest: int  # none has a higher number
     weight: int
+
+
+def _weigh_all(contents: list[Content]) -> int:
+    return len(contents) + sum(map(len, map(_get_payload, contents))) // UNIT_BYTES
 
 
 class Retention:
     """The messages of others that process `me` keeps. A `journal` records them for a restart."""
 
     def __init__(self, me: int, processes: int, limit: int, journal: Journal | None) -> None:
-        self._me, self._processes, self._limit, self._journal = me, processes, limit, journal
+        self._me, self._processes, self._capacity, self._journal = me, processes, find_capacity(limit), journal
         self.new: defaultdict[int, list[Content]] = defaultdict(list)
         """By sender, the deliveries since the last `keep_new`. The scheduler appends to it."""
         self._batches: defaultdict[int, deque[_Batch]] = defaultdict(deque)
@@ -49,8 +55,8 @@ class Retention:
         self._unstored: set[int] = set()
         """The senders whose row of `_stable` has changed since `write_records`."""
         self._weights: defaultdict[int, int] = defaultdict(int)
-        self._swept_weights: dict[int, int] = {}
-        """The weight of a sender's messages after their last sweep."""
+        self._dropped: dict[int, int] = {}
+        """The highest number of each sender that has had to make room."""
         self._unswept: set[int] = set()
         """The senders of which a sweep might free something."""
 
@@ -83,29 +89,31 @@ class Retention:
             self._sweep(sender)
 
     def keep_new(self) -> None:
-        """Keep those of the `new` messages that may not be stable."""
-        self.new.pop(self._me, None)
+        """Keep the `new` messages, unless they are stable already."""
         for sender, contents in self.new.items():
-            everywhere = self._find_stable_everywhere(sender)
-            unstable = [
-                each if len(each.message.dests) > 1 else Content(each.message, 0, b"", each.stamp)
-                for each in contents
-                if each.message.number > everywhere and each.stamp
-            ]
-            self._serial += 1
-            self._add(sender, self._serial, unstable)
-            self._unswept.add(sender)
-            if self._weights[sender] > max(self._limit, 2 * self._swept_weights.get(sender, 0)):
-                self._sweep(sender)
-            while self._weights[sender] > find_capacity(self._limit):
-                self._forget(sender, self._batches[sender].popleft())
+            highest = max(map(_get_number, contents))
+            if sender != self._me and highest > self._find_stable_everywhere(sender) and contents[-1].stamp:
+                self._serial += 1
+                self._add(sender, self._serial, contents, highest)
+                self._unswept.add(sender)
+        full = [sender for sender in self.new if self._weights[sender] > self._capacity]
         self.new.clear()
+        for sender in full:
+            self._sweep(sender)
+            while self._weights[sender] > self._capacity * 3 // 4:  # or else each delivery would cause a sweep
+                self._forget(sender, batch := self._batches[sender].popleft())
+                self._dropped[sender] = batch.highest
+
+    def list_overflowed(self) -> list[int]:
+        """Return the senders of which a message has had to make room that is still not known to be stable."""
+        return [sender for sender, number in self._dropped.items() if number > self._find_stable_everywhere(sender)]
 
     def _list_others(self, sender: int) -> list[int]:
         return [to for to in range(1, self._processes + 1) if to != sender and to != self._me]
 
     def _find_stable_everywhere(self, sender: int) -> float:
-        return min((self.find_stable(sender, to) for to in self._list_others(sender)), default=float("inf"))
+        row = self._stable.get(sender) or [0] * (self._processes + 1)
+        return min(map(row.__getitem__, self._list_others(sender)), default=inf)
 
     def _sweep(self, sender: int) -> None:
         """Free the messages behind one that is not stable, as when a member is absent.
@@ -126,15 +134,16 @@ class Retention:
                 self._batches[sender].append(batch)
             else:
                 self._forget(sender, batch)
-                self._add(sender, batch.serial, contents)
-        self._swept_weights[sender] = self._weights[sender]
+                self._add(sender, batch.serial, contents, batch.highest)
         self._unswept.discard(sender)
 
-    def _add(self, sender: int, serial: int, contents: list[Content]) -> None:
+    def _add(self, sender: int, serial: int, contents: list[Content], highest: int) -> None:
         if not contents:
             return
-        weight = len(contents) + sum(map(len, map(_get_payload, contents))) // UNIT_BYTES
-        self._batches[sender].append(_Batch(serial, contents, max(map(_get_number, contents)), weight))
+        if (weight := _weigh_all(contents)) > 2 * len(contents):  # small payloads are not worth the time
+            contents = [each if len(each.message.dests) > 1 else replace(each, payload=b"") for each in contents]
+            weight = _weigh_all(contents)
+        self._batches[sender].append(_Batch(serial, contents, highest, weight))
         self._weights[sender] += weight
         if self._journal:
             self._journal.add(f"kept:{serial}", msgpack.packb(list(map(flatten_stamped, contents)), buf_size=1024))
@@ -155,5 +164,5 @@ class Retention:
         self._stable = {sender: list(unpack(data)) for (sender,), data in list_records(stored, "stable")}
         for (self._serial,), data in list_records(stored, "kept"):
             contents = list(map(read_content, unpack(data)))
-            self._add(contents[0].message.sender, self._serial, contents)
+            self._add(contents[0].message.sender, self._serial, contents, max(map(_get_number, contents)))
         self._unswept = set(self._batches)

@@ -114,7 +114,10 @@ class Scheduler:
         self.sends += 1
         self._vector_clock.note_send(self.sends, dests)
         self.events += 1
-        sent = make_tuple(Sent, (*self._roster.translate(message, payload), self._roster.earlier_events + self.events))
+        if (roster := self._roster).epoch == 1:  # the numbers are the model's own
+            sent = make_tuple(Sent, (self._me, self.sends, dests, payload, self.events))
+        else:
+            sent = make_tuple(Sent, (*roster.translate(message, payload), roster.earlier_events + self.events))
         self.history.append(sent)
         self._take((message, depends_on), outcome, encoded, (content,))
         return sent
@@ -251,8 +254,8 @@ class Scheduler:
             self.step_records.append(describe_step(cause, outcome))  # the cause of an internal step is None
         if self._backlog.size:
             self._backlog.forget_refusals()
-        for to, data in encoded:
-            self._transmit(to, data)
+        if encoded:
+            self._transmit(encoded)
         if not self._is_direct:
             self._take_buffered(outcome, arrived)
         elif outcome.delivered:
@@ -283,14 +286,15 @@ class Scheduler:
         except AlgorithmError:  # a state that was changed in place cannot be copied; the next call raises this again
             return
 
-    def _transmit(self, to: int, data: bytes) -> None:
-        if to == self._me:
-            self.own_packets += 1
-            self._backlog.add(self._packets.decode(to, self.own_packets, data))
-        else:
-            self._links[to].enqueue(data)
-            self.transmitted_packets += 1
-            self.transmitted_bytes += len(data)
+    def _transmit(self, encoded: list[Addressed]) -> None:
+        for to, data in encoded:
+            if to == self._me:
+                self.own_packets += 1
+                self._backlog.add(self._packets.decode(to, self.own_packets, data))
+            else:
+                self._links[to].enqueue(data)
+                self.transmitted_packets += 1
+                self.transmitted_bytes += len(data)
 
     def deliver_handed(self, contents: list[Content]) -> None:
         """Deliver messages without the model, as the last events of the epoch."""
@@ -301,13 +305,16 @@ class Scheduler:
 
     def _deliver(self, content: Content, has_more: bool) -> None:
         self._vector_clock.note_delivery(content)
-        self._retention.new[content.message.sender].append(content)
         self.events += 1
-        event = self._roster.earlier_events + self.events
-        fields = *self._roster.translate(content.message, content.payload), event, self._inbox.count + 1, has_more
-        delivery = make_tuple(Delivery, fields)
-        if self._roster.epoch > 1:
-            delivery.epoch = self._roster.epoch
+        roster, position = self._roster, self._inbox.count + 1
+        sender, number, to = content.message
+        self._retention.new[sender].append(content)
+        if roster.epoch == 1:
+            delivery = make_tuple(Delivery, (sender, number, to, content.payload, self.events, position, has_more))
+        else:
+            fields = roster.translate(content.message, content.payload)
+            delivery = make_tuple(Delivery, (*fields, roster.earlier_events + self.events, position, has_more))
+            delivery.epoch = roster.epoch
         self._inbox.add(delivery)
         self.history.append(delivery)
 

@@ -66,7 +66,8 @@ class ChangingGroup:
         elif draw() < 0.004:
             life.restart()
         elif draw() < 0.01:
-            self.frames += [(life, to, life.core.build_greeting(to, wants_answer=True)) for to in life.core.everybody]
+            peers = [member for member in life.core.members if member != life.core.me]
+            self.frames += [(life, to, life.core.build_greeting(to, wants_answer=True)) for to in peers]
         elif self.frames and draw() < 0.98:
             entry = self.frames.pop(self.random.randrange(len(self.frames)))
             self.frames += [entry] * (draw() < 0.05)

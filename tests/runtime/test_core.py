@@ -229,7 +229,9 @@ class TestLimits:
         group = Group(model, durable=True)
         group.run_at_random(15)
         group.exchange_heartbeats()
-        assert [{key.split(":")[0] for key in disk} for disk in group.disks.values()] == [{"node", "stable", "state"}] * 3
+        assert [{key.split(":")[0] for key in disk} for disk in group.disks.values()] == [
+            {"node", "stable", "state"}
+        ] * 3
 
 
 class TestRestarts:

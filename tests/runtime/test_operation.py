@@ -45,13 +45,14 @@ class TestMembers:
             assert await three.receive() == (2, 4, {3}, b"after", 4, 4, False)
 
     @in_event_loop
-    async def test_an_answer_whose_question_has_died_is_undeliverable_until_it_is_dismissed(self, ports, tmp_path):
+    async def test_an_answer_whose_cause_has_died_is_undeliverable_until_it_is_dismissed(self, ports, tmp_path):
         def start(me):
             return ports.node(me, processes=3, path=tmp_path / f"{me}.db")
 
         async with start(1) as one:
             async with start(3) as three:
-                await three.send(b"question")
+                await three.send(b"for 2 alone", to=2)
+                await three.send(b"question", to=1)
                 await one.receive()
             await one.send(b"answer")
             async with start(2) as two:

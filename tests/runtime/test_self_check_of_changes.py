@@ -10,6 +10,7 @@ from tests.common.fixtures.changing_members import (
     Request,
     Send,
     TimeOut,
+    agreement,
     causal_order,
     exactly_once,
     nothing_undeliverable,
@@ -26,6 +27,15 @@ NO_MESSAGES = {1: [Request(TWO)], 2: [Request(TWO)]}
 ONE_IN_EACH_EPOCH = {1: [Send("old", (2,)), Request(TWO), Send("new", (2,), epoch=2)], 2: [Request(TWO)]}
 RESENDING = ONE_IN_EACH_EPOCH | {1: [*ONE_IN_EACH_EPOCH[1], TimeOut()]}
 HALF_SENT = ONE_IN_EACH_EPOCH | {3: [Send("question", TWO)]}
+LAST_WORDS = {1: [Send("answer", (2,)), Request(TWO)], 2: [Request(TWO)], 3: [Send("question", TWO), Send("more", TWO)]}
+HALF_LOST = {
+    1: [Send("answer", (2,)), Request(TWO)],
+    2: [Request(TWO)],
+    3: [Send("lost", (2,)), Send("question", (1,))],
+}
+HALF_HANDED = {
+    1: [Request(THREE), Request(TWO)], 2: [Request(THREE), Request(TWO)], 3: [Request(THREE)], 4: [Send("last", THREE)],
+}  # fmt: skip
 THROUGH_THE_BROKER = {1: [], 2: [Send("old", (3,)), Request((2, 3))], 3: [Request((2, 3))]}
 JOINING = {1: [Send("old", (2,)), Request(THREE)], 2: [Request(THREE)], 3: [Send("new", (2,), epoch=2)]}
 REVISING = {1: [Request(THREE), Request(TWO)], 2: [Request(THREE), Request(TWO)], 3: [Request(THREE)]}
@@ -33,6 +43,10 @@ WAVERING = {1: [Request(TWO), Request(THREE), Request(TWO)], 2: [Request(TWO), R
 
 PROBLEMS = {
     "a half-sent broadcast": ChangingMembers("ks", THREE, HALF_SENT, {}),
+    "the holder restarts": ChangingMembers("ks", THREE, LAST_WORDS, {1: ["restart"]}),
+    "the other restarts": ChangingMembers("ks", THREE, LAST_WORDS, {2: ["restart"]}),
+    "a cause is lost": ChangingMembers("ks", THREE, HALF_LOST, {}),
+    "a death during the hand-over": ChangingMembers("ks", (1, 2, 3, 4), HALF_HANDED, {}),
     "the broker dies": ChangingMembers(Broker, THREE, THROUGH_THE_BROKER, {}),
     "three phases are drained": ChangingMembers("abcast", TWO, ONE_IN_EACH_EPOCH, {2: ["restart"]}),
     "both restart": ChangingMembers("ks", THREE, ONE_IN_EACH_EPOCH, {1: ["restart"], 2: ["restart"]}),
@@ -43,25 +57,35 @@ PROBLEMS = {
     "conflicting requests": ChangingMembers("ks", TWO, WAVERING, {}),
 }
 ALL_ACCOUNTED_FOR = [causal_order, exactly_once, "SendProgress"]
-PROPERTIES = dict.fromkeys(PROBLEMS, (*ALL_ACCOUNTED_FOR, nothing_undeliverable)) | {
-    "a half-sent broadcast": ALL_ACCOUNTED_FOR,
-    "the broker dies": ALL_ACCOUNTED_FOR,
+PROPERTIES = dict.fromkeys(PROBLEMS, (*ALL_ACCOUNTED_FOR, nothing_undeliverable, agreement)) | {
+    "a cause is lost": ALL_ACCOUNTED_FOR,
     "two frames to one member are lost": ["SendProgress"],
     "a second death": [same_epoch, "SendProgress"],
     "conflicting requests": [same_epoch],  # the change rightly waits until the requests are equal
 }
 
 BUGS = {
-    "a waiting message is dropped": (
-        ("core.Core._begin_epoch", "ended.list_undelivered()", "()"), "a half-sent broadcast", exactly_once,
+    "the hand-over is turned off": (
+        ("transition.Transition.advance", "self._epoch.hand_over(self.own.change)", "pass"),
+        "a half-sent broadcast", agreement,
     ),
-    "a waiting message is delivered": (
-        ("core.Core._begin_epoch", "self._undeliverable.append(Undeliverable(*fields, ended.roster.epoch, reason))",
-         "ended.scheduler._deliver(content, False)"),
-        "a half-sent broadcast", causal_order,
+    "kept messages are not restored": (
+        ("retention.Retention.restore", 'list_records(stored, "kept")', "()"), "the holder restarts", agreement,
+    ),
+    "handed messages are not restored": (
+        ("handover.Handover.restore", 'list_records(stored, "handed")', "()"), "the other restarts", agreement,
+    ),
+    "handed messages are not passed on": (
+        ("handover.Handover.build_packets", "*self._handed.values(), ", ""), "a death during the hand-over", agreement,
+    ),
+    "a waiting message is dropped": (
+        ("core.Core._begin_epoch", "ended.undeliverable", "()"), "a cause is lost", exactly_once,
+    ),
+    "a gap is overlooked": (
+        ("handover.Handover._find_gap", "if last <= known:", "if True:"), "a cause is lost", causal_order,
     ),
     "copies are not handed over": (
-        ("epoch.Epoch.freeze", "link.enqueue(HANDOVER + data)", "pass"), "the broker dies", exactly_once,
+        ("epoch.Epoch.freeze", "self._copies.take(rank)", "()"), "the broker dies", exactly_once,
     ),
     "the model is frozen before it rests": (
         ("transition.Transition.advance", "self._is_drained(self.own)", "True"),

@@ -86,7 +86,9 @@ class Group:
 
     def exchange_heartbeats(self, without=()):
         for sender, core in self.cores.items():
-            self.frames += [(sender, to, core.build_greeting(to, wants_answer=True)) for to in set(self.members) - {sender}]
+            self.frames += [
+                (sender, to, core.build_greeting(to, wants_answer=True)) for to in set(self.members) - {sender}
+            ]
         self.run_until_quiet(without, rounds=2)
 
     def choose_destinations(self, sender):
