@@ -77,6 +77,15 @@ def test_records_and_envelopes_of_version_2_finish_a_change_of_the_members(file)
     assert group.cores[3].epoch == 2 and [each.payload for each in group.cores[3].undeliverable] == [b"text of 2.1"]
 
 
+def test_records_of_version_3_finish_a_handover():
+    sample, group = json.loads((RELEASED / "runtime-3.json").read_text()), Group("ks", durable=True)
+    for process in (2, 3):
+        group.disks[process] = {key: bytes.fromhex(text) for key, text in sample[str(process)].items()}
+        group.start(process)
+    group.run_until_quiet(without=[(2, 1), (3, 1)], rounds=10)
+    assert [each[:2] for each in group.deliveries[3]] == [(1, 2), (1, 3), (2, 1)]
+
+
 def test_a_backup_of_version_2_sends_its_question(tmp_path):
     shutil.copy(VERSION_2 / "1.db", tmp_path)
 

@@ -143,6 +143,7 @@ class Epoch:
         link.read_status(frame)
         if not frame.packets:  # then `first` is the number of our first message that the peer has not delivered
             self._copies.discard_up_to(frame.sender, frame.first - 1)
+            link.peer_delivered = max(link.peer_delivered, frame.first - 1)
         try:
             for packet in link.put_in_order(frame) if takes_packets else ():
                 self._admit(frame.sender, link, packet)

@@ -96,8 +96,8 @@ class Link:
         """The number of the peer's last message that is delivered here; the owner keeps it up to date, if at all."""
         self.report: Report | tuple[()] = ()
         """What each frame repeats for a later hand-over; the owner keeps it up to date."""
-        self.peer_delivered = 0
-        """The highest `Report.delivered` of the peer."""
+        self.peer_delivered = self._peer_delivered_at_frame = 0
+        """The highest number of this node's messages that the peer has delivered, now and when it last got a frame."""
         self.takes_reports: bool | None = None
         """False if the peer runs a release up to 0.9; None until a frame of it has come."""
         self._reported = (0, 0, False)
@@ -260,9 +260,13 @@ class Link:
         is_status_due = not frames and (self.owes_status or self._wants_status or status != self._reported)
         unreported = self.last_delivered - self._reported_delivered
         is_delivery_report_due = unreported >= (DELIVERIES_PER_REPORT if frames else 1)
+        # A peer that gets this node's messages through a relay may get no other frame, and would keep them all.
+        is_status_due |= not frames and self.peer_delivered - self._peer_delivered_at_frame >= DELIVERIES_PER_REPORT
         if is_status_due or is_delivery_report_due:
             frames.append(self._build_frame(header, is_busy, self.last_delivered + 1))
             self._reported_delivered = self.last_delivered
+        if frames:
+            self._peer_delivered_at_frame = self.peer_delivered
         self._reported, self.owes_status, self._wants_status = status, False, False
         return frames
 

@@ -1,4 +1,5 @@
-"""Real processes are removed, added and replaced amid kills and stalled links; nothing is lost, doubled or early.
+"""Real processes are removed, added and replaced amid kills and stalled links; nothing is lost, doubled or early,
+and the survivors agree.
 
 Each stage waits for what the applications report, never for a fixed time, so a slow machine only takes longer.
 """
@@ -201,7 +202,7 @@ def operate(folder, model):
         group.stall(1, 2)
         group.wait_for_broadcast(1)
         group.wait_for_traffic((1, 3))
-        group.wait_for_broadcast(3)  # it depends on one of 1 that 2 will never get
+        group.wait_for_broadcast(3)  # it depends on one of 1 that 2 can get only from a survivor
         group.alive.pop(1).kill_for_good()
         group.change_members()
 
@@ -223,7 +224,6 @@ def operate(folder, model):
 def test_members_change_amid_kills_and_stalled_links(model, tmp_path):
     group = operate(tmp_path, model)
     assert group.find_faults() == Faults()
-    assert group.alive[2].reports["undeliverable"]
     kinds = [event[0] for events in group.list_histories().values() for event in events]
     print(f"{kinds.count('deliver'):,} deliveries, {kinds.count('undeliverable'):,} undeliverable")
 
@@ -240,15 +240,18 @@ def test_the_oracle_finds_each_kind_of_fault_across_a_change():
     got_question, got_answer, got_news = (("deliver", id) for id in (question, answer, news))
     given_up = "undeliverable", answer
 
-    def check(*at_carol, successor="dave", at_dave=()):
+    def check(*at_carol, successor="dave", at_ann=(), at_dave=()):
         rosters = [{1: "ann", 2: "bob", 3: "carol"}, {1: successor, 2: "bob", 3: "carol"}]
         at_bob = [got_question, ("send", answer, [3]), ("send", news, [3])]
-        histories = {"ann": [("send", question, [2, 3])], "bob": at_bob, "carol": at_carol, "dave": at_dave}
+        histories = {"ann": [*at_ann, ("send", question, [2, 3])], "bob": at_bob, "carol": at_carol, "dave": at_dave}
         return find_faults_across_epochs(rosters, histories)
 
-    assert check(got_question, got_answer, got_news) == check(given_up, got_news) == Faults()
-    assert check(got_news) == check(given_up) == Faults(lost=1)
+    lost_cause = [("send", (1, 1, 0), [3])]
+    assert check(got_question, got_answer, got_news) == check(given_up, got_news, at_ann=lost_cause) == Faults()
+    assert check(given_up, got_news) == check(got_news) == Faults(lost=2)
+    assert check(got_news, at_ann=lost_cause) == check(got_question, got_answer) == Faults(lost=1)
     assert check(got_question, given_up, got_news, successor="ann") == Faults(lost=1)
-    assert check(got_answer, got_news) == check(got_question, got_news, got_answer) == Faults(early=1)
-    assert check(got_question, got_answer, given_up, got_news) == Faults(doubled=1)
-    assert check(given_up, got_news, at_dave=[got_answer]) == Faults(invented=1)
+    assert check(got_answer, got_news) == Faults(lost=1, early=1)
+    assert check(got_question, got_news, got_answer) == Faults(early=1)
+    assert check(got_question, got_answer, given_up, got_news) == Faults(lost=1, doubled=1)
+    assert check(got_question, got_answer, got_news, at_dave=[got_answer]) == Faults(invented=1)

@@ -27,26 +27,22 @@ NO_MESSAGES = {1: [Request(TWO)], 2: [Request(TWO)]}
 ONE_IN_EACH_EPOCH = {1: [Send("old", (2,)), Request(TWO), Send("new", (2,), epoch=2)], 2: [Request(TWO)]}
 RESENDING = ONE_IN_EACH_EPOCH | {1: [*ONE_IN_EACH_EPOCH[1], TimeOut()]}
 HALF_SENT = ONE_IN_EACH_EPOCH | {3: [Send("question", TWO)]}
-LAST_WORDS = {1: [Send("answer", (2,)), Request(TWO)], 2: [Request(TWO)], 3: [Send("question", TWO), Send("more", TWO)]}
-HALF_LOST = {
-    1: [Send("answer", (2,)), Request(TWO)],
-    2: [Request(TWO)],
-    3: [Send("lost", (2,)), Send("question", (1,))],
-}
-HALF_HANDED = {
-    1: [Request(THREE), Request(TWO)], 2: [Request(THREE), Request(TWO)], 3: [Request(THREE)], 4: [Send("last", THREE)],
-}  # fmt: skip
+ANSWERED = {1: [Send("answer", (2,)), Request(TWO)], 2: [Request(TWO)], 3: [Send("question", TWO)]}
+ASKED_TWICE = ANSWERED | {3: [Send("question", TWO), Send("another", TWO)]}
+HALF_LOST = ANSWERED | {3: [Send("lost", (2,)), Send("question", (1,))]}
 THROUGH_THE_BROKER = {1: [], 2: [Send("old", (3,)), Request((2, 3))], 3: [Request((2, 3))]}
 JOINING = {1: [Send("old", (2,)), Request(THREE)], 2: [Request(THREE)], 3: [Send("new", (2,), epoch=2)]}
 REVISING = {1: [Request(THREE), Request(TWO)], 2: [Request(THREE), Request(TWO)], 3: [Request(THREE)]}
 WAVERING = {1: [Request(TWO), Request(THREE), Request(TWO)], 2: [Request(TWO), Request(THREE)] * 2}
+TO_THE_THIRD = (1, 3), (2, 3)
+"""Links that are cut, to keep a search small."""
 
 PROBLEMS = {
     "a half-sent broadcast": ChangingMembers("ks", THREE, HALF_SENT, {}),
-    "the holder restarts": ChangingMembers("ks", THREE, LAST_WORDS, {1: ["restart"]}),
-    "the other restarts": ChangingMembers("ks", THREE, LAST_WORDS, {2: ["restart"]}),
+    "two half-sent broadcasts": ChangingMembers("ks", THREE, ASKED_TWICE, {}),
+    "the holder restarts": ChangingMembers("ks", THREE, ANSWERED, {1: ["restart"]}, TO_THE_THIRD),
+    "the other restarts": ChangingMembers("ks", THREE, ANSWERED, {2: ["restart"]}, TO_THE_THIRD),
     "a cause is lost": ChangingMembers("ks", THREE, HALF_LOST, {}),
-    "a death during the hand-over": ChangingMembers("ks", (1, 2, 3, 4), HALF_HANDED, {}),
     "the broker dies": ChangingMembers(Broker, THREE, THROUGH_THE_BROKER, {}),
     "three phases are drained": ChangingMembers("abcast", TWO, ONE_IN_EACH_EPOCH, {2: ["restart"]}),
     "both restart": ChangingMembers("ks", THREE, ONE_IN_EACH_EPOCH, {1: ["restart"], 2: ["restart"]}),
@@ -74,9 +70,6 @@ BUGS = {
     ),
     "handed messages are not restored": (
         ("handover.Handover.restore", 'list_records(stored, "handed")', "()"), "the other restarts", agreement,
-    ),
-    "handed messages are not passed on": (
-        ("handover.Handover.build_packets", "*self._handed.values(), ", ""), "a death during the hand-over", agreement,
     ),
     "a waiting message is dropped": (
         ("core.Core._begin_epoch", "ended.undeliverable", "()"), "a cause is lost", exactly_once,

@@ -13,8 +13,11 @@ def find_faults_across_epochs(rosters, histories):
     `histories` has the events of each life: ("send", id, destinations), ("deliver", id) or ("undeliverable", id), where
     an id is (epoch, sender, number) and the numbers of a sender rise.
 
-    A message between two lives that outlast its epoch is lost unless it is delivered. If a member has left at the end
-    of that epoch, it may be undeliverable instead. A delivery before one of an earlier epoch counts as early.
+    The *survivors* of an epoch outlast it. A message that one of them has sent or delivered is lost unless all among
+    its destinations deliver it. It is excused only if a message in its past was neither sent nor delivered by a
+    survivor; if its sender survives, it must then be undeliverable.
+
+    A delivery before one of an earlier epoch counts as early.
     """
     faults = Faults()
     for life, events in histories.items():
@@ -35,7 +38,26 @@ def find_faults_across_epochs(rosters, histories):
 
 
 def _count_lost(parts, survivors):
-    allowed = ("deliver",) if survivors == parts.keys() else ("deliver", "undeliverable")
-    arrived = {(id, member) for member in survivors for kind, id, *_ in parts[member] if kind in allowed}
-    sends = [event for member in survivors for event in parts[member] if event[0] == "send"]
-    return sum((id, member) not in arrived for _, id, to in sends for member in survivors.intersection(to))
+    known = {id for member in survivors for kind, id, *_ in parts[member] if kind != "undeliverable"}
+    excused = _find_orphans(parts, known)
+    outcomes = {(id, member): kind for member in survivors for kind, id, *_ in parts[member] if kind != "send"}
+    sends = [event for events in parts.values() for event in events if event[0] == "send" and event[1] in known]
+    lost = 0
+    for _, id, to in sends:
+        allowed = {"deliver"} | ({"undeliverable", None} if id in excused else set())
+        allowed -= {None} if id[0] in survivors else set()
+        lost += sum(outcomes.get((id, member)) not in allowed for member in survivors.intersection(to))
+    return lost
+
+
+def _find_orphans(parts, known):
+    """Return the messages that are not `known`, and those that have such a one in their past."""
+    orphans, count = set(), None
+    while count != (count := len(orphans)):
+        for events in parts.values():
+            is_after_orphan = False
+            for kind, id, *_ in events:
+                is_after_orphan |= kind != "undeliverable" and (id in orphans or id not in known)
+                if is_after_orphan and kind == "send":
+                    orphans.add(id)
+    return orphans
