@@ -240,7 +240,11 @@ class AuditOptions(SparkOptions):
 
     def build_read_options(self) -> ReadOptions:
         """Return the settings of the log readers. Raises UsageError for a word or field with two meanings."""
-        from precede.checker.audit.readers.sequence_fields import list_record_marks, split_compound
+        from precede.checker.audit.readers.sequence_fields import (
+            counts_within_partition,
+            list_record_marks,
+            split_compound,
+        )
         from precede.checker.audit.readers.shiviz import resolve_parser
         from precede.checker.audit.readers.sources import ReadOptions
         from precede.checker.audit.readers.vocabulary import Vocabulary
@@ -256,8 +260,14 @@ class AuditOptions(SparkOptions):
         named = {meaning: split_compound(name) if meaning == "key" else [name] for meaning, name in fields.items()}
         others = [name for meaning, names in named.items() for name in names if name and meaning != "sequence"]
         sought = (*reversed(split_compound(self.sequence)), *others) if self.sequence else ()
+        has_partitions = sought and counts_within_partition(sought[0], bool(self.key))
         vocabulary = Vocabulary(
-            words, ignores_payloads=bool(self.sequence), record_marks=marks, thousands=self.thousands, sought=sought
+            words,
+            ignores_payloads=bool(self.sequence),
+            record_marks=marks,
+            thousands=self.thousands,
+            sought=sought,
+            partition=fields.get("partition", "partition" if has_partitions else ""),
         )
         # One reader takes all three formats of spans.
         format = "OpenTelemetry" if self.format in ("Jaeger", "Zipkin") else self.format

@@ -311,6 +311,79 @@ def test_the_notation_of_a_partition_does_not_hide_the_key(tmp_path, line, key):
     assert (found["exit_code"], found["lanes"]) == (0, 2)
 
 
+def write_two_streams(tmp_path, line, offsets=(5, 1, 6, 2)):
+    """Write lines in which `<s>` is 0 and 1 by turns, and `<n>` the offset."""
+    lines = (line.replace("<s>", str(index % 2)).replace("<n>", str(n)) for index, n in enumerate(offsets))
+    return write_log(tmp_path, "\n".join(lines) + "\n")
+
+
+@pytest.mark.parametrize(
+    ("line", "name"),
+    [
+        ("Received topicPartition=orders-<s> offset=<n>", "offset"),
+        ("Received partition_number=<s> offset=<n>", "offset"),
+        ("Received receivedPartition=<s> offset=<n>", "offset"),
+        ("Received topicName=t<s> partition=0 offset=<n>", "offset"),
+        ("Received kafkaTopic=t<s> partition=0 offset=<n>", "offset"),
+        ("Received [kafka_offset: <n>, kafka_receivedPartitionId: <s>, kafka_receivedTopic: t]", "kafka_offset"),
+        ('Received {"kafka_offset":<n>,"kafka_receivedPartitionId":<s>}', "kafka_offset"),
+        ('Received headers={"kafka_offset":<n>,"kafka_receivedPartitionId":<s>}', "kafka_offset"),
+        ('Received data={"topicPartition":"orders-<s>","offset":<n>}', "offset"),
+        ('Received payload: {"topicName":"t<s>","partition":0,"offset":<n>}', "offset"),
+        ('Received payload: {"partition":<s>,"offset":<n>}', "offset"),
+        ("level=info msg=received topicPartition=orders-<s> offset=<n>", "offset"),
+        ('{"topicName":"t<s>","partition":0,"offset":<n>}', "offset"),
+    ],
+)
+def test_the_other_usual_names_of_a_partition_and_a_topic(tmp_path, line, name):
+    logs = (((5, 1, 6, 2), False), ((5, 1, 6, 3), True), ((5, 1, 4, 2), False))
+    found = [precede.audit(write_two_streams(tmp_path, line, one), sequence=name, gaps=gaps) for one, gaps in logs]
+    assert [one.exit_code for one in found] == [0, 12, 12]
+
+
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [
+        ('Received data={"part":<s>,"offset":<n>}', 3),
+        ('Received headers={"part":<s>,"offset":<n>}', 3),
+        ('Received data={"part":<s>,"at":{"offset":<n>}}', 3),
+        ('Received offset=<n> payload={"part":<s>,"topicName":"t<s>"}', 12),
+    ],
+)
+def test_a_payload_may_name_a_stream_only_if_it_holds_the_position(tmp_path, line, code):
+    assert precede.audit(write_two_streams(tmp_path, line), sequence="offset").exit_code == code
+
+
+@pytest.mark.parametrize(
+    ("line", "options", "code"),
+    [
+        ("Received topic=orders p={} offset={}", {}, 3),
+        ("Received key=a tp=orders-{} offset={}", {"key": "key"}, 3),
+        ("Received partition=0 items={} offset={}", {}, 12),
+        ("Received p=0 items={} offset={}", {"field": "partition=p"}, 12),
+        ("Received topic=orders items={} offset={}", {"field": "partition="}, 12),
+        ("Received key=a items={} version={}", {"sequence": "version", "key": "key"}, 12),
+    ],
+)
+def test_a_small_number_that_never_recurs_may_be_the_missing_partition(tmp_path, line, options, code):
+    rows = ((3, 412), (0, 398), (5, 405), (1, 377), (4, 420), (2, 391))
+    log = write_log(tmp_path, "".join(line.format(*row) + "\n" for row in rows))
+    assert precede.audit(log, **{"sequence": "offset"} | options).exit_code == code
+
+
+def test_no_parser_is_shown_that_would_lose_the_meaning_of_a_field(tmp_path):
+    log = write_two_streams(tmp_path, "Received p=<s> offset=<n>")
+    found = precede.audit(log, sequence="offset", field="partition=p").as_json()
+    assert (found["exit_code"], found["logs"][0]["first_record"]["parser"]) == (0, None)
+
+
+def test_the_report_on_logfmt_says_which_fields_set_streams_apart(tmp_path):
+    log = write_two_streams(tmp_path, "topic=orders p=<s> offset=<n>")
+    report = str(precede.audit(log, sequence="offset"))
+    assert "with `offset` as sequence, `topic` as channel\n  other fields: p" in report
+    assert precede.audit(log, sequence="offset", field="partition=p").exit_code == 0
+
+
 def test_other_does_not_drop_a_record_for_the_value_of_a_field(tmp_path):
     text = "Handled seq=1 state=sold\nHandled seq=3 state=sold\nHandled seq=2 state=open\n"
     assert precede.audit(write_log(tmp_path, text), sequence="seq", other="open").as_json()["records"] == 3

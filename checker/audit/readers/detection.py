@@ -387,6 +387,7 @@ def _detect_text(lines: Sequence[Line], options: ReadOptions, rival: _Fit | None
     streams = {one[TEMPLATE] for _, one in statements if one[STATEMENT_KIND] == records[number][STATEMENT_KIND]}
     # A parser would pass over the lines that were not read, choose one of their values, or join streams.
     is_unsafe = unread or len(streams) > 1 or reader.hides_partitions or reader.spread or len(entries) > len(lines)
+    is_unsafe = is_unsafe or bool(options.fields.keys() - {"sequence", "key"})  # it lacks the meanings of --field
     parser = None if is_unsafe else text_lines.build_parser(dict(lines)[number], records[number], options.words)
     values = _list_main_values(records[number], layout, options)
     if len({record[STATEMENT_KIND] for record in records.values()}) > 1:  # say which lines count

@@ -72,7 +72,14 @@ PROGRAM_NAMES = ("process", "proc", "processname", "processid", "pid")
 """Process fields whose values may recur on several machines, which `MACHINE_NAMES` then tell apart."""
 MACHINE_NAMES = ("instance", "instanceid", "pod", "podname", "host", "hostname")
 CONSUMER_NAMES = ("consumer", "consumerid", "consumername", "subscriber")
-PARTITION_NAMES = ("partitionid", "kafkapartition", "shard", "shardid", "queueid")
+PARTITION_NAMES = (
+    *("partitionid", "partitionno", "partitionnumber", "topicpartition", "kafkapartition", "kafkapartitionid"),
+    *("receivedpartition", "receivedpartitionid", "kafkareceivedpartition", "kafkareceivedpartitionid"),
+)
+TOPIC_NAMES = ("topicname", "kafkatopic", "kafkatopicname", "receivedtopic", "kafkareceivedtopic")
+"""For --sequence: the names that stand in for `partition` and `topic`, in records and in text alike."""
+SHARD_NAMES = ("shard", "shardid", "queueid")
+"""What other systems have in place of partitions. A report says when it has taken one of these for the partition."""
 SERVICE_NAMES = (*FIELD_NAMES["service"], "process", "processname", "node", "nodeid", "nodename", "container")
 PAYLOAD = re.compile(r"(?:^|\.)(?:payload|value|after|before|source|schema|headers)\.")
 """Matches the fields inside a Kafka record or a change event, which its producer wrote."""

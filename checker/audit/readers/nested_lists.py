@@ -26,6 +26,8 @@ from .fields import (
     CONSUMER_NAMES,
     FIELD_NAMES,
     PARTITION_NAMES,
+    SHARD_NAMES,
+    TOPIC_NAMES,
     FieldLayout,
     Record,
     normalise_inner_name,
@@ -41,7 +43,7 @@ from .vocabulary import Vocabulary
 SAMPLE_ITEMS = 2000
 MAX_NESTING = 3
 """The most batches within each other, as in topics, their partitions, and their messages."""
-_STREAM_NAMES = {"table", "partition", *PARTITION_NAMES, *FIELD_NAMES["channel"]}
+_STREAM_NAMES = {"table", "partition", *PARTITION_NAMES, *SHARD_NAMES, *TOPIC_NAMES, *FIELD_NAMES["channel"]}
 _GROUPING_MEANINGS = ("process", "service", "instance", "namespace", "group", "execution", "sender")
 _GROUPING_NAMES = {*_STREAM_NAMES, *CONSUMER_NAMES, *(n for one in _GROUPING_MEANINGS for n in FIELD_NAMES[one])}
 _HANDLING_NAMES = {name for meaning in ("time", "kind", "status") for name in FIELD_NAMES[meaning]}

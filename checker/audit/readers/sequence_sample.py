@@ -34,9 +34,11 @@ from .fields import (
     PAYLOAD,
     SECONDS_PER_DAY,
     SERVICE_NAMES,
+    SHARD_NAMES,
     STATEMENT,
     STATEMENT_KIND,
     TIMESTAMP,
+    TOPIC_NAMES,
     FieldLayout,
     guess_key_field,
     is_partition,
@@ -101,9 +103,10 @@ class SequenceSample(FieldSample):
         services = [name for name in self._candidates("process") if normalise_inner_name(name) in SERVICE_NAMES]
         self._assign("process", [*filterfalse(self._is_counter, consumers), *services])
         channels = sequence_fields.drop_subjects(position, self._candidates("channel"), self.values)
-        self._assign("channel", channels or self._list_tables())
+        self._assign("channel", channels or self._list_tables() or self._list_named(TOPIC_NAMES, "channel"))
         has_partitions = sequence_fields.counts_within_partition(position, bool(self.key))
-        self._assign("partition", (self._candidates("partition") or self._list_shards()) if has_partitions else [])
+        partitions = self._candidates("partition") or self._list_named(PARTITION_NAMES + SHARD_NAMES, "partition")
+        self._assign("partition", partitions if has_partitions else [])
         counts_all_senders = sequence_fields.is_set_by_broker(position, self.values)
         self._assign("sender", [] if counts_all_senders else self._candidates("sender"))
         self._assign("time", self._list_times(self.values.get(position, {})))
@@ -232,12 +235,10 @@ class SequenceSample(FieldSample):
         times = parse_times(pa.chunked_array([[value for value in values if value.isprintable()]], pa.string()))
         return len([time for time in times.drop_null().to_pylist() if time % SECONDS_PER_DAY])
 
-    def _list_shards(self) -> list[str]:
-        """Return the fields with other names for a partition, as in Kinesis and Event Hubs."""
-        names = (name for name in self.values if normalise_inner_name(name) in PARTITION_NAMES)
-        return [
-            name for name in names if not (PAYLOAD.search(name) or self._is_only_in_other_output(name, "partition"))
-        ]
+    def _list_named(self, spellings: tuple[str, ...], meaning: str) -> list[str]:
+        """Return the fields with other names for a partition or a topic, as in Kinesis, Event Hubs and Spring."""
+        names = (name for name in self._unassigned_fields() if normalise_inner_name(name) in spellings)
+        return [name for name in names if not (PAYLOAD.search(name) or self._is_only_in_other_output(name, meaning))]
 
     def _list_tables(self) -> list[str]:
         """Return the field for the table of a change event, which stands for the topic."""

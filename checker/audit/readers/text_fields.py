@@ -17,7 +17,16 @@ from functools import lru_cache
 
 from .encodings import Line
 from .failure_fields import LEVEL
-from .fields import TIMESTAMP, Record, normalise_name, to_string
+from .fields import (
+    PARTITION_NAMES,
+    PAYLOAD,
+    TIMESTAMP,
+    TOPIC_NAMES,
+    Record,
+    normalise_inner_name,
+    normalise_name,
+    to_string,
+)
 from .line_formats import STANDARD_STREAMS, split_logger_prefix
 from .message_fields import is_in_payload
 from .records import flatten_record
@@ -150,6 +159,11 @@ class Scan:
         """Return the value of the field that `find` finds."""
         return (name := self.find(wanted)) and to_string(self.fields[name])
 
+    def find_holder(self, position: str) -> str:
+        """Return the prefix of the outermost object that holds the position, such as "headers."; else ""."""
+        name = self.find(position) or ""
+        return name[: name.find(".") + 1]
+
 
 @lru_cache(4096)
 def _is_called(name: str, wanted: str) -> bool:
@@ -175,8 +189,22 @@ def scan_line(line: Line, words: Vocabulary) -> Scan:
         for text in [value for name, value in scan.fields.items() if isinstance(value, str) and is_in_payload(name)]:
             for name in words.sought:
                 _take_sought(Scan(text, scan.fields, scan.conflicts), name, words)
+    _name_streams(scan, words)
     scan.line = line
     return scan
+
+
+def _name_streams(scan: Scan, words: Vocabulary) -> None:
+    """Rename the partition and the topic if they have another usual name, or are in a payload with the position."""
+    for wanted, others in (("partition", PARTITION_NAMES), ("topic", TOPIC_NAMES)):
+        names = [name for name in scan.fields if normalise_inner_name(name) in (wanted, *others)]
+        if not names or ((found := scan.find(wanted)) and not PAYLOAD.search(found)):
+            continue
+        holder, taken = scan.find_holder(words.sought[0]), set(map(scan.find, words.sought))
+        for name in sorted(names, key=lambda name: name != found):
+            if not (name in taken or isinstance(scan.fields[name], dict) or PAYLOAD.search(name.removeprefix(holder))):
+                scan.fields[wanted] = scan.fields.pop(name)
+                break
 
 
 def _scan_text(text: str, words: Vocabulary) -> Scan:
@@ -247,7 +275,6 @@ def _respell(text: str, words: Vocabulary) -> str:
     text = _SLASHED.sub(pair_up, text) if "/" in text else text
     if _TWO_NUMBERS.search(text):
         text = re.sub(rf"({label}(?> ?[:=] ?| ))?{_COORDINATES}", name_coordinates, text)
-    text = re.sub(r"kafka_received(Topic|Partition)(?:Id)?=([\w.-]++)", r"\1=\2, \g<0>", text)  # Spring
     if is_offset(position) and not _compile_field("partition", False).search(text):
         text = re.sub(rf"{_UNNAMED_PARTITION}(?={label})", r"\g<0> partition=\1\2 ", text)
         text = re.sub(r"brokerName=([\w.-]++),? queueId=(\d++)", r"\g<0> partition=\1/\2", text)  # RocketMQ

@@ -56,8 +56,9 @@ def read_statement(scan: Scan, words: Vocabulary) -> Statement:
     wording = " ".join(token for token in tokens if not (re.search(r"\d", token) or _is_level(token)))
     sought = list_sought(words)
     known = {*map(scan.find, sought), TIMESTAMP, INNER}
-    fields = ((name, value) for name, value in scan.fields.items() if not (name in known or isinstance(value, dict)))
-    values = {name: to_string(value) for name, value in fields if _may_name_stream(name, to_string(value))}
+    fields = ((name, to_string(one)) for name, one in scan.fields.items() if not (name in known or type(one) is dict))
+    holder = scan.find_holder(sought[0])  # a payload that holds the position is about the record, like the line itself
+    values = {name: value for name, value in fields if _may_name_stream(name.removeprefix(holder), value)}
     values |= {str(place): token for place, token in enumerate(numbered)}
     values |= {SEQUEL: scan.sequel.strip()} if scan.sequel else {}
     message = tuple(scan.get(name) or "" for name in sought)
@@ -125,7 +126,7 @@ class Templates:
         """Return the templates of a log that begins with these lines."""
         records = [one for one in lines if one.message and one.kind != SEND and (one.kind or not one.verb)]
         records = [one for one in records if all(one.message[: len(set(words.sought))])] or records  # with the key
-        data = _find_data([one for one in lines if one.message])
+        data = _find_data([one for one in lines if one.message], words)
         names = [cls(data).spell(one)[0] for one in records]
         first, sizes = dict(zip(names, records, strict=True)), Counter(names)
         messages = Counter(name for name, _ in {*zip(names, (one.message for one in records), strict=True)})
@@ -186,11 +187,12 @@ def _find_plain(verbs: dict[str, str], records: set[str]) -> set[str]:
     return {one for one in verbs if prose[one] <= subjects | {verbs[one]}}
 
 
-def _find_data(records: Iterable[Statement]) -> frozenset[tuple[str, str]]:
+def _find_data(records: Iterable[Statement], words: Vocabulary) -> frozenset[tuple[str, str]]:
     """Return `Templates.data`. A small number may be a partition that has only one line, unless it counts the lines."""
-    columns, unpartitioned = defaultdict(list), set()
+    columns, unpartitioned, sought = defaultdict(list), set(), list_sought(words)
     for one in records:
-        unpartitioned |= set() if any(one.message[1:]) else {one.wording}
+        if words.partition and not one.message[sought.index(words.partition)]:
+            unpartitioned.add(one.wording)
         for name, value in one.values.items():
             columns[one.wording, name].append((one.message[0], value))
 

@@ -63,6 +63,8 @@ class Vocabulary:
     """The mark between the groups of digits in a position, if the user has named it."""
     sought: tuple[str, ...] = ()
     """With --sequence: the fields to find in a line of text. The position comes first, then the user's other fields."""
+    partition: str = "partition"
+    """The field of a line of text that has its partition; "" if there is none, or positions count across partitions."""
     is_lenient: bool = False
     """Whether doubtful forms give a position, such as `orders/0:7`. That is so only in a log that has no plain one."""
 
