@@ -159,7 +159,7 @@ class Epoch:
         baselines[rank] = max(baselines[rank], report.baseline)
         # A sender that is restored from a backup may use the numbers again that no peer has got.
         highest = max(self._clock.delivered[rank], baselines[rank])
-        self.retention.hear(rank, [min(number, highest) for number in report.stable], is_heartbeat)
+        self.retention.hear(rank, report, highest, is_heartbeat)
 
     def _admit(self, rank: int, link: Link, packet: bytes) -> None:
         """Pass the next packet of a link to the model.
@@ -219,20 +219,19 @@ class Epoch:
     def hand_over(self, change: Change) -> None:
         """Pass on the messages of those who leave to each survivor that may lack them."""
         if not self._has_old_survivor(change):
-            leavers, undelivered = self._list_leavers(change), [content for content, _ in self.list_undelivered()]
+            leavers = [rank for rank, link in self.links.items() if not change.keeps(link.peer)]
+            undelivered = [content for content, _ in self.list_undelivered()]
             for rank, link in self.links.items():
-                for packet in self._handover.build_packets(rank, leavers, undelivered) if rank not in leavers else ():
-                    link.enqueue(packet)
+                if rank not in leavers:
+                    for packet in self._handover.build_packets(rank, leavers, undelivered, self.scheduler.sends):
+                        link.enqueue(packet)
 
     def finish(self, change: Change) -> None:
         """Deliver what can be delivered without the model, and put the rest into `undeliverable`."""
         self.undeliverable = [content for content, _ in self.list_undelivered()]
         if not self._has_old_survivor(change):
-            deliverable, self.undeliverable = self._handover.divide(self._list_leavers(change), self.undeliverable)
+            deliverable, self.undeliverable = self._handover.divide(self.undeliverable)
             self.scheduler.deliver_handed(deliverable)
-
-    def _list_leavers(self, change: Change) -> list[int]:
-        return [rank for rank, link in self.links.items() if not change.keeps(link.peer)]
 
     def _has_old_survivor(self, change: Change) -> bool:
         return any(map(change.keeps, self.old_peers))
@@ -248,8 +247,8 @@ class Epoch:
             return None
         if self.old_peers:
             return f"process {join_numbers(self.old_peers)} runs precede 0.9 or earlier, which hands no messages over"
-        if self._clock.is_upgraded and UNKNOWN in self._clock.baselines:
-            return "this node has been upgraded, and does not know yet that all members have met each other since"
+        if self._clock.is_partial or not all(map(self._handover.knows_arrivals, self.links)):
+            return "the group has been upgraded, and this node does not know yet that all members have met since"
         if senders := join_numbers(map(self.roster.find_member, self.retention.list_overflowed())):
             return f"the messages of process {senders} that others may lack have been more than this node can keep"
         return None
@@ -259,9 +258,10 @@ class Epoch:
         is_busy, may_release = self._is_busy(), not self._inbox.is_full
         self.retention.keep_new()
         baseline, stable = self._publish_baseline(), self._list_stable()
+        last = tuple(map(min, self._clock.previous, stable))
         frames = []
         for rank, link in self.links.items():
-            link.report = make_tuple(Report, (self._clock.delivered[rank], baseline, stable))
+            link.report = make_tuple(Report, (self._clock.delivered[rank], baseline, stable, last))
             link.stored_received, link.last_delivered = link.received, self._contents.last_delivered[rank]
             link.awaits_delivery = self._copies.has_any(rank)
             if may_release:
@@ -364,6 +364,8 @@ class Epoch:
         self.retention.write_records(journal)
         return {
             "clock": self._clock.read_record(),
+            "takes_reports": [link.takes_reports for link in self.links.values()],
+            "dropped": list(self.retention.dropped.items()),
             "instances": self.membership.instances,
             "counters": (scheduler.sends, scheduler.events, scheduler.clock, scheduler.own_packets, self._inbox.count),
             "links": [link.read_counters() for link in self.links.values()],
@@ -385,6 +387,9 @@ class Epoch:
         self._copies.restore(stored)
         if "clock" in record:
             self._clock.restore(record["clock"])
+            self.retention.dropped = dict(record["dropped"])
+            for link, takes_reports in zip(self.links.values(), record["takes_reports"], strict=True):
+                link.takes_reports = takes_reports
         elif scheduler.events:
             self._clock.upgrade(scheduler.sends, self._contents.last_delivered)
         self.retention.restore(stored, self._packets.read_content)

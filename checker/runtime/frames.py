@@ -44,6 +44,8 @@ class Report(NamedTuple):
     """As `stamps` explains; -1 while it has none."""
     stable: tuple[int, ...]
     """By rank: up to which number that process has the sender's messages for it."""
+    last: tuple[int, ...]
+    """By rank: the highest number among those messages."""
 
 
 class Frame(NamedTuple):
@@ -109,9 +111,9 @@ def decode_frame(data: bytes) -> Frame:
     fields = _unpack_checked(WIRE_VERSION, data)
     report: Report | tuple[()] | None
     if type(fields) is tuple and len(fields) == len(Frame._fields):
-        _require_types(fields[-1], (int, int, tuple))
+        _require_types(fields[-1], (int, int, tuple, tuple))
         fields, report = fields[:-1], Report(*fields[-1])
-        _require({int}.issuperset(map(type, report.stable)))
+        _require({int}.issuperset(map(type, report.stable + report.last)))
     else:
         report = () if data.startswith(_LONG_ARRAY, _HEADER_BYTES) else None
     _require_types(fields, _FIELD_TYPES)

@@ -4,9 +4,9 @@ When all models are frozen, each survivor passes on the messages of the leavers 
 lack. When the epoch ends, each delivers what it has and its model has not delivered, in the order of the stamps. The
 model takes no part in that: its control information is made for one destination, and its coordinator may be gone.
 
-A message is delivered only if none for this process can be missing from its past. For a survivor, all of whose packets
-have arrived, that is certain. For a leaver, a *skip* `(last, number)` says that it sent nothing for this process after
-message `last` up to `number`. Skips and the stamps of the messages at hand must then join up without a gap.
+A message is delivered only if none for this process can be missing from its past. A *skip* `(last, number)` says that a
+sender sent nothing for this process after its message `last`, up to `number`. For each sender, the skips and the stamps
+of the messages at hand must join up without a gap.
 """
 
 from __future__ import annotations
@@ -36,12 +36,16 @@ class Handover:
         self._skips: defaultdict[int, set[tuple[int, int]]] = defaultdict(set)
         self._records = 0
 
-    def build_packets(self, to: int, leavers: Collection[int], undelivered: list[Content]) -> Iterator[bytes]:
+    def build_packets(
+        self, to: int, leavers: Collection[int], undelivered: list[Content], sends: int
+    ) -> Iterator[bytes]:
         """Yield the packets for one survivor. They include what was handed to this process, whose source may die."""
+        if sends > self._clock.previous[to]:  # or else the last stamp says the same
+            yield encode_handover(Skips(self._me, ((self._clock.previous[to], sends),)))
         at_hand = {content.message[:2]: content for content in (*self._handed.values(), *undelivered)}
         for sender in leavers:
-            stable = self._retention.find_stable(sender, to)
-            skips = {0: stable} if stable else {}
+            last, stable = self._retention.find_stable(sender, to)
+            skips = {last: stable} if stable > last else {}
             waiting = [content for (origin, _), content in at_hand.items() if origin == sender]
             for content in (*self._retention.list_kept(sender), *waiting):
                 _, number, dests = content.message
@@ -68,7 +72,7 @@ class Handover:
         if self._journal:
             self._journal.add(f"handed:{self._records}", encode_handover(item))
 
-    def divide(self, leavers: Collection[int], undelivered: list[Content]) -> tuple[list[Content], list[Content]]:
+    def divide(self, undelivered: list[Content]) -> tuple[list[Content], list[Content]]:
         """Return the messages to deliver, in causal order, and those that may depend on one that is lost."""
         at_hand = {id: content for id, content in self._handed.items() if self._is_missing(*id)}
         at_hand |= {content.message[:2]: content for content in undelivered}
@@ -78,7 +82,7 @@ class Handover:
             waiting[id[0]].append(id[1])
             if stamp := read_stamp(at_hand[id], self._processes):
                 stamps[id] = stamp._replace(vector=self._clock.complete(stamp.vector))
-        gaps = {sender: self._find_gap(sender, stamps) for sender in leavers}
+        gaps = {each: self._find_gap(each, stamps) for each in range(1, self._processes + 1) if each != self._me}
 
         def is_settled(sender: int, number: int) -> bool:
             """Return whether all messages for this process up to that one are delivered."""
@@ -94,19 +98,25 @@ class Handover:
         return deliverable, [at_hand[id] for id in sorted(at_hand)]
 
     def _find_arrived(self, sender: int) -> int:
-        """Return up to which number the messages of a sender for this process have arrived without a hand-over."""
-        return max(self._clock.delivered[sender], self._retention.find_stable(sender, self._me))
+        """Return up to which number the messages of a sender for this process have arrived without a hand-over.
+
+        Up to its baseline only the sender may know that, since an earlier release did not record it.
+        """
+        _, stable = self._retention.find_stable(sender, self._me)
+        return max(self._clock.delivered[sender], min(stable, self._clock.baselines[sender]))
+
+    def knows_arrivals(self, sender: int) -> bool:
+        """Return whether `_find_arrived` covers all that this process has delivered under an earlier release."""
+        return not self._clock.is_upgraded or UNKNOWN < self._clock.baselines[sender] <= self._find_arrived(sender)
 
     def _is_missing(self, sender: int, number: int) -> bool:
-        """Return whether a message has certainly not arrived. An earlier release did not record which ones had."""
-        arrived = self._find_arrived(sender)
-        return number > arrived and (not self._clock.is_upgraded or UNKNOWN < self._clock.baselines[sender] <= arrived)
+        return number > self._find_arrived(sender) and self.knows_arrivals(sender)
 
     def _find_gap(self, sender: int, stamps: Mapping[MessageId, Stamp]) -> int:
-        """Return the lowest number that a lost message of a leaver for this process may have."""
+        """Return the lowest number that a lost message of a sender for this process may have."""
         known = self._find_arrived(sender)
         at_hand = [(stamp.previous[self._me], number) for (each, number), stamp in stamps.items() if each == sender]
-        for last, number in sorted([*self._skips[sender], *at_hand]):
+        for last, number in sorted([self._retention.find_stable(sender, self._me), *self._skips[sender], *at_hand]):
             if last <= known:
                 known = max(known, number)
         return known + 1

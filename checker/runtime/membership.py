@@ -80,7 +80,7 @@ class Membership:
             raise FrameError(f"process {self._me} has got a frame from {frame.sender} to {frame.to}")
         if len(frame.instances) != len(self.instances) or _split(frame.instances)[frame.sender - 1] == _UNKNOWN:
             raise FrameError("a frame has the wrong fields")
-        if frame.report and len(frame.report.stable) != self._processes + 1:
+        if frame.report and not len(frame.report.stable) == len(frame.report.last) == self._processes + 1:
             raise FrameError("a frame has the wrong fields")
         return self._roster.find_member(frame.sender)
 

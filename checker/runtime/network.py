@@ -129,8 +129,9 @@ class Network:
 
     def check_peers(self) -> None:
         """Send heartbeats, close silent connections, and report absent peers. Call this at regular times."""
+        change = self._core.requested_change
         for peer in self.peers.values():
-            if warning := peer.check(self._timeout):
+            if (warning := peer.check(self._timeout)) and (not change or change.keeps(peer.number)):
                 log.warning("process %d: %s", self._endpoints.me, warning)
         for number in self.writable:
             self.write(number, self._core.build_greeting(number, wants_answer=True))

@@ -10,7 +10,7 @@ which must then not wait for them. So a message that is only for this process is
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from math import inf
 from operator import attrgetter
@@ -20,6 +20,7 @@ import msgpack
 
 from .codec import unpack
 from .contents import find_capacity
+from .frames import Report
 from .journal import Journal, list_records
 from .link import UNIT_BYTES
 from .packets import Content, flatten_stamped
@@ -52,10 +53,12 @@ class Retention:
         self._serial = 0
         self._stable: dict[int, list[int]] = {}
         """`_stable[sender][to]`: process `to` has all messages for it up to this number."""
+        self._last: dict[int, list[int]] = {}
+        """The highest number among those. A process that is restored from a backup may have forgotten them."""
         self._unstored: set[int] = set()
-        """The senders whose row of `_stable` has changed since `write_records`."""
+        """The senders whose rows of these have changed since `write_records`."""
         self._weights: defaultdict[int, int] = defaultdict(int)
-        self._dropped: dict[int, int] = {}
+        self.dropped: dict[int, int] = {}
         """The highest number of each sender that has had to make room."""
         self._unswept: set[int] = set()
         """The senders of which a sweep might free something."""
@@ -71,15 +74,17 @@ class Retention:
             yield from batch.contents
         yield from self.new.get(sender, ())
 
-    def find_stable(self, sender: int, to: int) -> int:
-        """Return up to which number `to` is known to have the messages of `sender` that are for it."""
-        return self._stable[sender][to] if sender in self._stable else 0
+    def find_stable(self, sender: int, to: int) -> tuple[int, int]:
+        """Return the last message of `sender` that `to` is known to have got, and up to which number it lacks none."""
+        return (self._last[sender][to], self._stable[sender][to]) if sender in self._stable else (0, 0)
 
-    def hear(self, sender: int, stable: Sequence[int], is_heartbeat: bool) -> None:
-        """Take a sender's report of how far each process has its messages, and free what that allows."""
-        before = self._stable.get(sender) or [0] * len(stable)
-        if (row := list(map(max, before, stable))) != before:
+    def hear(self, sender: int, report: Report, highest: int, is_heartbeat: bool) -> None:
+        """Take a sender's report on its messages up to the number `highest`, and free what that allows."""
+        before = self._stable.get(sender) or [0] * len(report.stable)
+        row = [old if old >= new else min(new, highest) for old, new in zip(before, report.stable, strict=True)]
+        if row != before:
             self._stable[sender] = row
+            self._last[sender] = list(map(max, self._last.get(sender, before), map(min, report.last, row)))
             self._unstored.add(sender)
             self._unswept.add(sender)
             batches, everywhere = self._batches[sender], self._find_stable_everywhere(sender)
@@ -102,11 +107,11 @@ class Retention:
             self._sweep(sender)
             while self._weights[sender] > self._capacity * 3 // 4:  # or else each delivery would cause a sweep
                 self._forget(sender, batch := self._batches[sender].popleft())
-                self._dropped[sender] = batch.highest
+                self.dropped[sender] = batch.highest
 
     def list_overflowed(self) -> list[int]:
         """Return the senders of which a message has had to make room that is still not known to be stable."""
-        return [sender for sender, number in self._dropped.items() if number > self._find_stable_everywhere(sender)]
+        return [sender for sender, number in self.dropped.items() if number > self._find_stable_everywhere(sender)]
 
     def _list_others(self, sender: int) -> list[int]:
         return [to for to in range(1, self._processes + 1) if to != sender and to != self._me]
@@ -120,7 +125,7 @@ class Retention:
 
         A message is needed if a process may lack one from it up to just before the next message that is here.
         """
-        stable = {to: self.find_stable(sender, to) for to in self._list_others(sender)}
+        stable = {to: self.find_stable(sender, to)[1] for to in self._list_others(sender)}
         needed: set[int] = set()
         following = None  # the stamp of the next message
         for content in sorted(self.list_kept(sender), key=_get_number, reverse=True):
@@ -156,12 +161,13 @@ class Retention:
     def write_records(self, journal: Journal) -> None:
         """Record what has become stable. It is the only evidence of the messages that have been freed."""
         for sender in sorted(self._unstored):
-            journal.add(f"stable:{sender}", msgpack.packb(self._stable[sender], buf_size=1024))
+            journal.add(f"stable:{sender}", msgpack.packb((self._stable[sender], self._last[sender]), buf_size=1024))
         self._unstored.clear()
 
     def restore(self, stored: Mapping[str, bytes], read_content: Callable[[Any], Content]) -> None:
         """Go on from the stored records."""
-        self._stable = {sender: list(unpack(data)) for (sender,), data in list_records(stored, "stable")}
+        for (sender,), data in list_records(stored, "stable"):
+            self._stable[sender], self._last[sender] = map(list, unpack(data))
         for (self._serial,), data in list_records(stored, "kept"):
             contents = list(map(read_content, unpack(data)))
             self._add(contents[0].message.sender, self._serial, contents, max(map(_get_number, contents)))

@@ -51,7 +51,9 @@ class VectorClock:
 
     def __init__(self, processes: int) -> None:
         self._processes, self._pack = processes, msgpack.Packer(buf_size=1024).pack
-        self._vector, self._previous = [0] * (processes + 1), [0] * (processes + 1)
+        self._vector = [0] * (processes + 1)
+        self.previous = [0] * (processes + 1)
+        """The number of this process's last message to each process."""
         self._unmerged: dict[int, Content] = {}
         """The latest message of each sender that is delivered, and not yet in `_vector`."""
         self.delivered = [0] * (processes + 1)
@@ -64,13 +66,13 @@ class VectorClock:
         """Return the stamp of the next message."""
         if self._unmerged or self._vector[PARTIAL]:
             self._merge()
-        stamp: bytes = self._pack((self._vector, self._previous))
+        stamp: bytes = self._pack((self._vector, self.previous))
         return stamp
 
     def note_send(self, number: int, dests: frozenset[int]) -> None:
         """Note that this process has sent a message."""
         for to in dests:
-            self._previous[to] = number
+            self.previous[to] = number
 
     def note_delivery(self, content: Content) -> None:
         """Note that this process has delivered a message."""
@@ -87,6 +89,12 @@ class VectorClock:
         self._unmerged.clear()
         self._vector = self.complete(self._vector)
 
+    @property
+    def is_partial(self) -> bool:
+        """Whether the next stamp would be partial."""
+        self._merge()
+        return bool(self._vector[PARTIAL])
+
     def complete(self, vector: list[int]) -> list[int]:
         """Return a vector that covers the whole past of a partial one, if all baselines are known; else the same."""
         if not vector[PARTIAL] or UNKNOWN in self.baselines:
@@ -96,14 +104,14 @@ class VectorClock:
     def read_record(self) -> tuple[Any, ...]:
         """Return what `restore` needs."""
         self._merge()
-        return self._vector, self._previous, self.delivered, self.baselines, self.is_upgraded
+        return self._vector, self.previous, self.delivered, self.baselines, self.is_upgraded
 
     def restore(self, record: Sequence[Any]) -> None:
         """Go on from the decoded result of `read_record`."""
         *lists, self.is_upgraded = record
-        self._vector, self._previous, self.delivered, self.baselines = map(list, lists)
+        self._vector, self.previous, self.delivered, self.baselines = map(list, lists)
 
     def upgrade(self, sends: int, delivered: Sequence[int]) -> None:
         """Go on from the state of an earlier release. Any of its `sends` may have gone to any process."""
-        self._vector[PARTIAL], self._previous = 1, [sends] * (self._processes + 1)
+        self._vector[PARTIAL], self.previous = 1, [sends] * (self._processes + 1)
         self.delivered, self.is_upgraded = list(delivered), True

@@ -85,6 +85,21 @@ class TestAgreement:
         group.pass_frames(4, 1)
         assert remove(group, 4) == {1: [(4, 2)], 2: [(4, 2)], 3: []}
 
+    @pytest.mark.parametrize(("model", "dead"), [("ks", 4), (Broker, 1)])
+    def test_a_restored_backup_does_not_pass_over_what_it_has_forgotten(self, model, dead):
+        group = Group(model, processes=4, durable=True)
+        group.exchange_heartbeats()
+        backup = dict(group.disks[2])
+        for to in (2, 3):
+            group.send(4, to)
+            group.run_until_quiet()
+        group.exchange_heartbeats()
+        group.send(3, 2)
+        group.frames, group.disks[2], group.deliveries[2] = [], backup, []
+        group.start(2)
+        assert remove(group, dead)[2] == []
+        assert list_undeliverable(group.cores[2]) == [(3, 1)]
+
     @pytest.mark.parametrize("restarted", [(), (1, 2)])
     def test_the_only_holder_may_die_after_any_frame_of_the_change(self, restarted):
         """Its frames reach 1 before 2, so at some point only 1 has been handed the message."""
@@ -155,10 +170,11 @@ class TestRetention:
 
     def test_beyond_the_limit_the_oldest_go_and_the_node_says_so(self, monkeypatch):
         monkeypatch.setattr(contents, "MIN_CAPACITY", 20)
-        group = Group("ks", limit=1)
+        group = Group("ks", limit=1, durable=True)
         for _ in range(21):
             group.cores[3].enqueue(group.cores[3].prepare(b"text of 3.%d" % (group.cores[3].statistics.sends + 1)))
             group.collect(3), group.pass_frames(3, 1)
+        group.start(1)
         assert group.cores[1].retained == 15
         assert "process 3 that others may lack have been more than" in group.cores[1].explain_no_handover()
         group.run_until_quiet()
@@ -203,6 +219,12 @@ class TestEarlierReleases:
             assert one.status().no_handover == "process 2 runs precede 0.9 or earlier, which hands no messages over"
         assert caplog.text.count("Until it is upgraded, the survivors may differ if a member dies") == 1
 
+    def test_a_restart_does_not_forget_that(self):
+        group = Group("ks", durable=True)
+        group.cores[1].receive(downgrade(group.cores[2].build_greeting(1)))
+        group.collect(1), group.start(1)
+        assert group.cores[1].old_peers == [2]
+
     def start_upgraded(self, model):
         """1 has asked, and 2 has answered, under release 0.9. 3 has only the answer."""
         sample, group = json.loads(RELEASED.read_text())[model], Group(model, durable=True)
@@ -214,7 +236,7 @@ class TestEarlierReleases:
     @pytest.mark.parametrize("model", ["ks", "sa"])
     def test_the_handover_begins_once_the_upgraded_members_have_met(self, model):
         group = self.start_upgraded(model)
-        assert "this node has been upgraded" in group.cores[2].explain_no_handover()
+        assert "the group has been upgraded" in group.cores[2].explain_no_handover()
         group.run_until_quiet()
         group.exchange_heartbeats()
         assert [core.explain_no_handover() for core in group.cores.values()] == [None] * 3

@@ -28,6 +28,7 @@ ONE_IN_EACH_EPOCH = {1: [Send("old", (2,)), Request(TWO), Send("new", (2,), epoc
 RESENDING = ONE_IN_EACH_EPOCH | {1: [*ONE_IN_EACH_EPOCH[1], TimeOut()]}
 HALF_SENT = ONE_IN_EACH_EPOCH | {3: [Send("question", TWO)]}
 ANSWERED = {1: [Send("answer", (2,)), Request(TWO)], 2: [Request(TWO)], 3: [Send("question", TWO)]}
+ASKED = NO_MESSAGES | {3: ANSWERED[3]}
 ASKED_TWICE = ANSWERED | {3: [Send("question", TWO), Send("another", TWO)]}
 HALF_LOST = ANSWERED | {3: [Send("lost", (2,)), Send("question", (1,))]}
 THROUGH_THE_BROKER = {1: [], 2: [Send("old", (3,)), Request((2, 3))], 3: [Request((2, 3))]}
@@ -40,8 +41,9 @@ TO_THE_THIRD = (1, 3), (2, 3)
 PROBLEMS = {
     "a half-sent broadcast": ChangingMembers("ks", THREE, HALF_SENT, {}),
     "two half-sent broadcasts": ChangingMembers("ks", THREE, ASKED_TWICE, {}),
-    "the holder restarts": ChangingMembers("ks", THREE, ANSWERED, {1: ["restart"]}, TO_THE_THIRD),
-    "the other restarts": ChangingMembers("ks", THREE, ANSWERED, {2: ["restart"]}, TO_THE_THIRD),
+    "the answerer restarts": ChangingMembers("ks", THREE, ANSWERED, {1: ["restart"]}, TO_THE_THIRD),
+    "a survivor restarts": ChangingMembers("ks", THREE, ASKED, {2: ["restart"]}, TO_THE_THIRD),
+    "a handed message is lost": ChangingMembers("ks", THREE, ASKED, {2: ["loss"]}, TO_THE_THIRD),
     "a cause is lost": ChangingMembers("ks", THREE, HALF_LOST, {}),
     "the broker dies": ChangingMembers(Broker, THREE, THROUGH_THE_BROKER, {}),
     "three phases are drained": ChangingMembers("abcast", TWO, ONE_IN_EACH_EPOCH, {2: ["restart"]}),
@@ -63,13 +65,13 @@ PROPERTIES = dict.fromkeys(PROBLEMS, (*ALL_ACCOUNTED_FOR, nothing_undeliverable,
 BUGS = {
     "the hand-over is turned off": (
         ("transition.Transition.advance", "self._epoch.hand_over(self.own.change)", "pass"),
-        "a half-sent broadcast", agreement,
+        "a handed message is lost", agreement,
     ),
     "kept messages are not restored": (
-        ("retention.Retention.restore", 'list_records(stored, "kept")', "()"), "the holder restarts", agreement,
+        ("retention.Retention.restore", 'list_records(stored, "kept")', "()"), "a survivor restarts", agreement,
     ),
     "handed messages are not restored": (
-        ("handover.Handover.restore", 'list_records(stored, "handed")', "()"), "the other restarts", agreement,
+        ("handover.Handover.restore", 'list_records(stored, "handed")', "()"), "a survivor restarts", agreement,
     ),
     "a waiting message is dropped": (
         ("core.Core._begin_epoch", "ended.undeliverable", "()"), "a cause is lost", exactly_once,
@@ -80,12 +82,9 @@ BUGS = {
     "copies are not handed over": (
         ("epoch.Epoch.freeze", "self._copies.take(rank)", "()"), "the broker dies", exactly_once,
     ),
-    "the model is frozen before it rests": (
-        ("transition.Transition.advance", "self._is_drained(self.own)", "True"),
-        "three phases are drained", nothing_undeliverable,
-    ),
-    "missing packets are not awaited": (
-        ("transition.Transition._has_caught_up", "< theirs.packets", "< 0"), "frames are lost", exactly_once,
+    "acknowledgements are not awaited": (
+        ("transition.Transition._has_caught_up", " and not link.unacknowledged", ""),
+        "a handed message is lost", agreement,
     ),
     "progress is not repeated": (
         ("transition.Transition.tick", "self.untold.update(self._epoch.peers)", "pass"),
