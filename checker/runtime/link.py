@@ -280,8 +280,10 @@ class Link:
 
     def _build_frame(self, header: Header, is_busy: bool, first: int, packets: tuple[bytes, ...] = ()) -> Frame:
         wants_status = self._wants_status and not packets  # packets are acknowledged anyway
-        status = self.received, self._released, is_busy, wants_status, self._acknowledged
-        return Frame(*header, *status, first, packets, self.report if self.takes_reports else ())
+        return Frame(
+            *header, self.received, self._released, is_busy, wants_status, self._acknowledged, first, packets,
+            report=self.report if self.takes_reports else (),
+        )  # fmt: skip
 
     def _take_batch(self) -> tuple[bytes, ...]:
         batch = [self._queued.popleft()]
