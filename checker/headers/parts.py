@@ -24,8 +24,8 @@ MAX_COMBINED_INDICES = 2
 INDEX_PLACEHOLDER = re.compile(r"<(\d+)>")
 ANY_ENTRY = re.compile(r"\{(?:[(), *]|\w+=)+\}")
 """A selection of entries without any condition, such as `{(source=*, dest=*)}`."""
-ANY_ITEM = re.compile(r"\*(?=[^{}]*\})")
-"""A `*` in such a selection, which `describe_path` leaves out."""
+NESTED_SELECTION = re.compile(r"\{[^{}]+\(")
+"""The start of a selection whose items have items, such as `{((*, k), *)}`. Ordinals could not name those."""
 ORDINALS = ("first", "second", "third", "fourth", "fifth", "sixth")
 Condition = dict[int, str]
 """The role that a part demands of some indices, by their position."""
@@ -90,7 +90,7 @@ Parts = tuple[Part, ...]
 
 def describe_path(path: str) -> str:
     """Put a path's selections into words: `deps{(k, *)}` is "the entries of deps whose first item is k"."""
-    if not (selection := re.fullmatch(r"(.*)\{([^{}]*)\}(.*)", path)):
+    if NESTED_SELECTION.search(path) or not (selection := re.fullmatch(r"(.*)\{([^{}]*)\}(.*)", path)):
         return path
     collection, pattern, rest = selection.groups()
     items, conditions = re.findall(r"(?:(\w+)=)?(\w+|\*)", pattern), []

@@ -24,20 +24,21 @@ from precede.checker.render.report import describe_bounds, describe_proof_scope,
 from precede.checker.support.formats import MINIMAL_HEADER
 from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.verdicts import Verdict, require_evidence, verdict_exit_code
-from .parts import ANY_ITEM, describe_path
+from .parts import describe_path
 
 if TYPE_CHECKING:
     from .distance import Distance
     from .refutation import Failure
 
 MAX_PRINTED_STEPS = 24
-INDEX = r"[\[({ =]%s[\])},]"
-"""A regular expression for a word as a whole index in a path, as the k in `control[k]` or `{(source=k, dest=l)}`."""
+INDEX = r"(?:[\[({=]|, |is |to |the )%s(?:[\])}, ]|$)"
+"""A regular expression for a word as a whole index in a path, as the k in `control[k]` or "whose source is k"."""
 LEGEND = {
     r"\*": "* is anything",
     INDEX % "j": "j is any process",
     INDEX % "k": "k is a third process",
     INDEX % "l": "l a fourth",
+    r"\{": "{...} selects entries",
 }
 """The explanation of each symbol in a path, by a regular expression that finds it."""
 RELAY_LEGEND = {
@@ -46,6 +47,12 @@ RELAY_LEGEND = {
     INDEX % "k": "k is neither author, relay nor receiver",
     INDEX % "l": "l is another such process",
 }
+
+
+def list_symbols(paths: list[str], legend: dict[str, str]) -> list[str]:
+    """Return the explanations of the symbols that remain when these paths are put into words."""
+    printed = " ".join(map(describe_path, paths))
+    return [text for pattern, text in legend.items() if re.search(pattern, printed)]
 
 
 class Need(StrEnum):
@@ -199,9 +206,8 @@ class HeaderResult(JobResult):
 
     def _format_parts(self) -> Iterator[str | Text]:
         yield from format_table([part.label, self._format_need(part)] for part in self.parts)
-        paths = " ".join(ANY_ITEM.sub("", part.path) for part in self.parts)
         legend = LEGEND | RELAY_LEGEND if self.has_relays else LEGEND
-        if symbols := [text for pattern, text in legend.items() if re.search(pattern, paths)]:
+        if symbols := list_symbols([part.path for part in self.parts], legend):
             yield f"  ({', '.join(symbols)})"
 
     def _format_need(self, part: PartResult) -> str:

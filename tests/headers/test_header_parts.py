@@ -19,7 +19,7 @@ from precede.checker.headers.analysis import HeaderAnalysis
 from precede.checker.headers.inference import infer_headers
 from precede.checker.headers.parts import describe_path, list_parts
 from precede.checker.headers.reduction import build_reduced_model
-from precede.checker.headers.result import Need
+from precede.checker.headers.result import LEGEND, Need, list_symbols
 from precede.checker.headers.trials import find_remnant
 from precede.models import Message, Packet
 from tests.common.support.json_validation import find_schema_errors
@@ -191,9 +191,15 @@ def test_each_part_is_seen_in_real_packets_until_it_is_removed(model, few_runs):
     ("control[*]{sender}", "the entries of control[*] equal to the sender"),
     ("control{*}[1]{k}", "the entries of [1] in the entries of control equal to k"),
     ("control.clock[k]", "control.clock[k]"),
+    ("control{((*, *), receiver)}", "control{((*, *), receiver)}"),
 ])  # fmt: skip
 def test_a_selection_of_entries_is_printed_in_words(path, words):
     assert describe_path(path) == words
+
+
+def test_a_nested_selection_keeps_its_legend():
+    assert list_symbols(["control{((*, *), receiver)}"], LEGEND) == ["* is anything", "{...} selects entries"]
+    assert list_symbols(["control{(*, k)}"], LEGEND) == ["k is a third process"]
 
 
 REMOVABLE = {
