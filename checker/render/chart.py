@@ -61,6 +61,8 @@ class Wait:
     end: int | None
     label: str = ""
     highlighted: bool = False
+    is_gone: bool = False
+    """Whether the message stays undelivered, but the final state of the process does not hold it."""
 
 
 @dataclass(frozen=True)

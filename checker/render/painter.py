@@ -244,7 +244,8 @@ class Painter:
             groups[not arrow.highlighted, state].append((arrow.label, self.geometry.arrows.get(i)))
         for i in self.wait_ends[None]:
             wait = self.chart.waits[i]
-            groups[not wait.highlighted, "still waiting"].append((wait.label, self.geometry.waits.get(i)))
+            state = "undelivered" if wait.is_gone else "still waiting"
+            groups[not wait.highlighted, state].append((wait.label, self.geometry.waits.get(i)))
         for (is_ordinary, state), members in sorted(groups.items()):
             cells = self._blank()
             for x in (lane for _, lane in members if lane is not None):

@@ -12,7 +12,13 @@ from dataclasses import replace
 from precede.checker.core.property_records import find_culprit
 from precede.checker.core.property_records.record import Culprit
 from precede.checker.core.trace.data import Trace, TracePacket, TraceStep
-from precede.checker.core.trace.lifetimes import hold_intervals, packet_lifetimes, sender_waits
+from precede.checker.core.trace.lifetimes import (
+    find_stuck_messages,
+    hold_intervals,
+    is_in_no_field,
+    packet_lifetimes,
+    sender_waits,
+)
 from precede.checker.core.trace.signals import name_packet
 from precede.checker.core.trace.values import printable
 from .chart import Arrow, Chart, Mark, Row, Wait
@@ -45,8 +51,16 @@ def chart_of(trace: Trace) -> Chart:
     at_senders = sender_waits(trace)
     if trace.ends_in_program_failure:  # a send that fails transmits nothing, but does not hold its message back
         at_senders = tuple(hold for hold in at_senders if hold.since < len(trace.steps) - 1)
+    gone = {copy for copy in find_stuck_messages(trace) if is_in_no_field(trace, *copy)}
     waits = [
-        Wait(hold.process - 1, hold.since, hold.until, names.message(hold.message), hold.message in involved)
+        Wait(
+            hold.process - 1,
+            hold.since,
+            hold.until,
+            names.message(hold.message),
+            hold.message in involved,
+            is_gone=(hold.message, hold.process) in gone,
+        )
         for hold in (*hold_intervals(trace), *at_senders)
     ]
     packets = {life.packet.number: life.packet for life in lifetimes}

@@ -166,10 +166,8 @@ def _confirm_forgetting(real: FaultyRun, link: Link) -> Finding | None:
     for name in differing_fields(old, new):
         with suppress(Exception):  # the model may fail in a state that it never has
             restoring += [name] if protects(real, link, with_field(new, name, before[name])) else []
-    seen = (
-        "An extra message from {process} to {receiver} waits for {first} if sent before step {step}, but not after it"
-    )
-    return Finding("forgotten", link, seen, tuple(restoring))
+    seen = "An extra message from {process} to {receiver} waits for {first} if sent just before step {step}"
+    return Finding("forgotten", link, f"{seen}, but not if sent just after", tuple(restoring))
 
 
 def _compare_with_twins(real: FaultyRun, chain: Sequence[Link], without_record: Twin | None) -> Finding | None:

@@ -12,6 +12,7 @@ from ..causal_past import MessageId
 from ..property_records import AGREEMENT, NO_NEEDLESS_DELAY, find_culprit
 from ..property_records.record import Culprit
 from .data import Delivery, Trace, TracePacket, TraceStep
+from .values import holds_message
 
 
 @dataclass(frozen=True)
@@ -158,6 +159,17 @@ def find_stuck_messages(trace: Trace) -> list[Delivery]:
     if violation.property == NO_NEEDLESS_DELAY.name:
         return [copy for copy in stuck if copy == (violation.message, violation.process)]
     return sorted(stuck, key=lambda copy: (copy[0] != violation.message, copy[1] != violation.process))
+
+
+def is_in_no_field(trace: Trace, message: MessageId, process: int) -> bool:
+    """Return whether a stuck message is neither refused by the process, nor found in its final state."""
+    # After a restart, the model may know the message by another number.
+    if trace.program or trace.is_of_log or trace.is_of_replicas or any(step.kind == "restart" for step in trace.steps):
+        return False
+    is_refused = any(
+        (one.message, one.at) == (message, process) for one in trace.steps[trace.violated_after - 1].waiting
+    )
+    return not is_refused and not holds_message(trace.state_before(trace.violated_after, process), message)
 
 
 def index_in_channel(number: int, in_transit: Sequence[TracePacket]) -> int:

@@ -19,7 +19,7 @@ from precede.checker.support.errors import PrecedeError
 from precede.checker.support.progress import join_with_and
 from ..causal_past import MessageId
 from .data import MAX_REASONS, ChainLine, Condition, Delivery, LostDependency, Reason, SourceLine, Trace
-from .lifetimes import find_stuck_messages
+from .lifetimes import find_stuck_messages, is_in_no_field
 from .values import CLASS, format_fields, holds_message, printable, shorten
 
 MAX_FIELD_LENGTH = 400
@@ -138,7 +138,7 @@ def _describe_loss(loss: LostDependency) -> str:
     return f"{loss.observation}." + (f" In that step, {'; '.join(loss.values[:MAX_CHANGES])}" if is_of_state else "")
 
 
-def _list_sections(reason: Reason) -> tuple[ChainSection, ...]:
+def _list_sections(reason: Reason, is_gone: bool = False) -> tuple[ChainSection, ...]:
     sections = []
     if reason.changes:
         retest = "" if reason.is_retested else ", which has not run since"
@@ -146,7 +146,7 @@ def _list_sections(reason: Reason) -> tuple[ChainSection, ...]:
             ChainSection(f"The state changed after this test of step {reason.step}{retest}:", reason.changes)
         )
     if reason.chain:
-        subject = "the delivery" if reason.kind == "admitted" else "the wait"
+        subject = "the delivery" if reason.kind == "admitted" else "that" if is_gone else "the wait"
         sections.append(ChainSection(f"These lines led to {subject}, the latest first:", reason.chain))
     return tuple(sections)
 
@@ -167,19 +167,18 @@ def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason
     if reason and reason.since and not reason.changes:
         since = join_with_and([trace.names.message(one) for one in reason.since])
         remarks.append(f"After that test, {trace.names.process(process)} delivered {since}.")
-    # After a restart, the model may know the message by another number.
-    if not (is_refused or buffer or trace.program or any(step.kind == "restart" for step in trace.steps)):
+    if is_gone := is_in_no_field(trace, message, process):
         remarks.append(f"No field of the final state of {trace.names.process(process)} holds {name}.")
     fields = [] if state is None else format_fields(state)
     shown = [(field, shorten(text, MAX_FIELD_LENGTH)) for field, text in fields if field.rpartition(".")[2] != CLASS]
     holding = tuple((field, text) for field, text in shown if field in buffer)
     others = tuple((field, text) for field, text in shown if field not in buffer)
-    sentence = f"Why {name} waits at {trace.names.place(process)}: {cause}"
+    sentence = f"Why {name} {'is undelivered' if is_gone else 'waits'} at {trace.names.place(process)}: {cause}"
     found = Explanation(message, process, sentence, (), tuple(remarks), holding, others)
     if reason is None:
         return found
     found = found._replace(conditions=reason.conditions, remarks=(*remarks, *_list_notation_remarks(trace, reason)))
-    return found._replace(tested=reason.step, chain=_list_sections(reason))
+    return found._replace(tested=reason.step, chain=_list_sections(reason, is_gone))
 
 
 def _describe_wait(trace: Trace, reason: Reason | None, is_refused: bool, is_buffered: bool) -> str:

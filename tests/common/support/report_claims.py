@@ -164,7 +164,7 @@ class ClaimReader:
         self.tested, self.process = int(step), process
         return (int(step), message) in self.run.delivered(process)
 
-    @reads(r"Why (\S+) waits at (\d+): (?:in step (\d+)|in the final state|the model)(.*)")
+    @reads(r"Why (\S+) (?:waits|is undelivered) at (\d+): (?:in step (\d+)|in the final state|the model)(.*)")
     def read_wait(self, message, process, step, rest):
         self.tested, self.process, self.message, self.first_test = int(step) if step else "end", process, message, None
         is_refused = any(

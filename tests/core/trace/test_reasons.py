@@ -135,7 +135,10 @@ def test_a_lookup_in_a_dict_is_shown_with_its_last_values(style):
 
 
 def test_a_dropped_message_is_not_said_to_be_in_a_buffer():
-    (explanation,) = explain_messages(checked("waiting_styles.py:Dropping", "Delivery").trace)
+    result = checked("waiting_styles.py:Dropping", "Delivery")
+    (explanation,) = explain_messages(result.trace)
+    assert " is undelivered at " in explanation.sentence
+    assert "  undelivered: " in str(result) and "still waiting" not in str(result)
     assert explanation.buffer == () and explanation.remarks[-1].startswith("No field of the final state")
 
 
