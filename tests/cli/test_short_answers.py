@@ -5,12 +5,15 @@ from __future__ import annotations
 import json
 import shutil
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from precede import check, minimal, prove
 from precede.checker.cli import run
+from precede.checker.prover.invariants.report import _format_conjuncts
 from precede.checker.prover.notation.prose import HAS_EVERY_KEY, reword
+from precede.checker.prover.trusted.theories.theory import SYSTEM
 from tests.common.support.manuals import extract_files
 
 ROOT = Path(__file__).parents[2]
@@ -89,10 +92,21 @@ def test_a_proof_takes_twelve_lines(tmp_path):
     ("it is always so that ready", "ready is always true"),
     ("copy[k] is required on this copy", "copy[k] is required on this packet"),
     ("it is always so that M has (k, d)", None),
+    ("if k is not d, then vc of k has k", None),
+    ("if k is not d, then B of d has k.t", "if k is not d, then B of d has k.t"),
     ("unless k is this process: it is always so that M[k] has d", None),
 ])  # fmt: skip
 def test_a_conjunct_is_printed_in_plain_words_or_left_out(sentence, plain):
     assert (None if HAS_EVERY_KEY.fullmatch(sentence) else reword(sentence)) == plain
+
+
+@pytest.mark.parametrize(("text", "legends"), [
+    ("vc[k] of d is 0", ["(k and d are any processes, vc[k] is the item of k)", "(k and d differ"]),
+    ("B of q has (_, k.t)", ["processes, k.t is message t of k)", "(q, e and r are processes, _ is some value, k and"]),
+])  # fmt: skip
+def test_the_legend_of_an_invariant_has_only_what_is_printed(text, legends):
+    title, heading, _ = _format_conjuncts("the invariant", [SimpleNamespace(text=text, holder=SYSTEM)], {})
+    assert legends[0] in title and legends[1] in heading
 
 
 @pytest.mark.slow

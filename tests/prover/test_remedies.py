@@ -79,15 +79,32 @@ def test_the_printed_direct_model_is_proved(name, tmp_path):
     obstacle = refuse(f"{CASES}/{name}")
     advice = obstacle["instead"]
     assert obstacle["what"].startswith(f"the hold-back buffer {buffer} is an obstacle") and obstacle["line"] == line
+    assert prove_direct_model(name, advice, test, deliver, ', "pending": {p: [] for p in ids}', tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_counterexample_search")
+def test_a_proof_that_stays_open_at_the_buffer_leads_with_the_direct_model(tmp_path):
+    name = "reorder_maps.py:PerSender"
+    result = prove(f"{CASES}/{name}", sends=2, seeds=1)
+    advice = "\n".join(map(str, result.lines()[2:])).partition("\n\n")[0]
+    assert result.verdict == "open" and "hold-back buffer s['inbox']" in advice.splitlines()[0]
+    assert result.remedy["direct_model"] == advice
+    test, deliver = "all(s['have'][j] >= n for j, n in pkt.control.items())", "s['have'][pkt.sender] += 1"
+    assert prove_direct_model(name, advice, test, deliver, ', "inbox": {k: {} for k in ids}', tmp_path)
+
+
+def prove_direct_model(name, advice, test, deliver, initial_buffer, tmp_path):
+    """Fill in the printed class, and return whether it is proved."""
     assert "proves the rule, and not the loop" in advice and "`precede check` covers within its bound" in advice
     code = dedent("\n".join(line for line in advice.splitlines() if line.startswith("    ")))
     code = code.replace("(...)", f"({test})").replace("        ...", indent(deliver, " " * 8))
     file, cls = name.split(":")
     source = (CASES / file).read_text()
-    if f"take {buffer} out of start" in advice:
-        source = source.replace(', "pending": {p: [] for p in ids}', "")
+    if " out of start" in advice:
+        source = source.replace(initial_buffer, "")
     (tmp_path / "direct.py").write_text(f"{source}\n{code}\n")
-    assert prove(f"{tmp_path}/direct.py:Direct{cls}", sends=2, seeds=1).proved
+    return prove(f"{tmp_path}/direct.py:Direct{cls}", sends=2, seeds=1).proved
 
 
 @pytest.mark.slow

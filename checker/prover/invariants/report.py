@@ -7,6 +7,7 @@ formulas, if asked for; and, if something is not proved, where the induction fai
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from rich.text import Text
@@ -33,8 +34,11 @@ HEADINGS = {
     STATE: 'at every process ("known" messages are those in its causal past)',
     CONTROL: 'on every packet ("earlier" messages are those in the causal past of its send)',
     SIGNAL: 'on every signal ("earlier" messages are those in the causal past of its sender when it left)',
-    SYSTEM: "in the whole system (q, e and r are processes, _ is some value; k and d differ unless they are compared)",
+    SYSTEM: "in the whole system ({}k and d differ unless they are compared)",
 }
+LEGEND = {r"[\w.]+\[k\]": ", {} is the item of k", r"\b\w\.[tu]\b": ", k.t is message t of k"}
+SYSTEM_LEGEND = {r"\b[qer]\b": "q, e and r are processes, ", r"\b_\b": "_ is some value, "}
+"""The explanation of each symbol in a conjunct, by a regular expression that finds it."""
 COMMON_NOTES = {
     REQUIRED: f'a message to d is "{REQUIRED}" until its delivery at d, or a later message to d, is in the causal past'
 }
@@ -76,13 +80,18 @@ def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str
     """Yield the conjuncts under a heading for each holder, and the `notes` that explain their special words."""
     if not conjuncts:
         return
-    yield f"\n{title} (k and d are any processes, V[k] is the item of k, k.t is message t of k)"
+    yield f"\n{title} (k and d are any processes{_explain_symbols(LEGEND, [one.text for one in conjuncts])})"
     for holder, heading in HEADINGS.items():
         if texts := [f"    {reword(conjunct.text)}" for conjunct in conjuncts if conjunct.holder == holder]:
-            yield from (f"  {heading}", *texts)
+            yield from (f"  {heading.format(_explain_symbols(SYSTEM_LEGEND, texts))}", *texts)
     for term, note in (notes | COMMON_NOTES).items():  # a term is explained only if it has been printed
         if any(term in conjunct.text for conjunct in conjuncts):
             yield f"  {reword(note)}"
+
+
+def _explain_symbols(legend: dict[str, str], texts: list[str]) -> str:
+    printed = " ".join(texts)
+    return "".join(words.format(found[0]) for symbol, words in legend.items() if (found := re.search(symbol, printed)))
 
 
 def _format_violation(outcome: ProofFindings, heading: str, verbose: bool) -> Iterator[str | Text]:
@@ -128,6 +137,8 @@ def _format_verdicts(outcome: ProofFindings) -> Iterator[str | Text]:
             scope += ", ordering only messages that depend on each other"
         scope += "" if outcome.has_causal_order_lemma else report.unchecked_order_suffix(outcome.names)
         yield f"{word} for {scope}{describe_uncompared(outcome.uncompared)}"
+        if outcome.remedy and outcome.remedy.direct_model:
+            yield outcome.remedy.direct_model
         yield from warning_lines(outcome.warnings)
         yield ""
         yield from _format_property_table(outcome)

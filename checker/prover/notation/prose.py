@@ -10,7 +10,9 @@ import re
 
 WITH_OWN_MESSAGE = "earlier or present"
 """The templates' adjective for the messages in the causal past of a send, together with the one that it sends."""
-HAS_EVERY_KEY = re.compile(r"(?:[^:]+: )?it is always so that .+ has (?:\w+|\([\w, ]+\))")
+HAS_EVERY_KEY = re.compile(
+    r"(?:[^:]+: )?it is always so that .+ has (?:\w+|\([\w, ]+\))|(?:if k is not d, then )?\S+ of [kd] has [kd]"
+)
 """A conjunct that only says which keys a dict has from the start. The proof needs it, but it tells a reader nothing."""
 _REWRITES = {
     r"it is (always|never) so that ([^`]+?) has ": r"\2 \1 has ",

@@ -234,6 +234,7 @@ THEOREM = Format(
         "remedy.text": (str, "the advice in words"),
         "remedy.command": (str | None, "for a search, the command"),
         "remedy.code": (str | None, "for an invariant, the Python source of hints with which a proof has succeeded"),
+        "remedy.direct_model": (Added[str | None], "if the proof fails at a hold-back buffer, how to do without it"),
         "remedy.hints": (list[str], "the names of the functions in `code`"),
         "remedy.variable": (str | None, "the variable concerned, or null"),
         "remedy.file": (str | None, "the file of the statement concerned, or null"),

@@ -51,6 +51,8 @@ class Remedy:
     statement: SourceLine | None = None
     is_limit: bool = False
     """Whether the text only says what the prover does not cover, and promises no way to a proof."""
+    direct_model: str | None = None
+    """If the proof fails at a hold-back buffer, how to do without it. The report leads with this."""
 
     def lines(self) -> Iterator[str]:
         """Yield the part of the report. Code is not indented, so that it can be pasted."""
@@ -65,5 +67,5 @@ class Remedy:
     def as_json(self) -> dict[str, Any]:
         """Return the field `remedy` of a theorem."""
         file, line = (self.statement.file, self.statement.line) if self.statement else (None, None)
-        fields = {name: getattr(self, name) for name in ("kind", "text", "command", "code", "variable")}
+        fields = {name: getattr(self, name) for name in ("kind", "text", "command", "code", "variable", "direct_model")}
         return fields | {"hints": list(self.hints), "file": file, "line": line}

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
+from dataclasses import replace
 
 from precede.checker.core.properties import UserProperty
 from precede.checker.support.stop_reason import INTERRUPTED
@@ -16,6 +17,7 @@ from ..induction import Induction
 from ..outcome import Outcome
 from ..theorem import TIMED_OUT, load_hints, prove_model
 from .diagnosis import Remedy
+from .hold_back import explain_open_proof
 
 
 def explain_outcome(outcome: Outcome, hints: Sequence[UserProperty], flags: Sequence[str], *, formulas: bool) -> None:
@@ -84,3 +86,6 @@ def _diagnose(outcome: Outcome, induction: Induction, hints: Sequence[UserProper
         analysis = FailureAnalysis(outcome, induction)
         outcome.failure = analysis.describe_failure()
     outcome.remedy = choose_remedy(analysis, flags, prove_with)
+    if outcome.remedy.kind != "invariant" and not analysis.threshold:  # else the cause is known, and is another
+        advice = explain_open_proof(outcome.failure, outcome.rewrite, outcome.question)
+        outcome.remedy = replace(outcome.remedy, direct_model=advice)

@@ -1,7 +1,7 @@
-"""Explains the refusal of a model whose hold-back buffer is an obstacle, and shows how to write it as a direct model.
+"""Explains a proof that is refused or stays open at a hold-back buffer, and shows how to write a direct model.
 
 The *buffer* is the field of the state in which random runs find a message between its receipt and its delivery. The
-model is already refused, so no proof depends on this module. tests/prover/test_remedies.py follows its advice.
+verdict is already given, so no proof depends on this module. tests/prover/test_remedies.py follows its advice.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import gc
 import inspect
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -29,10 +30,12 @@ from ...trusted.symexec.obstacles import add_other_obstacles
 from ...trusted.symexec.translation.algorithm import translate_direct
 from ...trusted.symexec.translation.handlers import SymbolicProtocol
 from ...trusted.symexec.translation.model_interface import overrides
+from ...trusted.theories.ghost_counters.conditions import ITERATION_STEPS
 from ..base.sampling import sized_bounds
 from ..comparison.agreement import FAULT_ADVICE
 from ..network.observer import Observer
 from ..network.sampling import random_events
+from .diagnosis import Failure
 
 RUNS = ((3, 6), (4, 5), (3, 8), (4, 8)) * 3
 """The processes and sends of the runs in which the buffer is looked for."""
@@ -69,6 +72,19 @@ def explain_refusal(error: Unsupported, problem: Problem) -> Unsupported:
     error.others = []
     lead.others = [obstacle for obstacle in obstacles if obstacle is not first]
     return lead
+
+
+def explain_open_proof(failure: Failure, limit: str | None, problem: Problem) -> str | None:
+    """Return the advice for a proof that fails at the buffer or its loop. `limit` is that of the theory, if known."""
+    model, condition = problem.calls.loaded.model, failure.condition
+    if model.direct or not (buffer := (seen := _observe_runs(problem)).find_buffer()) or not seen.can_be_direct:
+        return None
+    code = _BufferCode(model, buffer, seen.initial.get(buffer))
+    if condition.step not in (*ITERATION_STEPS, "internal") and not code.is_named_in(f"{condition.text} {limit}"):
+        return None
+    name = _name_parameters(model)[0] + "".join(buffer)
+    advice = "\n".join(_write_direct_model(problem, name, code.list_other_users()))
+    return f"the proof fails at the code for the hold-back buffer {name}; {advice}"
 
 
 def _name_parameters(model: Model) -> list[str]:
@@ -210,6 +226,10 @@ class _BufferCode:
         """Return the methods, apart from `receive`, that a direct model cannot inherit as they are."""
         is_used_by_send = any(one.name == "send" and self._is_named(one, one) for one in self._files)
         return ["start"] * bool(self._queue_types) + ["send"] * is_used_by_send
+
+    def is_named_in(self, sentence: str) -> bool:
+        """Return whether a sentence of the prover names the buffer."""
+        return self._fields <= set(re.findall(r"\w+", sentence))
 
     def _is_named(self, node: ast.AST, function: ast.FunctionDef) -> bool:
         """Return whether a variable, an attribute or a key in this code of a function stands for the buffer."""

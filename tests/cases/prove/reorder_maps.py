@@ -1,0 +1,28 @@
+"""A right model whose buffer is translated, but has no invariant."""
+
+from precede.models import Model, Packet, Step
+class PerSender(Model):
+    """One reorder map per sender, keyed by sequence number."""
+    direct = False
+    load = "broadcast"
+    def start(self, me, processes):
+        ids = range(1, processes + 1)
+        return {"have": {k: 0 for k in ids}, "inbox": {k: {} for k in ids}}
+    def send(self, s, msg):
+        deps = dict(s["have"])
+        s["have"][msg.sender] += 1
+        return Step(s, [Packet(msg.sender, d, msg, deps) for d in msg.dests])
+    def receive(self, s, pkt):
+        have, inbox = s["have"], s["inbox"]
+        inbox[pkt.sender][pkt.control[pkt.sender]] = (pkt.message, pkt.control)
+        out = []
+        while True:
+            for k in inbox:
+                head = inbox[k].get(have[k])
+                if head is not None and all(have[j] >= n for j, n in head[1].items()):
+                    del inbox[k][have[k]]
+                    have[k] += 1
+                    out.append(head[0])
+                    break
+            else:
+                return Step(s, delivered=out)
