@@ -43,6 +43,8 @@ Property = str | UserProperty
 
 MAX_SCRIPTS = 24
 """The most scripts to explore for one property bit, or for the marks that random runs missed."""
+MAX_TIE_STATES = 1_000_000
+"""Once a violation is confirmed, no further script is begun after this many global states, about a second."""
 MAX_RANDOM_RUNS = 40
 """The most random runs to take for confirming marks."""
 MAX_RUN_STEPS = 300
@@ -61,15 +63,15 @@ def confirm_violation(
     """Return a real run that violates the `bit` of the property `item`, or None; and the number of scripts explored.
 
     The candidates are tried in the order of their *cost*, the number of events in their causal pasts, which estimates
-    the length of their runs. Among candidates of equal cost, the shortest run wins.
+    the length of their runs. Among candidates of equal cost, the shortest run within `MAX_TIE_STATES` wins.
     """
     # `bit` is a mask with one bit set, and the log of violations is indexed by the position of that bit.
     position, violations, scenario = bit.bit_length() - 1, closure.violations, closure.space.scenario
     searched: set[SendScript] = set()
     best: Counterexample | None = None
-    best_cost = -1
+    best_cost, states = -1, 0
     for rank in range(int(violations.kept[position])):
-        if best is not None and int(violations.cost[position, rank]) > best_cost:
+        if best is not None and (int(violations.cost[position, rank]) > best_cost or states > MAX_TIE_STATES):
             break
         local, packet, after = (int(c[position, rank]) for c in (violations.local, violations.packet, violations.after))
         script = closure.extract_script(local, packet, after)
@@ -78,7 +80,8 @@ def confirm_violation(
         if len(searched) == MAX_SCRIPTS or watch.is_interrupted():
             break
         searched.add(script)
-        found = _find_counterexample(closure.space.calls, _script_to_scenario(script, scenario), bit, item, watch)
+        found, size = _find_counterexample(closure.space.calls, _script_to_scenario(script, scenario), bit, item, watch)
+        states += size
         if found is not None and (best is None or len(found.schedule) < len(best.schedule)):
             best, best_cost = found, int(violations.cost[position, rank])
     return best, len(searched)
@@ -115,8 +118,8 @@ def shorten_counterexamples(
 
 def _find_counterexample(
     calls: ModelCalls, scenario: Scenario | None, bit: int, item: Property, watch: LimitMonitor
-) -> Counterexample | None:
-    """Return the shortest violating run of the scenario, or None. Without a scenario, check the initial state."""
+) -> tuple[Counterexample | None, int]:
+    """Return the scenario's shortest violating run, or None, and the states seen. Without one, check only the start."""
     bounds = calls.bounds if scenario is None else scripted_bounds(scenario, calls.bounds)
     name = property_name(item)
     bit = _translate_bit(bit, item, (item,))
@@ -125,7 +128,7 @@ def _find_counterexample(
     search.check_initial_state()
     if scenario is not None:
         search.run()
-    return build_counterexample(search, bit, name) if bit in search.violations else None
+    return build_counterexample(search, bit, name) if bit in search.violations else None, search.states
 
 
 def _translate_bit(bit: int, item: Property, checked: tuple[Property, ...]) -> int:

@@ -19,6 +19,7 @@ from precede.checker.search import early_sampling
 from precede.checker.search.directed import walks
 from precede.checker.search.directed.driver import find_violations
 from precede.checker.search.dispatch import build_series, check_problem
+from precede.checker.search.histories import confirmation
 from precede.checker.support.errors import ModelError
 from tests.common.fixtures.random_problems import draw_problem, explore_problem
 from tests.common.oracles.reference_explorer import TooManyStates
@@ -158,3 +159,11 @@ def test_a_search_goes_on_if_it_alone_has_a_violation(monkeypatch):
     monkeypatch.setattr(early_sampling, "_add_small_violations", lambda sampled, series: sampled)
     report = run_check(CheckOptions(model=f"{CASES}/deep.py:RareOrder", sends=6, time_limit=15))
     assert (report.exit_code, report.as_json()["search"]) == (12, "bfs")
+
+
+@pytest.mark.slow
+def test_a_violation_that_was_costly_to_confirm_is_not_confirmed_again(monkeypatch):
+    scripts, convert = [], confirmation._script_to_scenario
+    monkeypatch.setattr(confirmation, "_script_to_scenario", lambda *given: scripts.append(given) or convert(*given))
+    report = run_check(CheckOptions(model=f"{CASES}/slots.py", processes=5, sends=5, engine="histories"))
+    assert (len(scripts), len(report.trace.steps)) == (1, 12)
