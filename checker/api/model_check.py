@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from precede.checker.search.series import OnProgress
 
 PROVE_HINT = "`precede prove` may cover every bound at once"
+DIRECTED_HINT = "`--search directed` may find a bug sooner"
 
 
 def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> JobResult:
@@ -116,7 +117,7 @@ def _search_with_fallback(options: CheckOptions, problem: Problem, progress: Pro
             show(counts)
             forecast(counts)
             if forecast.is_long and not was_long and not problem.calls.program:
-                progress.log(PROVE_HINT)
+                progress.log(f"{DIRECTED_HINT}, and {PROVE_HINT}" if options.samples_first else PROVE_HINT)
 
     with copy.calls.program or nullcontext():
         search = partial(check_with_smaller_bounds, lambda watch: check_problem(problem, watch, series), series)

@@ -6,6 +6,7 @@ The estimate is extrapolated from small searches: the same problem with fewer se
 from __future__ import annotations
 
 import json
+import re
 import signal
 import subprocess
 import sys
@@ -203,6 +204,24 @@ def test_ctrl_c_during_a_small_search_stops_the_real_one(at_once, capsys, monkey
     )
     assert run(["check", "rst", "--engine", "states"]) == 3
     assert "interrupted" in capsys.readouterr().out
+
+
+@pytest.mark.slow
+def test_a_long_check_names_the_directed_search_which_finds_the_bug(at_once, monkeypatch, capsys):
+    command = ["check", str(Path(__file__).parents[1] / "cases/speed/recent.py"), "--sends", "7"]
+    report, signals = estimate.Forecast._report, [signal.SIGINT]
+
+    def report_and_stop(forecast, *given):
+        report(forecast, *given)
+        if forecast.is_long and signals:
+            signal.raise_signal(signals.pop())
+
+    monkeypatch.setattr(estimate.Forecast, "_report", report_and_stop)
+    monkeypatch.setattr(estimate, "HUGE_BOUND_DELAY", 1e-9)
+    monkeypatch.setattr(estimate.Forecast, "_run_small_searches", lambda *_: None)
+    assert run(command) == 3
+    (advice,) = re.findall("`(--search .*?)`", capsys.readouterr().err)
+    assert run([*command, *advice.split()]) == 12
 
 
 def test_one_smaller_search_gives_no_estimate(at_once, capsys):
