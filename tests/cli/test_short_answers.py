@@ -114,6 +114,6 @@ def test_minimal_opens_with_what_can_go(tmp_path):
     result = minimal(write_clocks(tmp_path), sends=2)
     lines = str(result).splitlines()
     assert (lines[0], len(lines), result.exit_code) == ("control[receiver] can go", 11, 12)
-    assert "violated" not in str(result) and all(text in str(result) for text in result.hypotheses)
+    assert "violated" not in str(result) and all(reword(text) in str(result) for text in result.hypotheses)
     result.verbose = True
     assert str(result).count("CausalOrder is violated after") == 2
