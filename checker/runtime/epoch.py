@@ -258,7 +258,7 @@ class Epoch:
         is_busy, may_release = self._is_busy(), not self._inbox.is_full
         self.retention.keep_new()
         baseline, stable = self._publish_baseline(), self._list_stable()
-        last = tuple(map(min, self._clock.previous, stable))
+        last = tuple(map(min, self._clock.list_last_sends(), stable))
         frames = []
         for rank, link in self.links.items():
             link.report = make_tuple(Report, (self._clock.delivered[rank], baseline, stable, last))

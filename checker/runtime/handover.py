@@ -100,8 +100,10 @@ class Handover:
     def _find_arrived(self, sender: int) -> int:
         """Return up to which number the messages of a sender for this process have arrived without a hand-over.
 
-        Up to its baseline only the sender may know that, since an earlier release did not record it.
+        After an upgrade only the sender knows that, since an earlier release did not record it.
         """
+        if not self._clock.is_upgraded:
+            return self._clock.delivered[sender]
         _, stable = self._retention.find_stable(sender, self._me)
         return max(self._clock.delivered[sender], min(stable, self._clock.baselines[sender]))
 

@@ -89,6 +89,11 @@ class VectorClock:
         self._unmerged.clear()
         self._vector = self.complete(self._vector)
 
+    def list_last_sends(self) -> list[int]:
+        """Return `previous`, with 0 in place of what `upgrade` has only assumed."""
+        assumed = self.previous[0]  # no send changes it
+        return [number if number > assumed else 0 for number in self.previous] if assumed else self.previous
+
     @property
     def is_partial(self) -> bool:
         """Whether the next stamp would be partial."""

@@ -88,7 +88,6 @@ class TestAgreement:
     @pytest.mark.parametrize(("model", "dead"), [("ks", 4), (Broker, 1)])
     def test_a_restored_backup_does_not_pass_over_what_it_has_forgotten(self, model, dead):
         group = Group(model, processes=4, durable=True)
-        group.exchange_heartbeats()
         backup = dict(group.disks[2])
         for to in (2, 3):
             group.send(4, to)
@@ -251,3 +250,13 @@ class TestEarlierReleases:
         group.run_until_quiet(without=[(1, 3)], rounds=2)
         assert remove(group, 1) == {2: [(1, 2)], 3: []}
         assert list_undeliverable(group.cores[3]) == [(1, 2), (2, 1)]
+
+    def test_a_member_that_was_idle_before_the_upgrade_does_not_wait_for_messages_to_others(self):
+        group = Group("ks")
+        group.send(3, 1)
+        group.cores[3]._epoch._clock.upgrade(sends=1, delivered=[0] * 4)  # as if it had read an old store
+        for _ in range(3):
+            group.exchange_heartbeats(without=[(3, 2)] if group.cores[3].knows(2) else ())
+        group.send(3)
+        group.pass_frames(3, 1)
+        assert remove(group, 3) == {1: [(3, 1), (3, 2)], 2: [(3, 2)]}
