@@ -18,7 +18,7 @@ from .codec import unpack
 from .errors import SetupError
 from .events import Delivery, NewEpoch
 from .journal import Journal
-from .link import weigh
+from .link import UNIT_BYTES, weigh
 
 
 class Inbox:
@@ -49,7 +49,7 @@ class Inbox:
     def add(self, delivery: Delivery) -> None:
         """Add the delivery at position `count + 1`."""
         self.count += 1
-        weight = weigh(delivery.payload)
+        weight = 1 if len(payload := delivery.payload) < UNIT_BYTES else weigh(payload)  # this saves a call
         self._weights.append(weight)
         self.weight += weight
         self._new.append(delivery)

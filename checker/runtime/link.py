@@ -286,10 +286,11 @@ class Link:
         )  # fmt: skip
 
     def _take_batch(self) -> tuple[bytes, ...]:
-        batch = [self._queued.popleft()]
+        queued = self._queued
+        batch = [queued.popleft()]
         size = len(batch[0])
-        while self._queued and (size := size + len(self._queued[0]) + 3) <= BATCH_BYTES:  # 3: the header of bytes
-            batch.append(self._queued.popleft())
+        while queued and (size := size + len(queued[0]) + 3) <= BATCH_BYTES:  # 3: the header of bytes
+            batch.append(queued.popleft())
         self._in_flight.extend(batch)
         return tuple(batch)
 

@@ -261,9 +261,11 @@ class Process:
                 return None
             if self._is_built_in_direct and type(result) is list and result:
                 result = result[0]
-            # A short cut for most receipts, in which there is nothing to copy.
-            if self._is_built_in_direct and type(result) is Step and not result.packets:
-                return Outcome(result.state, None, [], result.delivered, False)
+            # A short cut for most steps, in which there is nothing to copy or to check.
+            if self._is_built_in_direct and type(result) is Step:
+                state, packets, delivered, _, _ = result
+                transmissions = self._snapshot_packets(method, packets) if packets else []
+                return Outcome(state, None, transmissions, delivered, False)
             steps = self._as_steps(method, result)
             for step in steps if self._dependency is None else self._select_dependent(steps, self._dependency):
                 return self._snapshot_step(method, step)

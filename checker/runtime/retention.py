@@ -23,10 +23,11 @@ from .contents import find_capacity
 from .frames import Report
 from .journal import Journal, list_records
 from .link import UNIT_BYTES
-from .packets import Content, flatten_stamped
+from .packets import Content
 from .stamps import read_stamp
 
 _get_number, _get_payload = attrgetter("message.number"), attrgetter("payload")
+_get_fields = attrgetter("message", "clock", "payload", "stamp")
 
 
 class _Batch(NamedTuple):
@@ -151,7 +152,8 @@ class Retention:
         self._batches[sender].append(_Batch(serial, contents, highest, weight))
         self._weights[sender] += weight
         if self._journal:
-            self._journal.add(f"kept:{serial}", msgpack.packb(list(map(flatten_stamped, contents)), buf_size=1024))
+            record = msgpack.packb(list(map(_get_fields, contents)), default=sorted, buf_size=1024)
+            self._journal.add(f"kept:{serial}", record)
 
     def _forget(self, sender: int, batch: _Batch) -> None:
         self._weights[sender] -= batch.weight
