@@ -56,7 +56,7 @@ VALUES = {
     "--master": "local[1]", "--memory": "1G", "--model": "clocks.py:Clocks", "--process": "2",
     "--messages": "none", "--sender": "to", "--receiver": "from", "--interval": "0.5", "--delay": "0.5",
     "--dependence": "0.5", "--send": "note", "--receive": "note", "--deliver": "note", "--other": "deliver",
-    "--rounds": "2", "--known": "replica-trace.json",
+    "--rounds": "2", "--tlc-options": "-unknown", "--known": "replica-trace.json",
     "--key": "account", "--sequence": "offset", "--skew": "9", "--format": "NDJSON", "--field": "process=account",
 }  # fmt: skip
 """The value with which an option is tried, where the one that its type suggests would not do."""
@@ -112,6 +112,7 @@ ONE_LOG = {"--together": "a single log is one execution anyway"}
 NO_REPLICAS = {"--skew": "this log has no replicas; a mode of its own tries it"}
 DIFFERENCES = {"--differences": "it is the default without --verbose"}
 NO_RESULT = dict.fromkeys(("--json", "--trace", "--open", "--ascii"), "the test stops before there is a result")
+NO_REASON = {"--verbose": "the test stops before there is a violation to explain"}
 NO_PAGE = {"--open": "the test stops before there is a page"}
 TLC = ("precede.checker.tlc.common.process:TlcProcess.run",)
 OTHER_TLC_COMMANDS = dict.fromkeys(("--which", "--install", "--all"), "it selects another command")
@@ -260,7 +261,7 @@ SLOW_MODES = [
 JAVA_MODES = [
     Mode("tlc rst --sends 2", TLC_VALUES, NO_RESULT | OTHER_TLC_COMMANDS, TLC),
     Mode("tlc rst --sends 2 --simulate 2", TLC_VALUES, NO_RESULT | OTHER_TLC_COMMANDS, TLC),
-    Mode("tlc Chat.tla --invariant InOrder", SPEC_VALUES, NO_RESULT | OTHER_TLC_COMMANDS, TLC),
+    Mode("tlc Chat.tla --invariant InOrder", SPEC_VALUES, NO_RESULT | NO_REASON | OTHER_TLC_COMMANDS, TLC),
     Mode("tlc --all rst", TLC_VALUES, stops_at=TLC),
     Mode("trace validate sa-trace.json", unseen=NOT_REACHED, stops_at=TLC),
 ]

@@ -254,10 +254,10 @@ def test_ctrl_c_and_the_time_limit_end_a_search_cleanly(
     calls = iter(range(10**9))
     take = Walk.execute
 
-    def interrupted(walk: Walk, script: Any = ()) -> None:
+    def interrupted(walk: Walk, *arguments: Any, **named: Any) -> None:
         if next(calls) == 20:
             os.kill(os.getpid(), signal.SIGINT)
-        take(walk, script)
+        take(walk, *arguments, **named)
 
     monkeypatch.setattr(Walk, "execute", interrupted)
     assert run(["seek", "ks"]) == 3
