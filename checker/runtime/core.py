@@ -442,7 +442,7 @@ class Core:
         return Output(self._take_changes(), frames, deliveries, history)
 
     def _begin_epoch(self, ended: Epoch) -> None:
-        reason = "it may depend on a message that was lost with the members that have left"
+        reason = "the epoch ended before all that it depends on was known to be delivered here"
         for content in ended.undeliverable:
             fields = ended.roster.translate(content.message, content.payload)
             self._undeliverable.append(Undeliverable(*fields, ended.roster.epoch, reason))

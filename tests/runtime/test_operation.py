@@ -69,6 +69,14 @@ class TestMembers:
                 assert await read(two, 1) == [b"later"] and two.undeliverable() == [] and list(two.members) == [1, 2]
 
     @in_event_loop
+    async def test_a_node_does_not_advise_to_start_a_member_that_it_is_removing(self, ports, caplog):
+        async with ports.node(1, processes=3, timeout=0.2) as one:
+            asking = asyncio.create_task(one.change_members(choose(ports, 1, 2), epoch=2))
+            await wait_until(lambda: list_warnings(caplog, "is unreachable"))
+            asking.cancel()
+        assert [text.split(" at ")[0] for text in list_warnings(caplog, "is unreachable")] == ["process 1: process 2"]
+
+    @in_event_loop
     async def test_members_are_replaced_and_added_whenever_they_start(self, ports):
         peers = choose(ports, 1, 2, 4)
         async with ports.node(1) as one, ports.node(4, peers=peers, epoch=2) as four:

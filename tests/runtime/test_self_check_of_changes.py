@@ -86,6 +86,15 @@ BUGS = {
         ("transition.Transition._has_caught_up", " and not link.unacknowledged", ""),
         "a handed message is lost", agreement,
     ),
+    "the model is frozen before it rests": (
+        ("transition.Transition.advance", "self._is_drained(self.own)", "True"),
+        "three phases are drained", nothing_undeliverable,
+    ),
+    "missing packets are not awaited": (
+        # Either wait makes up for the other, but a peer of release 0.9 does not wait for acknowledgements.
+        ("transition.Transition._has_caught_up", "< theirs.packets", "< 0", " and not link.unacknowledged", ""),
+        "frames are lost", exactly_once,
+    ),
     "progress is not repeated": (
         ("transition.Transition.tick", "self.untold.update(self._epoch.peers)", "pass"),
         "frames are lost", "SendProgress",
@@ -110,6 +119,8 @@ BUGS = {
     ),
 }  # fmt: skip
 """The edit of one method, the problem, and the property that breaks or the error with which a survivor stops."""
+AS_WITH_AN_OLD_PEER = "epoch.Epoch._has_old_survivor", "any(", "True or any("
+"""The hand-over delivers what a model that was frozen too early has left, except beside a peer of release 0.9."""
 
 
 def explore(problem, properties):
@@ -132,6 +143,8 @@ def test_the_change_holds(problem):
 def test_a_planted_bug_is_found(bug, monkeypatch):
     edit, problem, broken = BUGS[bug]
     monkeypatch.setattr(*edit_method(*edit))
+    if broken is nothing_undeliverable:
+        monkeypatch.setattr(*edit_method(*AS_WITH_AN_OLD_PEER))
     if broken is StateLost:
         with pytest.raises(ModelError, match="StateLost"):
             explore(problem, [exactly_once])
