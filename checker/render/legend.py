@@ -59,7 +59,7 @@ def _legend_entries(trace: Trace, layout: Layout) -> list[Entry]:
     if any(not bar.is_held for bar in layout.bars):
         entries.append((_sample_bar(is_held=False), "has arrived and waits for its delivery condition"))
     if any(bar.is_held for bar in layout.bars):
-        entries.append((_sample_bar(is_held=True), "has been taken and is kept until its delivery"))
+        entries.append((_sample_bar(is_held=True), "has been taken, but is not yet delivered"))
     if "duplicate" in kinds:
         entries.append((marks.duplicate_mark(SYMBOL_X, 0), "a packet is duplicated"))
     if any(a.lost is not None and not a.inferred for a in arrows) and "lose" in kinds:

@@ -93,7 +93,7 @@ def test_a_buffered_message_has_a_bar_from_arrival_to_delivery():
     layout = compute_layout(trace)
     names = {h.step: (h.shape, h.text, h.caption) for h in layout.marks}
     assert names[2] == ("arrival", "", "") and names[5] == ("internal", "1.1,1.2", "deliver from 1")
-    assert {"arrival without a delivery", "has been taken and is kept until its delivery"} <= set(svg_texts(trace))
+    assert {"arrival without a delivery", "has been taken, but is not yet delivered"} <= set(svg_texts(trace))
 
 
 def test_a_buffer_bar_ends_at_a_crash_or_at_the_end_of_the_run():

@@ -8,9 +8,11 @@ order. Message 3.1 is the first message of process 3. A packet waits while its r
 import random
 import sys
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
+from precede import check
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import ReceiveEvent, SendEvent
@@ -111,6 +113,13 @@ def test_a_run_without_a_model_keeps_its_names_as_text_and_explains_its_waits(op
     browser = opened(replace(triangle_run("rst"), model="elsewhere", names=names), fragment="#step=end")
     assert text(browser, ".narration .lead") == "<i>pay sends paid to mail."
     assert text(browser, ".reason").startswith("paid waits at mail; <img src=x>, ") and not find(browser, "img, i")
+
+
+def test_a_dropped_message_is_not_said_to_wait(opened):
+    dropping = Path(__file__).parents[2] / "cases" / "check" / "waiting_styles.py:Dropping"
+    browser = opened(check(str(dropping), sends=2, property="Delivery").trace, fragment="#step=end")
+    assert text(browser, ".narration .reason").startswith("3.1 is undelivered at process 2,")
+    assert "waits at" not in text(browser, "main")
 
 
 def test_a_selection_changes_no_colour_and_its_marks_are_in_the_legend(opened, rst_1b):
@@ -237,7 +246,7 @@ def test_a_recorded_program_can_branch_only_if_the_user_names_it(opened, tmp_pat
         trace = record_trace(calls_of(program, bounds), bounds, (SendEvent(1, frozenset({2})),) * 2)
         browser = opened(build_document(trace, model=program), fragment="#step=2")
     click_button(browser, "Process 2 receives 1.2")
-    assert text(browser, ".reason").startswith("1.2 waits at process 2; 1.1,") and '"receive"' in text(
+    assert text(browser, ".reason").startswith("1.2 is undelivered at process 2; 1.1,") and '"receive"' in text(
         browser, ".step-card"
     )
     node.unlink()
@@ -298,4 +307,4 @@ def test_signals_have_kinds_and_a_message_that_waits_at_its_sender_has_a_reason(
 def test_the_sentence_under_the_verdict_is_about_the_violation(opened):
     browser = opened(build_document(stored("C-KS-V2"), ahead=0), fragment="#step=end")
     assert text(browser, ".narration .reason").startswith("m4 is too early: m2 came before it")
-    assert text(browser, ".waits-card .reason").startswith("m3 waits at process 2; m1")
+    assert text(browser, ".waits-card .reason").startswith("m3 is undelivered at process 2; m1")

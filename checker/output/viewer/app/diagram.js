@@ -137,7 +137,7 @@ export class Diagram {
       const { x1, x2, y } = layout.edges(one);
       const name = layout.lane < LANE ? null : shortName(run, one.message, one.kind) + this.carried(run.packets[one.packet - 1]);
       const select = () => this.on.select(one.packet ? `p${one.packet}` : `e${one.since}.${one.process}`);
-      const element = svg("g", { class: "wait", onclick: select }, svg("title", {}, `${run.name(one.message, one.kind)} waits at ${run.who(one.process)}${one.held || one.packet ? "" : ", its sender"}`),
+      const element = svg("g", { class: "wait", onclick: select }, svg("title", {}, `${run.name(one.message, one.kind)} ${one.held ? "is undelivered" : "waits"} at ${run.who(one.process)}${one.held || one.packet ? "" : ", its sender"}`),
         bar(x1, x2, y, layout.y(one.process), { ...one, ink: run.ink(one.message), name, height: layout.lane - 3 }));
       for (const part of element.querySelectorAll("line, rect, path")) part.setAttribute("clip-path", "url(#bars)");
       this.bars.push({ element, packet: one.packet });

@@ -39,7 +39,7 @@ export function legend(run, step, isLit) {
     ...Object.entries(STEPS).map(([kind, text]) => shapes.has(kind) && [shape(kind, 22, 10, "plain"), text]),
     bars.some((one) => one.packet) && [sample(false), "has to wait"],
     bars.some((one) => !one.held && !one.packet) && [sample(false), "waits at its sender"],
-    bars.some((one) => one.held) && [sample(true), "received, and kept until its delivery"],
+    bars.some((one) => one.held) && [sample(true), "received, but not yet delivered"],
     packets.some((packet) => packet.lost && packet.lost <= step) && [cross(22, 10, 4.5, "fault"), "a packet is lost"],
     packets.some((packet) => packet.copiedFrom) && [svg("text", { x: 18, y: 14, class: "digit fault" }, "2"), "a packet is duplicated"],
     isOver && packets.some((packet) => isLeft(packet) && packet.message) && [arrow("plain", "left", true), "still on its way"],

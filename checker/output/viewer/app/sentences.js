@@ -77,7 +77,8 @@ export function aboutStep(run, step) {
 export function whyItWaits(run, step, message, at) {
   const place = run.who(at);
   const refused = run.at(step).waiting.filter(({ packet }) => packet.message === message && packet.to === at);
-  const verb = refused.length && !refused.some(({ packet }) => hasArrived(packet, step)) ? "is on its way, and would have to wait" : "waits";
+  // A model that has taken a message may have dropped it, so only a refused packet is said to wait.
+  const verb = !refused.length ? "is undelivered" : refused.some(({ packet }) => hasArrived(packet, step)) ? "waits" : "is on its way, and would have to wait";
   if (!message) return words`${refused[0]?.packet.kind ? words`The ${named(run, null, refused[0].packet.kind)}` : "A signal"} ${verb} at ${place}: the algorithm does not take it.`;
   const waits = words`${named(run, message)} ${verb} at ${place}`;
   const send = run.sends.get(message);
@@ -116,9 +117,8 @@ function hasArrived(packet, step) {
 }
 
 function whereabouts(run, step, message, at) {
-  const { waiting, held } = run.at(step);
   const copies = run.packets.filter((packet) => (packet.message === message || packet.carries.includes(message)) && packet.to === at && packet.sent <= step);
-  if (waiting.some(({ packet }) => copies.includes(packet) && hasArrived(packet, step)) || held.some((one) => one[0] === message && one[1] === at)) return "waits there too";
+  if (run.at(step).waiting.some(({ packet }) => copies.includes(packet) && hasArrived(packet, step))) return "waits there too";
   if (copies.length && copies.every(({ lost }) => lost !== null && lost <= step)) return "was lost";
   return !copies.length || copies.some((packet) => hasArrived(packet, step)) ? "has not been delivered there yet" : "has not arrived yet";
 }
