@@ -44,7 +44,7 @@ def running_command(java, tmp_path):
     """`precede tlc --all` as a process. The fake Java finishes the first run, and hangs in the second."""
     again = f"test -e '{tmp_path}/again' && echo $$ > '{tmp_path}/pid' && exec sleep 60; touch '{tmp_path}/again'"
     java("", f"{again}; cat <<'END'\n{expected_tlc_output(SMALL)}END")
-    command = [sys.executable, "-m", "precede.checker.cli", "tlc", "--all", SMALL.name]
+    command = [sys.executable, "-m", "precede.checker.cli", "tlc", "--all", SMALL.model]
     ours = subprocess.Popen([*command, "--json", str(tmp_path / "runs.json")], stdout=subprocess.PIPE, text=True,
                             preexec_fn=lambda: signal.signal(signal.SIGINT, signal.default_int_handler))  # fmt: skip
     yield ours
@@ -58,6 +58,7 @@ def test_results_are_printed_at_once_and_a_signal_stops_all_processes(running_co
     assert running_command.stdout.readline().split()[:2] == [SMALL.name, "holds"]
     pid = tmp_path / "pid"
     while not (pid.exists() and pid.read_text().strip()):
+        assert running_command.poll() is None, "the command has ended without a second run"
         time.sleep(0.02)
     running_command.send_signal(asked)
     assert f"runs done, 1 as expected; interrupted in {LARGE.name}" in running_command.communicate(timeout=50)[0]
