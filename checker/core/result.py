@@ -14,7 +14,7 @@ from precede.checker.support.verdicts import Verdict, combine_verdicts, verdict_
 from .bounds import Bounds
 from .causal_past import MessageId
 from .departures import describe_departures
-from .property_records import violation_exit_code
+from .property_records import MINIMALITY, violation_exit_code
 
 
 class SendEvent(NamedTuple):
@@ -173,6 +173,13 @@ class PropertyResult:
     def trace_length(self) -> int | None:
         """The number of steps of the counterexample; None without one."""
         return len(self.witness.schedule) if self.witness else None
+
+
+NO_FACTS_RESULT = PropertyResult(
+    MINIMALITY.name,
+    Verdict.NOT_APPLICABLE,
+    note="the model states no facts, so its information cannot be compared with what is required",
+)
 
 
 @dataclass(frozen=True)

@@ -12,12 +12,11 @@ from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import MINIMALITY
-from precede.checker.core.result import PropertyResult, Result
+from precede.checker.core.result import NO_FACTS_RESULT, PropertyResult, Result
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.verdicts import Verdict
-from ..explicit.explore import NO_FACTS_RESULT
 from ..explicit.searches.search import record_early_stop
 from ..series import OnProgress
 from .search import ENDED_EARLY, GuidedSearch

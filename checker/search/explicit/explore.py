@@ -32,7 +32,7 @@ from precede.checker.core.property_records import (
     NO_NEEDLESS_DELAY,
     SEND_PROGRESS,
 )
-from precede.checker.core.result import Counterexample, PropertyResult, Result
+from precede.checker.core.result import NO_FACTS_RESULT, Counterexample, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import explain_lasso, replay_and_explain
@@ -69,12 +69,10 @@ SEARCH_BY_STORAGE: dict[str, type[Search]] = {
 }
 """The variants of breadth-first search, by the argument `keep` of `explore`."""
 OMISSION_NOTE = "states were told apart by 64-bit fingerprints: one was left out with a probability of at most {:.1e}"
-MINIMALITY_NEEDS_FACTS = "the model states no facts, so its information cannot be compared with what is required"
 ARRIVAL_UNKNOWN = (
     "messages from batches, or from a recovered state, were not checked: precede cannot tell when they have arrived, "
     "since control information may also just name a message"
 )
-NO_FACTS_RESULT = PropertyResult(MINIMALITY.name, Verdict.NOT_APPLICABLE, note=MINIMALITY_NEEDS_FACTS)
 
 
 @retry_with_forwarding

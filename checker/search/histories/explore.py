@@ -19,7 +19,7 @@ from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name, require_local
 from precede.checker.core.property_records import DELIVERY, MINIMALITY
-from precede.checker.core.result import Counterexample, Detail, LabelCount, PropertyResult, Result
+from precede.checker.core.result import NO_FACTS_RESULT, Counterexample, Detail, LabelCount, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.support.errors import CallDoesNotReturn, ModelError, PropertyError, SymmetryRefused, UsageError
 from precede.checker.support.native.kernels import compilation_notes
@@ -31,7 +31,6 @@ from ..explicit.checks.local_checks import NEEDLESS_DELAY
 from ..explicit.checks.property_monitors import MINIMALITY_PARTS, Properties, PropertyMonitor, assign_bits
 from ..explicit.decoding import Decoder
 from ..explicit.event_counts import may_have_refused_send
-from ..explicit.explore import NO_FACTS_RESULT
 from ..explicit.searches.search import record_early_stop
 from ..explicit.state_space import StateSpace
 from ..explicit.steps.abstraction_levels import FULL

@@ -20,17 +20,13 @@ from precede.checker.core.loading.digest import model_digest, model_result_field
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name, require_local
 from precede.checker.core.property_records import DELIVERY, MINIMALITY
-from precede.checker.core.result import PropertyResult, Result
+from precede.checker.core.result import NO_FACTS_RESULT, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.trace.values import encode
 from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor, assign_bits
 from precede.checker.search.explicit.decoding import Decoder
 from precede.checker.search.explicit.event_counts import may_have_refused_send, weigh_evidence
-from precede.checker.search.explicit.explore import (
-    MINIMALITY_NEEDS_FACTS,
-    build_lasso_result,
-    build_property_result,
-)
+from precede.checker.search.explicit.explore import build_lasso_result, build_property_result
 from precede.checker.search.explicit.searches.fair_cycles import find_lasso
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.states.visited import half_of, rehash_states
@@ -224,7 +220,7 @@ def _decide_properties(
         elif name in bits:
             results.append(build_property_result(search, name, bits[name]))
         else:
-            results.append(PropertyResult(name, Verdict.NOT_APPLICABLE, note=MINIMALITY_NEEDS_FACTS))
+            results.append(NO_FACTS_RESULT)
     return results
 
 
