@@ -40,7 +40,7 @@ QUESTIONS = {
     "run ks --processes 2 --questions 1 --delay 0": NOTHING,
     f"minimal {SILENT}": NOTHING,
     f"compare {SILENT} {SILENT}": "nothing was compared",
-    "tlc tla/Two.tla --property Small": NOTHING,
+    "tlc tla/Two.tla --property Small": "Small was not checked",
     "audit logs/reversed.csv --key message_id": NOTHING,
     "study compare null --seeds 1 --processes 2 --warmup 0 --measured 1 --interval-shape constant --delay 0": NOTHING,
 }
