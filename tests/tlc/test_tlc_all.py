@@ -112,8 +112,9 @@ def test_ctrl_c_in_tlc_ends_the_comparison_of_one_model_too(java, capsys, monkey
     )
 
 
-def test_a_word_that_is_written_exactly_selects_nothing_in_another_case():
+def test_a_model_selects_all_its_runs_in_any_case_as_released():
+    """RST is also the name of one of these runs."""
     runs = read_manifest()
-    assert [entry.name for entry in manifest_runs.select_runs(runs, ["RST"])] == ["RST"]
-    assert manifest_runs.select_runs(runs, ["rst"]) == [entry for entry in runs if entry.model == "rst"]
+    for word in ("rst", "RST"):
+        assert manifest_runs.select_runs(runs, [word]) == [entry for entry in runs if entry.model == "rst"]
     assert [entry.name for entry in manifest_runs.select_runs(runs, ["kssequence"])] == ["KSSequence"]

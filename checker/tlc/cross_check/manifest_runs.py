@@ -60,18 +60,12 @@ class EntryResult:
 
 
 def select_runs(runs: Sequence[ManifestEntry], wanted: Sequence[str]) -> list[ManifestEntry]:
-    """Return the runs whose name, model or size is wanted; all if none is. Raises UsageError for an unknown word.
-
-    Case is ignored only in a word that selects nothing as it is written: RST is a run, and rst a model.
-    """
-    selected: set[str] = set()
-    for word in wanted:
-        exact = {run.name for run in runs if word in (run.name, run.model, run.size)}
-        found = exact or {run.name for run in runs if word.lower() in (run.name.lower(), run.model, run.size)}
-        if not found:
+    """Return the runs whose name, model or size is wanted; all if none is. Raises UsageError for an unknown word."""
+    words, labels = [word.lower() for word in wanted], [{run.name.lower(), run.model, run.size} for run in runs]
+    for word in words:
+        if not any(word in names for names in labels):
             raise UsageError(f"{word} is no run of the manifest, and no model or size of one: see tla/manifest.toml")
-        selected |= found
-    return [run for run in runs if not wanted or run.name in selected]
+    return [run for run, names in zip(runs, labels, strict=True) if not words or names & set(words)]
 
 
 def run_entry(
