@@ -57,6 +57,7 @@ def test_no_dynamic_import_goes_around_the_layers():
 
 
 @pytest.mark.slow
+@pytest.mark.every_change
 def test_there_are_no_import_cycles():
     groups = networkx.strongly_connected_components(networkx.DiGraph(import_edges()))
     assert [group for group in groups if len(group) > 1] == []
