@@ -120,6 +120,8 @@ def test_a_dropped_message_is_not_said_to_wait(opened):
     browser = opened(check(str(dropping), sends=2, property="Delivery").trace, fragment="#step=end")
     assert text(browser, ".narration .reason").startswith("3.1 is undelivered at process 2,")
     assert "waits at" not in text(browser, "main")
+    assert "received, but not yet delivered" in text(browser, ".legend")
+    assert find(browser, ".waits-card[aria-label='Why is it not delivered?']")
 
 
 def test_a_selection_changes_no_colour_and_its_marks_are_in_the_legend(opened, rst_1b):

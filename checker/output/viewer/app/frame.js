@@ -43,7 +43,7 @@ export function build(act, player, names) {
       html("div", { class: "group" }, button("◐", "light or dark (t)", act.changeTheme), button("?", "keys and signs", () => parts.help.showModal())),
     ),
     panel("banner"), parts.scroll, panel("narration"), parts.legend);
-  const told = html("div", {}, card("difference", "Differences"), card("waits", "Why does it wait?"), card("sent", "Control information"),
+  const told = html("div", {}, card("difference", "Differences"), card("waits", "Why is it not delivered?"), card("sent", "Control information"),
     card("step", "Statements"), html("section", { class: "card list-card", "aria-label": "The story so far" }, html("h2", {}, "The story so far"), parts.list));
   const asked = html("div", {}, card("lesson", "Lesson"), card("selection", "Selected"), card("switches", "Break it yourself"), card("others", "What happens next?"), card("properties", "Properties"));
   document.body.append(

@@ -1,4 +1,4 @@
-// Why does it wait? The sentence, the values that hold the packet back, and the statement that tested them.
+// Why is it not delivered? The sentence, the values that hold the packet back, and the statement that tested them.
 
 import { html } from "./dom.js";
 import { named, whatIsWrong, whyItIsWithheld, whyItWaits } from "./sentences.js";
@@ -55,13 +55,13 @@ export function waitDetails(run, view, goTo) {
     html("p", {}, html("span", { class: "reason" }, why()), " ", number && link("show", () => goTo({ selected: `p${number}` }))));
   return [
     ...(told ? [...found, ...reasons] : [reasons[0], ...found, ...reasons.slice(1)]),
-    others.length > MOST_TOLD && note(`${others.length - MOST_TOLD} more wait. Select one in the diagram to see why.`),
+    others.length > MOST_TOLD && note(`${others.length - MOST_TOLD} more are not delivered. Select one in the diagram to see why.`),
   ].filter(Boolean);
 }
 
 export function waitPanel(run, view, goTo) {
   const details = waitDetails(run, view, goTo);
-  return details.length > 0 && [html("h2", {}, "Why does it wait?"), details];
+  return details.length > 0 && [html("h2", {}, "Why is it not delivered?"), details];
 }
 
 function evidence(run, step, { packet, tests, blockers }) {
