@@ -32,12 +32,12 @@ def _describe_packet_end(trace: Trace, arrow: Arrow) -> str:
 
 
 def held_tooltip(trace: Trace, bar: Bar) -> str:
-    """Describe a message that waits at its sender, or that its receiver holds."""
+    """Describe a message that waits at its sender, or that its receiver has taken and not delivered."""
     until = "to the end" if bar.until is None else f"to step {bar.until + 1}"
     name, where = trace.names.message(bar.message), trace.names.place(bar.process)
     if not bar.is_held:
         return f"{name} waits at its sender {where}: from step {int(bar.since) + 1} {until}"
-    return f"{name} has arrived at {where}: held from step {int(bar.since) + 1} {until}"
+    return f"{name} has arrived at {where}: undelivered from step {int(bar.since) + 1} {until}"
 
 
 def step_tooltip(trace: Trace, i: int) -> str:

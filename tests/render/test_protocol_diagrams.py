@@ -88,7 +88,7 @@ def test_a_buffered_message_has_a_bar_from_arrival_to_delivery():
     held = [(bar.message, bar.since, bar.until) for bar in find_bars(trace)]
     assert held == [((1, 2), 2, 5), ((1, 1), 3, 5)]
     (tooltip, bar), _ = svg_groups(trace, "held")
-    assert tooltip == "1.2 has arrived at 2: held from step 3 to step 6"
+    assert tooltip == "1.2 has arrived at 2: undelivered from step 3 to step 6"
     assert bar.find(f"{SVG}rect").get("fill") == f"url(#held-{ORDINARY.id})"
     layout = compute_layout(trace)
     names = {h.step: (h.shape, h.text, h.caption) for h in layout.marks}

@@ -219,12 +219,12 @@ def _value_differences(a: Side, b: Side) -> Iterator[Difference]:
 
 
 def _behaviour_differences(a: Side, b: Side) -> Iterator[Difference]:
-    """Yield the steps at which a message waits, is buffered or is delivered in only one of the runs."""
+    """Yield the steps at which a message waits, is taken or is delivered in only one of the runs."""
 
     def facts(step: TraceStep) -> set[tuple[Any, str, int]]:
         return {
             *((waiting.message, "has to wait before it is received", waiting.at) for waiting in step.waiting),
-            *((message, "is kept undelivered", at) for message, at in step.held),
+            *((message, "has been taken and not delivered", at) for message, at in step.held),
             *((message, "is delivered", at) for message, at in step.delivered),
         }
 
