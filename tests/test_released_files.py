@@ -18,11 +18,12 @@ RELEASED = Path(__file__).parent / "released"
 FREE_FIELDS = {"tool", "seconds", "processor_seconds", "peak_memory_bytes", "note", "notes", "file"}
 """Fields that may differ between releases: the version, measurements, text for people, and where a source lies."""
 
-RELEASES = ["90b4871", "f77ba0f7", "39dc329b", "5e63e0bb", "adc1aefa"]
+RELEASES = ["90b4871", "f77ba0f7", "39dc329b", "5e63e0bb", "adc1aefa", "af6c6dc9"]
 since_f77ba0f7 = pytest.mark.parametrize("in_copy_of_samples", RELEASES[1:], indirect=True)
 since_39dc329b = pytest.mark.parametrize("in_copy_of_samples", RELEASES[2:], indirect=True)
 since_5e63e0bb = pytest.mark.parametrize("in_copy_of_samples", RELEASES[3:], indirect=True)
 since_adc1aefa = pytest.mark.parametrize("in_copy_of_samples", RELEASES[4:], indirect=True)
+since_af6c6dc9 = pytest.mark.parametrize("in_copy_of_samples", RELEASES[5:], indirect=True)
 
 
 @pytest.fixture(autouse=True, params=RELEASES)
@@ -120,6 +121,8 @@ def test_an_exported_program_runs_without_a_warning():
     "5e63e0bb-theorem.json-prove bss",
     "adc1aefa-silence.json-check cykas --silence 2",
     "adc1aefa-theorem.json-prove bss",
+    "af6c6dc9-silence.json-check cykas --silence 2",
+    "af6c6dc9-theorem.json-prove bss",
 )
 @pytest.mark.parametrize(
     ("file", "command"),
@@ -204,13 +207,26 @@ def test_an_explained_trace_of_a_users_model_is_shown_drawn_and_replayed(name, m
     assert run(["trace", "replay", file, "--model", model]) == 0
 
 
-@since_adc1aefa
+@pytest.mark.parametrize("in_copy_of_samples", ["adc1aefa"], indirect=True)
 def test_a_trace_keeps_its_lost_dependency_and_its_missed_delivery():
     loss = read_trace("thrifty-trace.json").lost_dependency
     assert (loss.step, loss.process) == (3, 2)
     stored = json.loads(Path("buffered-trace.json").read_text())["reasons"][0]["missed"]
     missed = read_trace("buffered-trace.json").reasons[0].missed
     assert (missed.step, missed.method, len(missed.tests)) == (stored["step"], "receive", len(stored["tests"]))
+
+
+@since_af6c6dc9
+def test_a_trace_keeps_its_chain_and_its_listing():
+    trace = read_trace("thrifty-trace.json")
+    assert [(line.step, line.line) for line in trace.reasons[0].chain] == [(3, 7), (3, 5), (2, 17), (0, 8)]
+    assert [file.name for file in trace.listing.files] == ["clocks.py", "thrifty.py"]
+
+
+@since_af6c6dc9
+def test_a_trace_of_a_failing_call_is_shown_and_drawn():
+    assert run(["trace", "show", "failure-trace.json"]) == 0
+    assert run(["trace", "html", "failure-trace.json", "-o", "page.html"]) == 0
 
 
 @since_5e63e0bb
