@@ -11,11 +11,11 @@ from contextlib import suppress
 
 from rich.text import Text
 
+from precede.checker.core.explanation.reason_text import explain_messages, explanation_lines
 from precede.checker.core.external import excerpt
 from precede.checker.core.properties import add_claim_statement
 from precede.checker.core.semantics.event_text import clarify_quiescence
 from precede.checker.core.trace.data import Trace
-from precede.checker.core.trace.reason_text import explain_messages, explanation_lines
 from precede.checker.core.trace.text import heading_lines, run_lines
 from precede.checker.core.trace.values import printable
 from . import chart_of, draw_text

@@ -119,9 +119,9 @@ def _attach_run(
     failing: Event | None,
 ) -> None:
     """Set the `report` of an error to the run `schedule`. `failing` is the next step, if the model fails in it."""
+    from precede.checker.core.explanation.model_prints import format_prints
     from precede.checker.core.trace import record_trace
     from precede.checker.core.trace.data import FailingStep
-    from precede.checker.core.trace.model_prints import format_prints
 
     culprit = "a property" if isinstance(error, PropertyError) else "the model"
     where = "at the end of this run" if schedule else "in the initial state"

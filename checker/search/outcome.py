@@ -61,7 +61,7 @@ class CheckOutcome(JobResult):
             yield from result_lines(self.result, model.title, self.verbose, model)
             raise
         if trace is not None:
-            from precede.checker.core.trace.model_prints import format_prints
+            from precede.checker.core.explanation.model_prints import format_prints
             from precede.checker.render.run_report import counterexample_lines
 
             run = counterexample_lines(trace, self.verbose)

@@ -4,15 +4,8 @@
 - The JSON file: `file`, `parser`, `explanation_parser`, `fields`, `consistency`; `version_1` and `legacy_text` for
   older files.
 - Printing and replay: `text`, `value_changes`, `replay`, `step_differences`.
-- Why a message is stuck or too early: `reasons` and `reason_text`. `run_log` repeats the model's calls (`probed_calls`)
-  with `probes`, which record its `evaluations`. `deciding_tests` selects the tests that decided, `causes` says why they
-  came out so, and `condition_text` describes both.
-- The lines that led to these tests: `data_flow` records the `assignments` to the `parts` of values, `chain` follows
-  them back, and `listing` lists them for the page.
-- The step that loses a dependency: `experiments` finds it, and `lost_dependency` describes it.
 
-The same run always gives the same bytes. A model that buffers a message keeps it in an *entry*: a packet, or a tuple or
-struct with one message, such as (sender, stamp, message).
+The same run always gives the same bytes. The package `explanation` finds what the model's source did in that run.
 """
 
 from .data import MAX_STEPS, Trace, TracePacket, TraceStep, Violation

@@ -90,7 +90,7 @@ def record_trace(
     )
     if trace.violation is None or not is_user_model:
         return trace
-    from .reasons import add_explanations  # most traces are of built-in models, and need no probes
+    from ..explanation.reasons import add_explanations  # most traces are of built-in models, and need no probes
 
     try:
         return add_explanations(trace, start, steps)

@@ -23,6 +23,7 @@ from precede.checker.support.formats import REPLAY
 from precede.checker.support.verdicts import Verdict
 from precede.models.wrapped import wrapped
 from ..claims import load_claims
+from ..explanation.reasons import add_explanations
 from ..external import NO_FAILURE, PROGRAM_MODEL_NAME, ExternalProgram
 from ..job_result import JobResult
 from ..loading import LoadedModel, load_model
@@ -36,7 +37,6 @@ from ..semantics import HELD_BACK, ImpossibleStep, Run
 from ..semantics.monitor import Monitor
 from ..semantics.violations import DELIVERY_STEP_PROPERTIES, LoopMonitor, is_violated_in_state
 from .data import Trace
-from .reasons import add_explanations
 from .recorder import record_step
 from .step_differences import describe_state_difference, describe_step_difference
 from .text import pluralize

@@ -24,12 +24,12 @@ from dataclasses import replace
 from typing import Any, NamedTuple, TypedDict
 
 from precede.checker.core.departures import is_literal
+from precede.checker.core.explanation.reason_text import Explanation, add_listing, explain_messages
 from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, find_culprit
 from precede.checker.core.property_records.record import Culprit
 from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
 from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
 from precede.checker.core.trace.data import Trace
-from precede.checker.core.trace.reason_text import Explanation, add_listing, explain_messages
 from precede.checker.core.trace.signals import usual_kind
 from precede.checker.core.trace.text import display_title, heading_lines
 from precede.checker.render.marks import describe_violation_mark

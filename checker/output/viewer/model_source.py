@@ -7,11 +7,11 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any
 
+from precede.checker.core.explanation.listing import build_listing
+from precede.checker.core.explanation.reason_text import Explanation
+from precede.checker.core.explanation.run_log import RunLog
 from precede.checker.core.trace.data import MAX_OUTCOMES, Listing, ModelCall, Trace, TracePacket
 from precede.checker.core.trace.lifetimes import find_stuck_messages
-from precede.checker.core.trace.listing import build_listing
-from precede.checker.core.trace.reason_text import Explanation
-from precede.checker.core.trace.run_log import RunLog
 from precede.checker.core.trace.values import Value, format_named, is_map, list_parts
 from .replay import Replay
 from .source_pane import PaneLine, PaneMark, PaneSection, encode_pane

@@ -95,7 +95,7 @@ def _explain_symbols(legend: dict[str, str], texts: list[str]) -> str:
 
 
 def _format_violation(outcome: ProofFindings, heading: str, verbose: bool) -> Iterator[str | Text]:
-    from precede.checker.core.trace.model_prints import format_prints
+    from precede.checker.core.explanation.model_prints import format_prints
     from precede.checker.render.run_report import counterexample_lines
 
     trace = outcome.trace

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 from rich.text import Text
 
+from precede.checker.core.explanation.model_prints import format_prints
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.properties import BUILT_IN_PROPERTIES
 from precede.checker.core.property_records import DELIVERY
@@ -17,7 +18,6 @@ from precede.checker.core.result import Counterexample, Result
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.trace import Trace, record_trace
-from precede.checker.core.trace.model_prints import format_prints
 from precede.checker.core.trace.replay import replay
 from precede.checker.render.report import STYLES, arrange_report, describe_bounds, fit_lines
 from precede.checker.render.run_report import counterexample_lines

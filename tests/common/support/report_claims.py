@@ -11,11 +11,11 @@ from collections import defaultdict
 from contextlib import suppress
 from pathlib import Path
 
+from precede.checker.core.explanation.evaluations import show_value
+from precede.checker.core.explanation.reason_text import explain_messages, explanation_lines
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.semantics import Run
-from precede.checker.core.trace.evaluations import show_value
 from precede.checker.core.trace.file import trace_to_json
-from precede.checker.core.trace.reason_text import explain_messages, explanation_lines
 from precede.checker.core.trace.values import format_fields, format_value
 
 ID = r"(\d+\.\d+)"

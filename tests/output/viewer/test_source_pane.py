@@ -11,9 +11,9 @@ import pytest
 
 from precede import check, read_trace
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.explanation.reason_text import explain_messages
 from precede.checker.core.result import FaultEvent, ReceiveEvent, SendEvent
 from precede.checker.core.trace import record_trace, write_trace
-from precede.checker.core.trace.reason_text import explain_messages
 from precede.checker.output.viewer import build_document
 from precede.checker.output.viewer.source_pane import PaneLine, PaneMark, PaneSection, encode_pane
 from precede.checker.output.viewer.tla_document import build_tla_document

@@ -14,11 +14,11 @@ from ..causal_past import id_of
 from ..model_calls.snapshots import STATE_METHODS
 from ..protocols import is_crash_notice
 from ..semantics import Run, StepTaken, Transit
+from ..trace.values import encode, is_same_value
 from .assignments import Link
 from .data_flow import DataFlow
 from .evaluations import Log
 from .probed_calls import Outcome, ProbedModel
-from .values import encode, is_same_value
 
 MAX_STEPS, MAX_EVALUATIONS = 200, 200_000
 """Probes make a call far slower, so of a longer run only the last steps are repeated."""

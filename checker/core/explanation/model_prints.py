@@ -13,7 +13,7 @@ from ..model_calls import ModelCalls
 from ..result import Schedule
 from ..scenario import Scenario
 from ..semantics import ImpossibleStep, Run
-from .values import printable
+from ..trace.values import printable
 
 MAX_LINES = 40
 

@@ -6,11 +6,11 @@ from collections import defaultdict
 from collections.abc import Iterator, Set
 from typing import Any
 
+from ..trace.data import MAX_OUTCOMES, AssignedPart, ExecutedLine, Listing, ModelCall, SourceFile
+from ..trace.fields import MAX_STRING_LENGTH
 from .assignments import Link
 from .chain import describe_link, find_header
-from .data import MAX_OUTCOMES, AssignedPart, ExecutedLine, Listing, ModelCall, SourceFile
 from .evaluations import Log
-from .fields import MAX_STRING_LENGTH
 from .parts import Path, format_part, name_part
 from .run_log import Call, RunLog
 

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from precede import check, read_trace
+from precede.checker.core.explanation.reason_text import add_listing
 from precede.checker.core.trace import write_trace
-from precede.checker.core.trace.reason_text import add_listing
 from precede.checker.papers.counterexample_files import FOLDER
 from precede.checker.support.errors import EnvironmentProblem
 from tests.common.support.report_claims import find_false_claims, report_lines
@@ -112,7 +112,7 @@ def test_a_state_with_names_and_numbers_as_keys_is_listed():
 
 
 def test_a_failure_of_the_explanation_keeps_the_verdict_and_is_reported(monkeypatch, tmp_path):
-    monkeypatch.setattr("precede.checker.core.trace.reasons.build_listing", lambda *_: 1 / 0)
+    monkeypatch.setattr("precede.checker.core.explanation.reasons.build_listing", lambda *_: 1 / 0)
     trace = unusual("CountsGaps", "CausalOrder")
     assert (trace.violation.property, trace.reasons) == ("CausalOrder", ())
     line = "The verdict stands, but its explanation failed: ZeroDivisionError: division by zero"

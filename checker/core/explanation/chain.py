@@ -13,13 +13,13 @@ from collections.abc import Callable, Iterable, Iterator, Set
 from itertools import count
 
 from precede.models import Packet, Signal
+from ..trace.data import ChainLine
+from ..trace.values import shorten
 from .assignments import UNCHANGED, Link
 from .condition_text import MAX_TEXT_LENGTH, describe_outcome
-from .data import ChainLine
 from .deciding_tests import find_controlling_tests
 from .evaluations import Evaluation, Log
 from .run_log import Call, RunLog
-from .values import shorten
 
 MAX_LINKS = 3000
 """The most links that are visited for one chain."""

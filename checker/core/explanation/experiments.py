@@ -20,6 +20,7 @@ from precede.checker.support.errors import PrecedeError
 from precede.models import Packet
 from ..result import Event
 from ..semantics import Transit
+from ..trace.values import encode, holds_message
 from .twins import (
     MAX_EXTRA_STEPS,
     FaultyRun,
@@ -33,7 +34,6 @@ from .twins import (
     show,
     with_field,
 )
-from .values import encode, holds_message
 
 _HEADER = "The header that {process} transmits in step {step}"
 

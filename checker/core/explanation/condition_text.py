@@ -13,12 +13,12 @@ import ast
 from collections.abc import Iterator, Sequence
 
 from precede.models import Model
+from ..trace.data import Condition
+from ..trace.values import shorten
 from .buffer_entries import SCALARS
 from .causes import called_name, is_constant, list_causes, without_not
-from .data import Condition
 from .evaluations import Evaluation, Variable
 from .probes import Site
-from .values import shorten
 
 MAX_CONDITIONS = 8
 """The most tests that one explanation lists."""

@@ -12,11 +12,9 @@ from precede.checker.support.signals import deadline
 from ..loading.prints import redirect_stdout_to_stderr
 from ..property_records import CAUSAL_ORDER
 from ..semantics import Run, StepTaken
-from .data import MAX_LOSS_ROWS, LostDependency, Trace
-from .experiments import Finding, find_loss
-from .twins import FaultyRun
-from .value_changes import diff_values
-from .values import (
+from ..trace.data import MAX_LOSS_ROWS, LostDependency, Trace
+from ..trace.value_changes import diff_values
+from ..trace.values import (
     Value,
     as_struct,
     encode,
@@ -28,6 +26,8 @@ from .values import (
     sort_key,
     unwrap_list,
 )
+from .experiments import Finding, find_loss
+from .twins import FaultyRun
 
 MAX_RUN_LENGTH = 100
 """The experiments take time in proportion to the square of a run's length."""

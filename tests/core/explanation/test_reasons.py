@@ -10,12 +10,12 @@ import pytest
 
 from precede import check, read_trace
 from precede.checker.cli import run
+from precede.checker.core.explanation.data_flow import DataFlow
+from precede.checker.core.explanation.evaluations import Log
+from precede.checker.core.explanation.probed_calls import ProbedModel
+from precede.checker.core.explanation.reason_text import explain_messages, explanation_lines
 from precede.checker.core.loading import load_model
 from precede.checker.core.trace import write_trace
-from precede.checker.core.trace.data_flow import DataFlow
-from precede.checker.core.trace.evaluations import Log
-from precede.checker.core.trace.probed_calls import ProbedModel
-from precede.checker.core.trace.reason_text import explain_messages, explanation_lines
 from precede.checker.core.trace.text import PAPER_NUMBERING, format_trace
 from precede.checker.papers.counterexample_files import FOLDER
 from precede.checker.support.errors import EnvironmentProblem

@@ -12,18 +12,18 @@ from dataclasses import replace
 from precede.models import Message, Packet
 from ..causal_past import MessageId, id_of
 from ..semantics import Run, StepTaken
+from ..trace.data import MAX_LOSS_ROWS, MAX_REASONS, ChainLine, Delivery, Reason, SourceLine, Trace
+from ..trace.lifetimes import find_stuck_messages
+from ..trace.values import encode, format_fields, holds_message, shorten
 from .assignments import Link
 from .chain import ASSIGNMENT_COST, TEST_COST, describe_link, find_chain, find_header
 from .condition_text import describe_conditions, list_tested
-from .data import MAX_LOSS_ROWS, MAX_REASONS, ChainLine, Delivery, Reason, SourceLine, Trace
 from .deciding_tests import find_admission, find_last_test, find_passing_over, find_refusal, find_skipped_scan
 from .evaluations import DECISIONS, Evaluation
-from .lifetimes import find_stuck_messages
 from .listing import build_listing, list_assigned
 from .lost_dependency import find_lost_dependency
 from .parts import Path, format_part, name_part, parts_of
 from .run_log import Call, RunLog, has_internal_steps
-from .values import encode, format_fields, holds_message, shorten
 
 MAX_LINES, MIN_CHAIN_LINES = 9, 5
 """How many lines of source an explanation quotes, and how many of them the chain gets however many tests there are."""

@@ -26,7 +26,7 @@ from ..causal_past import MessageId, id_of
 from ..model_calls.values import named_fields
 from ..result import Event, ReceiveEvent, SendEvent
 from ..semantics import ImpossibleStep, Run, StepTaken, Transit
-from .values import encode, format_named
+from ..trace.values import encode, format_named
 
 MAX_EXTRA_STEPS = 200
 """A model may transmit for ever, so an experiment that takes more steps has no result."""

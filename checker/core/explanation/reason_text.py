@@ -18,9 +18,9 @@ from typing import NamedTuple
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.progress import join_with_and
 from ..causal_past import MessageId
-from .data import MAX_REASONS, ChainLine, Condition, Delivery, LostDependency, Reason, SourceLine, Trace
-from .lifetimes import find_stuck_messages, is_in_no_field
-from .values import CLASS, format_fields, holds_message, printable, shorten
+from ..trace.data import MAX_REASONS, ChainLine, Condition, Delivery, LostDependency, Reason, SourceLine, Trace
+from ..trace.lifetimes import find_stuck_messages, is_in_no_field
+from ..trace.values import CLASS, format_fields, holds_message, printable, shorten
 
 MAX_FIELD_LENGTH = 400
 MAX_CHANGES = 3
@@ -64,7 +64,7 @@ def add_listing(trace: Trace) -> Trace:
     Such a trace does not store them: they quote source lines, which change between releases.
     """
     if trace.is_of_built_in and not (trace.reasons or trace.listing):
-        from .replay import replay_for_explanations
+        from ..trace.replay import replay_for_explanations
 
         with suppress(PrecedeError):
             return replay_for_explanations(trace)

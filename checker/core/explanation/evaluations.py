@@ -20,9 +20,9 @@ from typing import Any, NamedTuple, Protocol
 from precede.models import Message
 from ..causal_past import MessageId
 from ..model_calls.values import is_plain
+from ..trace.values import encode, format_named, shorten
 from .buffer_entries import COLLECTIONS, SCALARS, find_entry, list_items
 from .probes import Site
-from .values import encode, format_named, shorten
 
 MAX_EVALUATIONS = 50_000
 MAX_VALUE_LENGTH = 120

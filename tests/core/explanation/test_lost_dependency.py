@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from precede import check, read_trace
+from precede.checker.core.explanation.reason_text import explain_messages
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.result import Counterexample, ReceiveEvent, SendEvent
 from precede.checker.core.trace import record_trace, write_trace
-from precede.checker.core.trace.reason_text import explain_messages
 from precede.checker.output.viewer.document import build_document
 from precede.checker.papers.counterexample_files import FOLDER
 from precede.checker.render.run_report import counterexample_lines
