@@ -15,22 +15,21 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, Protocol
+from types import FrameType
+from typing import Any, NamedTuple, Protocol, Self
 
 from precede.models import Message
 from ..causal_past import MessageId
-from ..model_calls.values import is_plain
-from ..trace.values import encode, format_named, shorten
+from . import line_notes
 from .buffer_entries import COLLECTIONS, SCALARS, find_entry, list_items
+from .line_record import Entry, LineRecord
 from .probes import Site
+from .value_text import format_object as format_object
+from .value_text import show_value as show_value
 
 MAX_EVALUATIONS = 50_000
-MAX_VALUE_LENGTH = 120
 DECISIONS = ("test", "match", "except")
 """The roles of the sites that choose a branch: a condition, what `match` inspects, and an exception handler."""
-MAX_CACHED_TEXTS = 2000
-_texts: dict[int, tuple[object, str]] = {}
-"""Immutable values with their texts, by address. A loop over a large one would format it in each iteration."""
 
 
 class TooManyEvaluations(BaseException):
@@ -58,11 +57,15 @@ class Evaluation:
     """The evaluation that it is part of. That may be a call expression in the calling function."""
     guard: Evaluation | None
     """The innermost test in whose branch it lies."""
+    line: Entry
+    """The execution of a line that it belongs to."""
     operands: list[Evaluation] = field(default_factory=list)
     """The evaluations of its subexpressions."""
     value: Any = None
     shown: str = ""
     """The value as text, made at once, because the model may change the value later."""
+    old_text: str | None = None
+    """The whole text of an argument that its call may change."""
     truth: bool | None = None
     """Its Boolean value; None if it has raised, or if asking for that could run the user's code."""
     entry: MessageId | None = None
@@ -116,6 +119,7 @@ class Log:
     def __init__(self, observer: Observer, step: int, process: int, is_final: bool = False) -> None:
         self.observer, self.step, self.process, self.is_final = observer, step, process, is_final
         self.evaluations: list[Evaluation] = []
+        self.lines = LineRecord()
         self.stack: list[Evaluation] = []
         """The evaluations that have begun and not ended, the innermost last."""
         self.calls: list[Probe] = []
@@ -141,28 +145,37 @@ class FunctionLog(NamedTuple):
     log: Log
     sites: tuple[Site, ...]
 
-    def begin(self, parameters: dict[str, Any]) -> Probe | _IdleProbe:
-        """Return the probe for a new call."""
-        return _IdleProbe() if self.log.is_paused else Probe(self.log, self.sites, parameters)
+    def begin(self, line: int, parameters: dict[str, Any]) -> Probe | _IdleProbe:
+        """Return the probe for a new call of the function that is defined in `line`."""
+        return _IdleProbe() if self.log.is_paused else Probe(self.log, self.sites, sys._getframe(1), line, parameters)
 
 
 class _IdleProbe:
     """Stands in for a `Probe` while the log is paused, and records nothing."""
 
-    def enter(self, index: int) -> None:
+    def __enter__(self) -> Self:
+        return self
+
+    def enter(self, *_: object) -> None:
         return None
 
     def leave(self, evaluation: None, value: Any = None) -> Any:
         return value
 
-    catch, iterate, store = enter, leave, leave
+    __exit__ = begin_iteration = bind = catch = reach = repeat = enter
+    iterate = store = suspend = leave
 
 
 class Probe:
-    """Records one call of a function. `sites` are its expressions, and `parameters` its arguments by name."""
+    """Records one call of a function. `sites` are its expressions, and `parameters` its arguments by name.
 
-    def __init__(self, log: Log, sites: Sequence[Site], parameters: dict[str, Any]) -> None:
-        self.log, self.sites = log, sites
+    The function's body runs in its context. The function is defined in `line`, and `python` is its frame.
+    """
+
+    def __init__(
+        self, log: Log, sites: Sequence[Site], python: FrameType, line: int, parameters: dict[str, Any]
+    ) -> None:
+        self.log, self.sites, self.parameters = log, sites, parameters
         self.caller = log.stack[-1] if log.stack else None
         """The evaluation during which the call began; None for the outermost call."""
         self.result: Evaluation | None = None
@@ -172,7 +185,6 @@ class Probe:
         self.variables: dict[str, Variable] = {}
         self.latest: dict[ast.AST, Evaluation] = {}
         """The latest evaluation of each expression. That of a test is the `guard` of the code in its branches."""
-        self._parameters = parameters
         self._began = len(log.evaluations)
         """The time at which the call began, and so picked up its arguments."""
         log.calls.append(self)
@@ -184,7 +196,49 @@ class Probe:
                 if id(value) in arguments:
                     self.variables[name] = Variable(arguments[id(value)])
         with log.pause():
+            self.frame = log.lines.begin(python, line)
             log.observer.begin(self, parameters)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if isinstance(error, GeneratorExit | TooManyEvaluations) or self.log.is_paused:
+            return
+        with self.log.pause():
+            if error is None:
+                notes = line_notes.describe_result("returns", self.result.value if self.result else None)
+            else:
+                notes = [line_notes.describe_error(error)]
+            self.log.lines.end(self.frame, notes)
+
+    def suspend(self, line: int, value: Any = None) -> Any:
+        """Record that the function yields a value, and return that."""
+        with self.log.pause():
+            self.log.lines.end(self.frame, line_notes.describe_result("yields", value))
+        return value
+
+    def reach(self, line: int) -> None:
+        """Record that a statement begins."""
+        self.frame.iterations.pop(line, None)
+        with self.log.pause():
+            self.log.lines.reach(self.frame, line)
+
+    def repeat(self, line: int) -> None:
+        """Record that a loop is about to test its condition, or to ask for an item."""
+        if self.frame.iterations[line]:
+            with self.log.pause():
+                self.log.lines.reach(self.frame, line)
+
+    def begin_iteration(self, line: int) -> None:
+        """Record that the body of a loop begins."""
+        self.frame.iterations[line] += 1
+        self.frame.latest.iteration = self.frame.iterations[line]
+
+    def bind(self, *names: str) -> None:
+        """Record that `for`, `with` or `case` has assigned variables."""
+        targets = [ast.Name(name, ast.Store()) for name in names]
+        self._note(line_notes.describe_targets(targets, self.frame.python, self.latest))
 
     def enter(self, index: int) -> Evaluation:
         """Begin to evaluate a site."""
@@ -205,6 +259,7 @@ class Probe:
             evaluation.variable = self._look_up(site.node.id)
         self.latest[site.node] = evaluation
         self._inspect(evaluation, value)
+        self._note(line_notes.describe_evaluation(evaluation))
         if site.role != "iterable":
             self._assign(site.target, evaluation)
         if site.role in DECISIONS:
@@ -221,8 +276,10 @@ class Probe:
 
     def store(self, index: int, updated: Any = None) -> None:
         """Report that the value of a site has been assigned to its targets."""
+        site = self.sites[index]
+        self._note(line_notes.describe_targets(site.targets, self.frame.python, self.latest))
         with self.log.pause():
-            self.log.observer.store(self.latest[self.sites[index].node], updated)
+            self.log.observer.store(self.latest[site.node], updated)
 
     def catch(self, index: int) -> None:
         """Record that a handler has caught an exception. Its operand is the `raise`, or the expression that failed."""
@@ -234,12 +291,25 @@ class Probe:
         self.leave(evaluation, type(error).__name__)
 
     def _record_items(self, iterable: Evaluation, items: Iterator[Any]) -> Iterator[Any]:
+        site, item = iterable.site, None
+        loop = site.statement if site.is_statement else None  # else it is a comprehension
         for index, value in enumerate(items):
-            item = self._add(iterable.site)
+            item = self._add(site)
             item.iterable, item.index = iterable, index
             self._inspect(item, value)
-            self._assign(iterable.site.target, item)
+            self._assign(site.target, item)
             yield value
+            if loop:
+                self.repeat(loop.lineno)
+        if item is None:
+            self._note([line_notes.describe_empty(iterable)])
+        elif loop:
+            self._note(["the loop ends"])
+
+    def _note(self, notes: Iterable[str]) -> None:
+        with self.log.pause():
+            if texts := list(notes):
+                self.log.lines.note(self.frame, texts)
 
     def _add(self, site: Site) -> Evaluation:
         """Append a new evaluation to the log, as an operand of the one that is running."""
@@ -248,7 +318,7 @@ class Probe:
             raise TooManyEvaluations
         parent = log.stack[-1] if log.stack else None
         guard = self.latest.get(site.guard.node) if site.guard else None
-        evaluation = Evaluation(site, self, len(log.evaluations) + 1, parent, guard)
+        evaluation = Evaluation(site, self, len(log.evaluations) + 1, parent, guard, self.frame.latest)
         log.evaluations.append(evaluation)
         if parent is not None and (parent.probe is self or site.role == "body"):
             parent.operands.append(evaluation)
@@ -256,7 +326,7 @@ class Probe:
 
     def _look_up(self, name: str) -> Variable | None:
         """Return a variable of this call or, in a nested function, of an enclosing one."""
-        if name in self.variables or name in self._parameters:
+        if name in self.variables or name in self.parameters:
             return self.variables.get(name)
         enclosing = (call for call in reversed(self.log.calls) if call.sites is self.sites and name in call.variables)
         return next((call.variables[name] for call in enclosing), None)
@@ -284,6 +354,7 @@ class Probe:
         evaluation.value = value
         with self.log.pause():
             evaluation.shown = "" if evaluation.site.is_container else show_value(value)
+            evaluation.old_text = format_object(value) if line_notes.may_be_changed(evaluation) else None
             evaluation.entry = find_entry(value)
             if isinstance(value, dict):
                 parts = (part for entry in value.values() for part in (entry, *list_items(entry)))
@@ -337,27 +408,3 @@ def _subject_of_flag(variable: Variable) -> Subject | None:
 def _subject_before(test: Evaluation | None, initialised: int) -> Subject | None:
     """Return the subject of a test if the code picked it up before the time at which a flag was `initialised`."""
     return test.subject if test and test.subject and test.subject.time < initialised else None
-
-
-def show_value(value: Any) -> str:
-    """Format a value of a model on one short line."""
-    return shorten(format_object(value), MAX_VALUE_LENGTH)
-
-
-def format_object(value: Any) -> str:
-    """Format a value of a model on one line."""
-    if not (isinstance(value, tuple | frozenset) and is_plain(value)):
-        return _format_anew(value)
-    if id(value) not in _texts:
-        if len(_texts) >= MAX_CACHED_TEXTS:
-            _texts.clear()
-        _texts[id(value)] = value, _format_anew(value)
-    return _texts[id(value)][1]
-
-
-def _format_anew(value: Any) -> str:
-    try:
-        is_literal = value is None or type(value) is str
-        return repr(value) if is_literal else format_named(encode(value, depth=1, classes={"list", "deque"}))
-    except Exception:  # a local variable may hold anything, such as a value that contains itself
-        return f"a {type(value).__name__}"

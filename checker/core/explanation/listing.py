@@ -11,6 +11,7 @@ from ..trace.fields import MAX_STRING_LENGTH
 from .assignments import Link
 from .chain import describe_link, find_header
 from .evaluations import Log
+from .line_record import list_moments
 from .parts import Path, format_part, name_part
 from .run_log import Call, RunLog
 
@@ -58,9 +59,15 @@ def _skip_moves(link: Link) -> Link | None:
 
 
 def _describe_call(run: RunLog, call: Call, first_index: int) -> ModelCall:
+    log = call.log
+    moments = list_moments(log.lines.select())
+    indices = {entry: index for index, entry in enumerate(moments)}
+
     def describe(value: Any, path: Path, link: Link, packet: int | None) -> AssignedPart:
         line = describe_link(link)
-        return AssignedPart(name_part(value, path, first_index), line.file, line.line, packet)
+        return AssignedPart(
+            name_part(value, path, first_index), line.file, line.line, packet, indices.get(link.evaluation.line)
+        )
 
     assigned = [describe(call.after, path, link, None) for path, link in list_assigned(run, call)]
     for number, packet in call.packets:
@@ -69,8 +76,9 @@ def _describe_call(run: RunLog, call: Call, first_index: int) -> ModelCall:
             computed = sorted(((path, link) for path, link in found if link), key=lambda pair: pair[1].time)
             whole = [] if any(not path for path, _ in computed) else [((), header)]
             assigned += [describe(packet.control, path, link, number) for path, link in (*whole, *computed)]
-    log = call.log
-    return ModelCall(log.step, log.process, call.method, _list_lines(log), tuple(dict.fromkeys(assigned)), call.refused)
+    distinct = {part._replace(moment=None): part for part in assigned}
+    where = log.step, log.process, call.method
+    return ModelCall(*where, _list_lines(log), tuple(distinct.values()), call.refused, tuple(moments.values()))
 
 
 def _list_lines(log: Log) -> tuple[ExecutedLine, ...]:

@@ -77,6 +77,8 @@ class ProbedModel:
         except BaseException as error:
             raise_if_stop(error)
             return None
+        finally:
+            log.lines.finish()
         return outcomes if log.calls else None
 
     def _take_snapshot(self, method: str, original: Any) -> Any:

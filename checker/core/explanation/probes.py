@@ -4,7 +4,7 @@
 
 and so on for the operands. `leave` returns the value that it is given, so each expression is still evaluated once, and
 in Python's order. The number is the index of a `Site`. An assignment or `del` is followed by `__probe__.store(7)`.
-`evaluations` implements the probe.
+A statement is preceded by `__probe__.reach(line)`. `evaluations` implements the probe.
 """
 
 from __future__ import annotations
@@ -99,7 +99,7 @@ def compile_with_probes(function: FunctionType) -> ProbedCode | None:
 
 
 def with_log(code: CodeType, log: object) -> CodeType:
-    """Return probed code that calls `log.begin(parameters)` at the start of each function, to get its probe."""
+    """Return probed code that calls `log.begin(line, parameters)` at the start of each function, to get its probe."""
 
     def substitute(constant: object) -> object:
         if isinstance(constant, CodeType):
@@ -151,9 +151,31 @@ def _summarize(statements: Sequence[ast.stmt], other: Sequence[ast.stmt], rest: 
     return Branch(frozenset(results), frozenset(changes), *jumps, code)
 
 
-def _call_probe(method: str, *arguments: ast.expr | int) -> ast.Call:
+def _call_probe(method: str, *arguments: ast.expr | int | str) -> ast.Call:
     function = ast.Attribute(ast.Name(PROBE, ast.Load()), method, ast.Load())
-    return ast.Call(function, [ast.Constant(a) if isinstance(a, int) else a for a in arguments], [])
+    return ast.Call(function, [a if isinstance(a, ast.expr) else ast.Constant(a) for a in arguments], [])
+
+
+def _report(method: str, *arguments: int | str) -> ast.stmt:
+    return ast.Expr(_call_probe(method, *arguments))
+
+
+def _list_bound_names(*targets: ast.AST | None) -> list[str]:
+    """Return the variables that the targets of `for` or `with`, or the pattern of a `case`, assign."""
+    names = []
+    for node in (node for target in targets if target for node in ast.walk(target)):
+        match node:
+            case ast.Name(name, ast.Store()) | ast.MatchAs(_, str(name)) | ast.MatchStar(str(name)):
+                names.append(name)
+    return names
+
+
+def _is_executed(statement: ast.stmt) -> bool:
+    """Return False for a docstring and for a declaration."""
+    match statement:
+        case ast.Expr(ast.Constant(str())) | ast.AnnAssign(value=None) | ast.Global() | ast.Nonlocal():
+            return False
+    return True
 
 
 class _ProbeInserter(ast.NodeTransformer):
@@ -173,6 +195,8 @@ class _ProbeInserter(ast.NodeTransformer):
         self.guard: Site | None = None
         self.loops: tuple[ast.AST, ...] = ()
         self.depth = 0
+        self.line = 0
+        """The line that was last reported. Further statements in it are not."""
 
     def rewrite(self, definition: ast.FunctionDef) -> ast.FunctionDef:
         """Return a copy of a function with probes."""
@@ -205,6 +229,8 @@ class _ProbeInserter(ast.NodeTransformer):
             return self._probe_operands(node)
         if isinstance(node, SUSPENSIONS):
             node.value = node.value and self._probe(node.value, "result")  # type: ignore[assignment]
+            if isinstance(node, ast.Yield):
+                node.value = _call_probe("suspend", node.lineno, node.value or ast.Constant(None))
             return node
         index = len(self.sites)
         self._add_site(node, role, node.target if isinstance(node, ast.NamedExpr) and not target else target)
@@ -270,6 +296,8 @@ class _ProbeInserter(ast.NodeTransformer):
         outer = self.guard, self.statement, self.rest
         for index, statement in enumerate(statements, 1):
             self.statement, self.rest = self.originals.get(statement), statements[index:]
+            if self.statement and _is_executed(statement) and statement.lineno != self.line:
+                block.append(self._reach(statement.lineno))
             match statement:
                 case ast.Pass() | ast.Break() | ast.Continue():  # they have no expression that would show that they ran
                     block += [ast.Expr(self._probe(ast.Constant(None, lineno=statement.lineno))), statement]
@@ -281,6 +309,10 @@ class _ProbeInserter(ast.NodeTransformer):
                     block.append(self.visit(statement))
             self.guard, self.statement, self.rest = outer
         return block  # type: ignore[return-value]
+
+    def _reach(self, line: int) -> ast.stmt:
+        self.line = line
+        return _report("reach", line)
 
     def _probe_assignment(self, node: ast.Assign | ast.AnnAssign | ast.AugAssign | ast.Delete) -> list[ast.stmt]:
         """Probe the value, and the containers and indices in the targets. Then report the store to the probe."""
@@ -308,10 +340,12 @@ class _ProbeInserter(ast.NodeTransformer):
         self.nonlocals = frozenset(name for one in node.body if isinstance(one, ast.Nonlocal) for name in one.names)
         names = [a.arg for a in (*node.args.posonlyargs, *node.args.args, *node.args.kwonlyargs)]
         parameters = ", ".join(f"{name!r}: {name}" for name in names)
-        # A first statement gets the probe for this call. A last `return None` makes the implicit result visible.
-        begin = ast.parse(f"{PROBE} = {PLACEHOLDER!r}.begin({{{parameters}}})").body
+        # `with` gets the probe for this call. A last `return None` makes the implicit result visible.
+        begin = ast.parse(f"{PLACEHOLDER!r}.begin({node.lineno}, {{{parameters}}})", mode="eval").body
         end = ast.Return(None, lineno=node.end_lineno or node.lineno, col_offset=0)
-        node.body = [*begin, *self._visit_block([*node.body, end])]
+        self.line = 0
+        body = self._visit_block([*node.body, end])
+        node.body = [ast.With([ast.withitem(begin, ast.Name(PROBE, ast.Store()))], body)]
         self.loops, self.nonlocals = outer
         return node
 
@@ -323,13 +357,16 @@ class _ProbeInserter(ast.NodeTransformer):
     def visit_While(self, node: ast.While) -> ast.AST:
         self.loops += (node,)
         self.visit_If(node)
+        node.test = ast.BoolOp(ast.Or(), [_call_probe("repeat", node.lineno), node.test])
+        node.body.insert(0, _report("begin_iteration", node.lineno))
         self.loops = self.loops[:-1]
         return node
 
     def visit_For(self, node: ast.For) -> ast.AST:
         node.iter = self._probe(node.iter, "iterable", node.target)
         self.loops += (node,)
-        node.body = self._visit_block(node.body)
+        begin = _report("begin_iteration", node.lineno), _report("bind", *_list_bound_names(node.target))
+        node.body = [*begin, *self._visit_block(node.body)]
         self.loops = self.loops[:-1]
         node.orelse = self._visit_block(node.orelse)
         return node
@@ -340,7 +377,10 @@ class _ProbeInserter(ast.NodeTransformer):
         subject = self.guard
         for case in node.cases:
             self.guard = subject
-            case.guard = case.guard and self._probe_test(case.guard, case.body)
+            guard = self._probe_test(case.guard, case.body) if case.guard else ast.Constant(True)
+            self.line = case.pattern.lineno
+            matched = _call_probe("reach", self.line), _call_probe("bind", *_list_bound_names(case.pattern))
+            case.guard = ast.BoolOp(ast.Or(), [*matched, guard])
             case.body = self._visit_block(case.body)
         return node
 
@@ -351,13 +391,14 @@ class _ProbeInserter(ast.NodeTransformer):
             self.guard = guard
             caught = ast.Expr(_call_probe("catch", len(self.sites)))
             self.guard = self._add_site(handler.type or ast.copy_location(ast.Name("BaseException"), handler), "except")
-            handler.body = [caught, *self._visit_block(handler.body)]
+            handler.body = [self._reach(handler.lineno), caught, *self._visit_block(handler.body)]
         return node
 
     visit_TryStar = visit_Try
 
     def visit_With(self, node: ast.With) -> ast.AST:
-        node.body = self._visit_block(node.body)
+        names = _list_bound_names(*(item.optional_vars for item in node.items))
+        node.body = [_report("bind", *names), *self._visit_block(node.body)]
         return node
 
     def visit_Return(self, node: ast.Return) -> ast.AST:

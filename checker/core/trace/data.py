@@ -51,6 +51,9 @@ MAX_LOSS_ROWS = 6
 """How many values, and how many lines, a `LostDependency` has at most."""
 MAX_OUTCOMES = 20
 """How many outcomes of its tests an `ExecutedLine` has at most."""
+MOMENT_KINDS = ("call", "line", "return", "cut")
+MAX_NOTES = 25
+"""How many notes a `Moment` has at most."""
 
 LOG_SOURCE = "precede audit"
 """The `source` of a trace that is an excerpt of an audited log."""
@@ -309,18 +312,46 @@ class ExecutedLine(NamedTuple):
 
 class AssignedPart(NamedTuple):
     """A `part` of the new state, or of the header of the packet with the number `packet`, and the line that assigned
-    it, even to its old value. A part is named as `diff_values` names it; "" is the whole value."""
+    it, even to its old value. A part is named as `diff_values` names it; "" is the whole value.
+
+    `moment` is the index of the call's moment that assigned it; None if that is cut out, or the trace is older.
+    """
 
     part: str
     file: str
     line: int
     packet: int | None
+    moment: int | None = None
+
+
+class Moment(NamedTuple):
+    """One execution of one line of the model. `kind` is one of:
+
+    - "call": a function begins, or a generator is resumed. `variables` has all its parameters.
+    - "line": a statement, or the head of one such as `if` or `for`. The moments of the functions that it calls follow.
+    - "return": the function returns, yields or raises, as `notes` say.
+    - "cut": it stands for the middle of a very long call, and its note says how many moments are left out.
+
+    `depth` is 0 in the model's method. The callers of a moment are the latest moments before it of each smaller depth.
+    `iteration` counts from 1 where a loop begins one, and is otherwise 0. `notes` say what the line assigned and how
+    its tests ended. `variables` has (name, text) for the function's variables that are new or changed after the line.
+    """
+
+    kind: str
+    depth: int
+    function: str
+    file: str
+    line: int
+    iteration: int = 0
+    notes: tuple[str, ...] = ()
+    variables: tuple[tuple[str, str], ...] = ()
 
 
 class ModelCall(NamedTuple):
     """What the call that gave `process` its `step` ran and assigned, in order. Step 0 is `start`.
 
     If `refused` is the number of a packet, it is instead the call that refuses this packet after that step.
+    `lines` has each line once, and `moments` each execution of it. Traces before 0.11 lack the latter.
     """
 
     step: int
@@ -329,6 +360,7 @@ class ModelCall(NamedTuple):
     lines: tuple[ExecutedLine, ...]
     assigned: tuple[AssignedPart, ...]
     refused: int | None = None
+    moments: tuple[Moment, ...] = ()
 
 
 class Listing(NamedTuple):

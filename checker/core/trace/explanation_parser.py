@@ -8,8 +8,10 @@ from __future__ import annotations
 from .data import (
     LOSS_KINDS,
     MAX_LOSS_ROWS,
+    MAX_NOTES,
     MAX_OUTCOMES,
     MAX_REASONS,
+    MOMENT_KINDS,
     REASON_KINDS,
     AssignedPart,
     ChainLine,
@@ -19,6 +21,7 @@ from .data import (
     LostDependency,
     MissedDelivery,
     ModelCall,
+    Moment,
     Reason,
     SourceFile,
     SourceLine,
@@ -28,6 +31,7 @@ from .values import MAX_EXACT_INT
 
 MAX_CONDITIONS = 100
 MAX_FILES = 1000
+MAX_CALL_DEPTH = 10_000
 
 
 def parse_reasons(top: JsonFields, n: int, steps: int) -> tuple[Reason, ...]:
@@ -71,12 +75,30 @@ def _parse_call(fields: JsonFields, n: int, steps: int) -> ModelCall:
         ExecutedLine(*_parse_line(one), one.booleans("outcomes", MAX_OUTCOMES))
         for one in fields.objects("lines", MAX_VALUES)
     )
-    assigned = tuple(
-        AssignedPart(one.string("part"), *_parse_line(one), one.optional_integer("packet", 1, MAX_EXACT_INT))
-        for one in fields.objects("assigned", MAX_VALUES)
-    )
+    moments = tuple(map(_parse_moment, fields.objects("moments", MAX_VALUES))) if "moments" in fields.names() else ()
+    assigned = tuple(_parse_assigned(part, len(moments)) for part in fields.objects("assigned", MAX_VALUES))
     where = fields.integer("step", 0, steps), fields.integer("process", 1, n), fields.string("method")
-    return ModelCall(*where, lines, assigned, fields.optional_integer("refused", 1, MAX_EXACT_INT))
+    return ModelCall(*where, lines, assigned, fields.optional_integer("refused", 1, MAX_EXACT_INT), moments)
+
+
+def _parse_assigned(fields: JsonFields, moments: int) -> AssignedPart:
+    moment = fields.optional_integer("moment", 0, moments - 1) if "moment" in fields.names() else None
+    packet = fields.optional_integer("packet", 1, MAX_EXACT_INT)
+    return AssignedPart(fields.string("part"), *_parse_line(fields), packet, moment)
+
+
+def _parse_moment(fields: JsonFields) -> Moment:
+    names = fields.names()
+    variables = fields.object("variables") if "variables" in names else JsonFields({}, fields.where)
+    return Moment(
+        fields.choice("kind", MOMENT_KINDS),
+        fields.integer("depth", 0, MAX_CALL_DEPTH),
+        fields.string("function"),
+        *_parse_line(fields),
+        iteration=fields.integer("iteration", 0, MAX_EXACT_INT) if "iteration" in names else 0,
+        notes=tuple(fields.strings("notes", MAX_NOTES)) if "notes" in names else (),
+        variables=tuple((name, variables.string(name)) for name in variables.names()),
+    )
 
 
 def _parse_chain(reason: JsonFields, name: str, n: int, steps: int) -> tuple[ChainLine, ...]:

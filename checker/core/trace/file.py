@@ -19,7 +19,7 @@ from ..causal_past import MessageId
 from ..external import Recording
 from ..result import FaultEvent, ReceiveEvent
 from ..semantics.event_text import DisplayNames, format_message_id
-from .data import Reason, Trace, TracePacket, TraceStep, Violation
+from .data import Moment, Reason, Trace, TracePacket, TraceStep, Violation
 from .fields import TraceFormatError
 from .parser import parse_trace
 
@@ -81,6 +81,9 @@ def _reason_to_json(reason: Reason) -> dict[str, Any]:
 
 def _record_to_json(value: Any) -> Any:
     """Convert named tuples to objects, and other tuples to lists, at any depth."""
+    if isinstance(value, Moment):  # a trace has many, so their empty fields are left out
+        fields = value._asdict() | {"notes": list(value.notes), "variables": dict(value.variables)}
+        return {name: part for name, part in fields.items() if part or name not in Moment._field_defaults}
     if hasattr(value, "_fields"):
         return dict(zip(value._fields, map(_record_to_json, value), strict=True))
     return list(map(_record_to_json, value)) if isinstance(value, tuple) else value

@@ -1,0 +1,181 @@
+"""Says what a line of a model has just done, for the listing of a step: `seen[1] = 1`, or "`a < b` is false"."""
+
+from __future__ import annotations
+
+import ast
+from collections import deque
+from collections.abc import Iterable, Iterator, Mapping
+from types import FrameType
+from typing import TYPE_CHECKING, Any
+
+from precede.models import Model, Packet, Signal, Step
+from ..loading.user_code import format_exception
+from ..model_calls.values import named_fields
+from .buffer_entries import SCALARS
+from .value_text import format_object, shorten_middle
+
+if TYPE_CHECKING:
+    from .evaluations import Evaluation
+
+PLACES = (ast.Name, ast.Attribute, ast.Subscript)
+QUANTIFIERS = ("all", "any")
+LAZY_FUNCTIONS = ("enumerate", "filter", "map", "range", "reversed", "zip")
+"""Their results say less than their arguments."""
+MISSING = object()
+
+
+def may_be_changed(operand: Evaluation) -> bool:
+    """Return whether an expression gives a mutable value to a call, as `heap` does in `heappush(heap, x)`."""
+    is_argument = operand.parent is not None and isinstance(operand.parent.site.node, ast.Call)
+    is_immutable = isinstance(operand.value, (*SCALARS, tuple, frozenset))
+    return is_argument and not is_immutable and isinstance(operand.site.node, (*PLACES, ast.Call))
+
+
+def describe_evaluation(evaluation: Evaluation) -> Iterator[str]:
+    """Yield what an expression has changed, and its outcome if it is a test."""
+    site = evaluation.site
+    if isinstance(site.node, ast.Call):
+        yield from _describe_mutations(evaluation)
+    elif isinstance(site.node, ast.NamedExpr):
+        yield _describe_assignment(site.node.target.id, evaluation.value)
+    if site.role == "except":
+        yield f"catches {evaluation.value}"
+    elif site.role == "match":
+        yield f"`{site.text}` is {evaluation.shown}"
+    elif _is_test(evaluation):
+        yield f"`{site.text}` is {'true' if evaluation.truth else 'false'}{_format_operands(evaluation)}"
+
+
+def describe_empty(iterable: Evaluation) -> str:
+    """Say that a loop or a comprehension has got no item."""
+    return f"`{iterable.site.text}` is empty{_format_operands(iterable)}"
+
+
+def describe_targets(
+    targets: Iterable[ast.expr], python: FrameType, latest: Mapping[ast.AST, Evaluation]
+) -> Iterator[str]:
+    """Yield the values that the targets of a statement have now. `latest` has the evaluations of their operands."""
+    for target in targets:
+        match target:
+            case ast.Tuple(parts) | ast.List(parts):
+                yield from describe_targets(parts, python, latest)
+            case ast.Starred(part):
+                yield from describe_targets([part], python, latest)
+            case ast.Name(name, ast.Del()):
+                yield f"deletes {name}"
+            case ast.Name(name):
+                value = python.f_locals.get(name, python.f_globals.get(name, MISSING))
+                if value is not MISSING:
+                    yield _describe_assignment(name, value)
+            case ast.Attribute(owner) | ast.Subscript(owner) if owner in latest:
+                yield _describe_part(target, latest[owner], latest)
+
+
+def describe_result(verb: str, value: Any) -> list[str]:
+    """Say what a function "returns" or "yields". Of a step, that is what it transmits and delivers."""
+    if not isinstance(value, Step):
+        return [f"{verb} {shorten_middle(format_object(value))}"]
+    notes = [f"{verb} a step with the state {shorten_middle(format_object(value.state))}"]
+    # An iterator cannot be read here, because that would use it up.
+    for packet in value.packets if isinstance(value.packets, tuple | list | deque) else ():
+        if isinstance(packet, Packet | Signal):
+            name = format_object(packet.message) if isinstance(packet, Packet) else "a signal"
+            notes.append(f"transmits {name} to {packet.to}: {shorten_middle(format_object(packet.control))}")
+    if isinstance(value.delivered, tuple | list | deque) and value.delivered:
+        notes.append(f"delivers {shorten_middle(', '.join(map(format_object, value.delivered)))}")
+    elif isinstance(value.delivered, set | frozenset) and value.delivered:
+        notes.append(f"delivers {shorten_middle(format_object(value.delivered))}")
+    return notes
+
+
+def describe_error(error: BaseException) -> str:
+    """Say that an exception leaves a function."""
+    return f"raises {shorten_middle(format_exception(error))}"
+
+
+def _describe_assignment(name: str, value: Any) -> str:
+    return f"{name} = {shorten_middle(format_object(value))}"
+
+
+def _describe_part(target: ast.expr, owner: Evaluation, latest: Mapping[ast.AST, Evaluation]) -> str:
+    """Describe an assigned attribute or item. If reading it back could run the user's code, describe its owner."""
+    container, name = owner.value, _name_place(owner)
+    if isinstance(getattr(target, "ctx", None), ast.Store):
+        match target:
+            case ast.Attribute(_, attribute) if attribute in (fields := named_fields(container) or {}):
+                return _describe_assignment(f"{name}.{attribute}", fields[attribute])
+            case ast.Subscript(_, index) if index in latest:
+                key = latest[index]
+                if isinstance(container, dict) and dict.__contains__(container, key.value):
+                    return _describe_assignment(f"{name}[{key.shown}]", dict.__getitem__(container, key.value))
+                if type(container) in (list, deque) and isinstance(key.value, int) and key.value < len(container):
+                    return _describe_assignment(f"{name}[{key.shown}]", container[key.value])
+    return _describe_assignment(name, container)
+
+
+def _describe_mutations(call: Evaluation) -> Iterator[str]:
+    """Yield the arguments that a call has changed, unless the lines of the called function show that."""
+    passed = call.callee.parameters.values() if call.callee else ()
+    for operand in call.operands:
+        is_own = operand.old_text is not None and not any(value is operand.value for value in passed)
+        if is_own and operand.old_text != format_object(operand.value):
+            yield _describe_assignment(_name_place(operand), operand.value)
+
+
+def _is_test(evaluation: Evaluation) -> bool:
+    """Return whether an expression chooses a branch, compares, or is an operand of `and`, `or`, `all` or `any`."""
+    site, parent = evaluation.site, evaluation.parent
+    if evaluation.truth is None or isinstance(site.node, ast.Constant) or evaluation.iterable:
+        return False
+    if site.role == "test" or isinstance(site.node, ast.Compare):
+        return True
+    if site.role == "element" and parent is not None:
+        consumer = parent.parent if isinstance(parent.site.node, ast.ListComp | ast.SetComp) else parent
+        return consumer is not None and _name_function(consumer) in QUANTIFIERS
+    if parent is None or not isinstance(parent.site.node, ast.BoolOp):
+        return False
+    # In `found or []`, the last operand is a value.
+    is_last = len(parent.operands) == len(parent.site.node.values)
+    return not is_last or parent.site.role == "test" or isinstance(evaluation.value, bool)
+
+
+def _format_operands(evaluation: Evaluation) -> str:
+    """Return ": stamp[2] = 2, clock[2] = 0" for the values that an expression has used; "" if there are none."""
+    is_place = isinstance(evaluation.site.node, PLACES)
+    if is_place and isinstance(evaluation.value, bool) and _name_place(evaluation) == evaluation.site.text:
+        return ""
+    values = _list_values(evaluation) if is_place else _list_operand_values(evaluation)
+    text = ", ".join(dict.fromkeys(values))
+    return f": {shorten_middle(text)}" if text else ""
+
+
+def _list_operand_values(evaluation: Evaluation) -> Iterator[str]:
+    if evaluation.callee is None or not isinstance(evaluation.site.node, ast.Call):  # else its call shows them
+        for operand in evaluation.operands:
+            if not (_is_test(operand) or operand.site.role in ("element", "iterable", "body")):
+                yield from _list_values(operand)
+
+
+def _list_values(evaluation: Evaluation) -> Iterator[str]:
+    """Yield `name = value` for a variable, a part or a call; for a formula, those of its operands."""
+    if not isinstance(evaluation.site.node, (*PLACES, ast.Call)) or _name_function(evaluation) in LAZY_FUNCTIONS:
+        yield from _list_operand_values(evaluation)
+    elif evaluation.shown and not (isinstance(evaluation.value, Model) or callable(evaluation.value)):
+        yield f"{_name_place(evaluation)} = {evaluation.shown}"
+
+
+def _name_place(evaluation: Evaluation) -> str:
+    """Return the source of an expression with the values of its indices: stamp[2] for stamp[k + 1]."""
+    match evaluation.site.node, evaluation.operands:
+        case ast.Attribute(_, attribute), [owner, *_]:
+            return f"{_name_place(owner)}.{attribute}"
+        case ast.Subscript(_, index), [owner, key] if not isinstance(index, ast.Slice):
+            return f"{_name_place(owner)}[{key.shown}]"
+    return evaluation.site.text
+
+
+def _name_function(evaluation: Evaluation) -> str:
+    match evaluation.site.node:
+        case ast.Call(ast.Name(name)):
+            return name
+    return ""

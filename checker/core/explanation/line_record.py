@@ -1,0 +1,170 @@
+"""Records one call of a model as a debugger would step through it: each line in order, with the local variables.
+
+The probes report when a function begins and ends, and when it reaches a line. The callers are read from Python's own
+stack, so they are also right for generators and after exceptions. `line_notes` says in words what a line has done.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from types import FrameType
+
+from ..trace.data import MAX_NOTES, Moment
+from .probes import PROBE
+from .value_text import format_object, shorten_middle
+
+MAX_MOMENTS = 600
+"""Of a longer call, half as many moments are kept at each end."""
+
+
+@dataclass(eq=False)
+class Entry:
+    """A `Moment` that is being recorded. `variables` has all local variables after it, as texts.
+
+    `parent` is the entry of its function's call or, for a call, that of the calling line.
+    """
+
+    kind: str
+    depth: int
+    function: str
+    file: str
+    line: int
+    parent: Entry | None
+    number: int
+    """Its position in the whole call, from 0."""
+    iteration: int = 0
+    notes: list[str] = field(default_factory=list)
+    variables: dict[str, str] = field(default_factory=dict)
+
+
+@dataclass(eq=False)
+class Frame:
+    """One call of a function. `call` is the entry with which it began or was resumed, and `latest` its latest one."""
+
+    python: FrameType
+    call: Entry
+    latest: Entry
+    iterations: Counter[int] = field(default_factory=Counter)
+    """How many iterations each loop has begun, by its line."""
+
+
+class LineRecord:
+    """The `entries` of one call of a model."""
+
+    def __init__(self) -> None:
+        self.entries: list[Entry] = []
+        self._frames: dict[FrameType, Frame] = {}
+        self._running: list[Frame] = []
+        """The frames that ran at the latest event, the innermost last."""
+
+    def begin(self, python: FrameType, line: int) -> Frame:
+        """Record the call of a function that is defined in `line`."""
+        self._follow_stack()
+        call = self._add_call(python, line)
+        variables = _read_variables(python)
+        call.variables = {name: text for name, text in variables.items() if name not in python.f_code.co_freevars}
+        frame = self._frames[python] = Frame(python, call, call)
+        self._running.append(frame)
+        return frame
+
+    def reach(self, frame: Frame, line: int) -> None:
+        """Record that a function begins to run a line."""
+        self._follow_stack()
+        self._add(frame, "line", line)
+
+    def end(self, frame: Frame, notes: Sequence[str]) -> None:
+        """Record that a function returns, yields or raises."""
+        self._follow_stack()
+        self._add(frame, "return", frame.latest.line).notes += notes
+        frame.latest.variables = _read_variables(frame.python)
+        self._running.pop()
+
+    def note(self, frame: Frame, notes: Sequence[str]) -> None:
+        """Add notes to the line that is running. A lambda or a generator expression of `frame` may run in another."""
+        self._follow_stack()
+        (self._running[-1] if self._running else frame).latest.notes += notes
+
+    def finish(self) -> None:
+        """Let go of the frames when the call is over."""
+        self._frames, self._running = {}, []
+
+    def select(self) -> list[Entry]:
+        """Return the entries to show: all, or those at both ends, with the calls that are under way after the cut."""
+        if len(self.entries) <= MAX_MOMENTS:
+            return self.entries
+        tail = self.entries[-MAX_MOMENTS // 2 :]
+        kept = {*self.entries[: MAX_MOMENTS // 2], *tail, *_list_parents(tail[0])}
+        return sorted(kept, key=lambda entry: entry.number)
+
+    def _follow_stack(self) -> None:
+        """Bring `_running` up to date. A generator that has been resumed gets a new call."""
+        stack = [self._frames[python] for python in _walk_stack() if python in self._frames][::-1]
+        while self._running != stack[: len(self._running)]:  # it is suspended in `yield from`
+            self._running.pop()
+        for frame in stack[len(self._running) :]:
+            frame.call = frame.latest = self._add_call(frame.python, frame.latest.line)
+            frame.call.notes.append("resumes")
+            frame.call.variables = _read_variables(frame.python)
+            self._running.append(frame)
+
+    def _add_call(self, python: FrameType, line: int) -> Entry:
+        # Without a caller, it is the model's method, or precede is consuming a generator that this has returned.
+        caller = self._running[-1].latest if self._running else None
+        depth, code = caller.depth + 1 if caller else 0, python.f_code
+        entry = Entry("call", depth, code.co_name, Path(code.co_filename).name, line, caller, len(self.entries))
+        self.entries.append(entry)
+        return entry
+
+    def _add(self, frame: Frame, kind: str, line: int) -> Entry:
+        """End the latest entry of a frame, and begin the next."""
+        if frame.latest.kind == "line":
+            frame.latest.variables = _read_variables(frame.python)
+        call = frame.call
+        frame.latest = Entry(kind, call.depth, call.function, call.file, line, call, len(self.entries))
+        self.entries.append(frame.latest)
+        return frame.latest
+
+
+def list_moments(entries: Sequence[Entry]) -> dict[Entry | int, Moment]:
+    """Return the moments of selected entries, in order. A cut has the number of the first entry that it leaves out."""
+    moments: dict[Entry | int, Moment] = {}
+    known: dict[Entry | None, dict[str, str]] = {}  # the variables that have been shown, by call
+    expected = 0
+    for entry in entries:
+        place = entry.depth, entry.function, entry.file, entry.line
+        if entry.number > expected:
+            moments[expected] = Moment("cut", *place, notes=(f"{entry.number - expected:,} lines are left out",))
+        shown = known.setdefault(entry if entry.kind == "call" else entry.parent, {})
+        changed = [(name, shorten_middle(text)) for name, text in entry.variables.items() if shown.get(name) != text]
+        shown |= entry.variables
+        moments[entry] = Moment(entry.kind, *place, entry.iteration, _abridge(entry.notes), tuple(changed))
+        expected = entry.number + 1
+    return moments
+
+
+def _abridge(notes: Sequence[str]) -> tuple[str, ...]:
+    if len(notes) <= MAX_NOTES:
+        return tuple(notes)
+    half = (MAX_NOTES - 1) // 2
+    return *notes[:half], f"... {len(notes) - 2 * half:,} more ...", *notes[-half:]
+
+
+def _read_variables(python: FrameType) -> dict[str, str]:
+    return {name: format_object(value) for name, value in python.f_locals.items() if name not in (PROBE, "__class__")}
+
+
+def _list_parents(entry: Entry) -> Iterator[Entry]:
+    while entry.parent is not None:
+        entry = entry.parent
+        yield entry
+
+
+def _walk_stack() -> Iterator[FrameType]:
+    python: FrameType | None = sys._getframe(1)
+    while python is not None:
+        yield python
+        python = python.f_back

@@ -1,0 +1,48 @@
+"""Formats the values that a model's code handles, which may be anything that a local variable can hold."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from precede.models import Model
+from ..model_calls.values import is_plain
+from ..trace.values import encode, format_named, shorten
+
+MAX_VALUE_LENGTH = 120
+MAX_LISTED_LENGTH = 300
+"""The length of a value in a sentence of the report, and in the listing of a step."""
+MAX_CACHED_TEXTS = 2000
+_texts: dict[int, tuple[object, str]] = {}
+"""Immutable values with their texts, by address. A loop over a large one would format it in each iteration."""
+
+
+def show_value(value: Any) -> str:
+    """Format a value of a model on one short line."""
+    return shorten(format_object(value), MAX_VALUE_LENGTH)
+
+
+def shorten_middle(text: str) -> str:
+    """Cut the text of a value for a listing. Its end stays, because that is where a list grows."""
+    half = MAX_LISTED_LENGTH // 2
+    return text if len(text) <= MAX_LISTED_LENGTH else f"{text[:half]} ... {text[5 - half :]}"
+
+
+def format_object(value: Any) -> str:
+    """Format a value of a model on one line."""
+    if not (isinstance(value, tuple | frozenset) and is_plain(value)):
+        return _format_anew(value)
+    if id(value) not in _texts:
+        if len(_texts) >= MAX_CACHED_TEXTS:
+            _texts.clear()
+        _texts[id(value)] = value, _format_anew(value)
+    return _texts[id(value)][1]
+
+
+def _format_anew(value: Any) -> str:
+    if isinstance(value, Model):
+        return type(value).__name__
+    try:
+        is_literal = value is None or type(value) is str
+        return repr(value) if is_literal else format_named(encode(value, depth=1, classes={"list", "deque"}))
+    except Exception:  # a local variable may hold anything, such as a value that contains itself
+        return f"a {type(value).__name__}"
