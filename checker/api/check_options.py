@@ -77,7 +77,7 @@ _BOUNDS_AND_FAULTS = _COMMON | (PROBLEM_FIELDS - {"properties", "scenario"})
 _PROGRAM = {"program", "timers", "answer_limit", "atomic"}
 _LIMITS = {"max_states", "memory_limit", "workers"}
 ACCEPTED = {
-    Mode.SILENCE: _COMMON | _LIMITS | {"silence", "groups", "self_addressed"},
+    Mode.SILENCE: _COMMON | _LIMITS | {"silence", "groups", "self_addressed", "answer_limit"},
     Mode.SIZES: _BOUNDS_AND_FAULTS | _PROGRAM | _LIMITS | {"sizes", "merge_states"},
     Mode.Z3: _COMMON | {"engine", "steps", "properties"},
     Mode.DIRECTED: _BOUNDS_AND_FAULTS | _PROGRAM | {"search", "runs", "seed", "properties"},
@@ -150,7 +150,8 @@ class CheckOptions(LimitOptions, ProblemOptions):
     )
     answer_limit: float | None = option(
         None,
-        "How long to wait for one answer of the program.  [default: 5]",
+        "How long to wait for one answer of the program, or how much processor time one call of the model may take.  "
+        "[default: 5]",
         Duration(),
         "SECONDS",
         section=Section.LIMITS,
@@ -352,7 +353,8 @@ class CheckOptions(LimitOptions, ProblemOptions):
     @cached_property
     def program_model(self) -> Program | None:
         """The program as a model; None without one. Its processes start on first use."""
-        if self.replica is not None or set(changed_fields(self)).isdisjoint(PROGRAM_FIELDS):
+        given = set(changed_fields(self)) - {"answer_limit"}  # a model has this limit too
+        if self.replica is not None or given.isdisjoint(PROGRAM_FIELDS):
             return None
         from precede.checker.programs.model import build_program
 

@@ -35,14 +35,18 @@ def load_trace(source: str | Path | Trace) -> Trace:
 
 
 @contextmanager
-def open_subject(model: Any, **program_options: Any) -> Iterator[Any]:
+def open_subject(model: Any, answer_limit: float | None = None, **program_options: Any) -> Iterator[Any]:
     """Provide what takes the steps of a single run: the `Program` of these options, running, or else the model."""
     from precede.checker.core.external import BATCH_RULES
+    from precede.checker.core.loading.model_frames import limit_model_calls
     from precede.checker.programs.model import build_program
 
-    program = build_program(**program_options)
+    if answer_limit is not None:
+        require_allowed("answer_limit", answer_limit, Duration())
+    program = build_program(**program_options, answer_limit=answer_limit if program_options["program"] else None)
     if program is None:
-        yield model
+        with limit_model_calls(answer_limit):
+            yield model
         return
     if model is not None:
         raise UsageError("give either a model or a program")

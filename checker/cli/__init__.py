@@ -19,6 +19,7 @@ from io import TextIOWrapper
 import click
 from click.exceptions import NoArgsIsHelpError
 
+from precede.checker.core.loading.model_frames import limit_model_calls
 from precede.checker.support.dependencies import explain_missing_package
 from precede.checker.support.errors import USAGE, EnvironmentProblem, ModelError, PrecedeError, Stop, UnknownReading
 from precede.checker.support.hooks import before_first_file, notice_handlers
@@ -105,7 +106,8 @@ improve_help(_check.check, "check")
 def run(arguments: Sequence[str] | None = None) -> int:
     """Run one command and return its exit code; an error becomes one line on standard error."""
     try:
-        code = cli.main(arguments, prog_name="precede", standalone_mode=False)
+        with limit_model_calls():
+            code = cli.main(arguments, prog_name="precede", standalone_mode=False)
         _flush_stdout()
         return code if isinstance(code, int) else 0
     except NoArgsIsHelpError as error:

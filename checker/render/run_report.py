@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from contextlib import suppress
+from dataclasses import replace
 
 from rich.text import Text
 
@@ -16,6 +17,7 @@ from precede.checker.core.external import excerpt
 from precede.checker.core.properties import add_claim_statement
 from precede.checker.core.semantics.event_text import clarify_quiescence
 from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.failure import Failure, format_failure
 from precede.checker.core.trace.text import heading_lines, run_lines
 from precede.checker.core.trace.values import printable
 from . import chart_of, draw_text
@@ -33,7 +35,8 @@ def counterexample_lines(trace: Trace, verbose: bool = False) -> list[Text]:
     Otherwise the steps are listed only if no explanation shows the values that matter.
     """
     if trace.failing_next_step and not trace.steps and not verbose:  # there is nothing to draw
-        return _violation_lines(trace)
+        has_frames = trace.failure is not None and trace.failure.frames  # if not, the error's own line follows at once
+        return _violation_lines(trace if has_frames else replace(trace, failure=None))
     explanations = explain_messages(trace)
     lines = [*_violation_lines(trace), *fit_lines(explanation_lines(trace, explanations, verbose)), Text()]
     lines += draw_text(chart_of(trace), max_rows=None if verbose else MAX_ROWS)
@@ -71,7 +74,14 @@ def _violation_lines(trace: Trace) -> list[Text]:
     if trace.violation is None or not trace.violation.explanation:
         return []
     text = add_claim_statement(trace.violation.property, clarify_quiescence(trace.violation.explanation))
-    return [Text(), *fit_lines([Text(printable(text), style="bold")], hang=0), *_compared_views(trace)]
+    lines = [Text(), *fit_lines([Text(printable(text), style="bold")], hang=0), *_compared_views(trace)]
+    return [Text(), *failure_lines(trace.failure), *lines] if trace.failure else lines
+
+
+def failure_lines(failure: Failure) -> list[Text]:
+    """Return the exception of a model or a property, and its frames."""
+    exception, *frames = format_failure(failure)
+    return [*fit_lines([Text(exception, style="bold red")], hang=0), *map(Text, frames)]
 
 
 def _compared_views(trace: Trace) -> list[Text]:

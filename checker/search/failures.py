@@ -30,7 +30,9 @@ from precede.checker.core.scenario import Scenario
 from precede.checker.core.semantics import ImpossibleStep, Run
 from precede.checker.core.semantics.event_text import describe, event_kind
 from precede.checker.core.semantics.monitor import Monitor
+from precede.checker.support.answer_limit import CallStopped
 from precede.checker.support.errors import ModelError, PrecedeError, PropertyError
+from precede.checker.support.signals import suspend_deadlines
 
 if TYPE_CHECKING:
     from rich.text import Text
@@ -53,7 +55,7 @@ class FailingRun:
     """What the model prints in the run, and in its failing step."""
 
     def lines(self) -> list[Text]:
-        """Return where the run fails, its diagram and its steps."""
+        """Return the exception with its frames, where the run fails, its diagram and its steps."""
         from precede.checker.render.run_report import counterexample_lines
 
         # There is no verdict from which an empty line sets the run apart.
@@ -78,24 +80,31 @@ def replay_failure(
     taken = 0
     failing: Event | None = None
     error = stored or ModelError(f"{calls.loaded.name} failed in the search, but not when its run was repeated")
+    label = ""
     # The repeated calls must not count in the report of which statements of the model have run.
-    with calls.marks_apart():
+    with calls.marks_apart(), suspend_deadlines():
         try:
-            run = Run(calls, bounds, scenario)
-            monitor.wrong_at_start(run)
-            for event in schedule:
-                before, failing = dict(run.locals), event
-                step = run.take(event)
-                taken, failing = taken + 1, None
-                monitor.wrong_after(run, before, step)
-            for event in _list_next_attempts(run):
-                failing = event
-                with suppress(ImpossibleStep):
-                    run.branch().take(event)
+            with calls.endless_calls.with_full_limit():
+                run = Run(calls, bounds, scenario)
+                monitor.wrong_at_start(run)
+                for event in schedule:
+                    before, failing, label = dict(run.locals), event, _describe_attempt(run, event)
+                    step = run.take(event)
+                    taken, failing = taken + 1, None
+                    monitor.wrong_after(run, before, step)
+                for event in _list_next_attempts(run):
+                    failing, label = event, _describe_attempt(run, event)
+                    with suppress(ImpossibleStep):
+                        run.branch().take(event)
             failing = None
+            if isinstance(error.__cause__, CallStopped) and calls.endless_calls.error:
+                # This run has only a slow call, which the short limit has stopped. The endless one is in another run.
+                return ModelError(calls.endless_calls.error)
         except (ModelError, PropertyError) as raised:
-            error = raised
-        _attach_run(error, calls, bounds, scenario, schedule[:taken], failing)
+            # A run keeps only the text of an error of `recover`, until the process restarts.
+            is_kept_text = raised.__cause__ is None and str(raised) == str(calls.last_error)
+            error = calls.last_error if calls.last_error and is_kept_text else raised
+        _attach_run(error, calls, bounds, scenario, schedule[:taken], failing, label)
     return error
 
 
@@ -110,6 +119,14 @@ def _list_next_attempts(run: Run) -> Iterator[Event]:
     yield from (FaultEvent("restart", process) for process in run.down)
 
 
+def _describe_attempt(run: Run, event: Event) -> str:
+    """Describe the next step. Nothing is drawn for a send that fails, so its label names the sender."""
+    if not isinstance(event, SendEvent):
+        return describe(event)
+    message = f"{event.process}.{run.locals[event.process].sent + 1}"
+    return f"send {message} from {event.process} to {','.join(map(str, sorted(event.dests)))}"
+
+
 def _attach_run(
     error: Failure,
     calls: ModelCalls,
@@ -117,26 +134,30 @@ def _attach_run(
     scenario: Scenario | None,
     schedule: Schedule,
     failing: Event | None,
+    label: str,
 ) -> None:
-    """Set the `report` of an error to the run `schedule`. `failing` is the next step, if the model fails in it."""
+    """Set the `report` of an error to the run `schedule`. If the model fails in a next step, that is `failing`,
+    and `label` describes it."""
     from precede.checker.core.explanation.model_prints import format_prints
     from precede.checker.core.trace import record_trace
     from precede.checker.core.trace.data import FailingStep
+    from precede.checker.core.trace.failure_frames import describe_failure
 
     culprit = "a property" if isinstance(error, PropertyError) else "the model"
     where = "at the end of this run" if schedule else "in the initial state"
     if failing is not None:
-        where = f"in step {len(schedule) + 1}: {describe(failing)}"
+        where = f"in step {len(schedule) + 1}: {label}"
     witness = Counterexample(schedule, f"{culprit} fails {where}")
     with suppress(PrecedeError):  # the error stands, although its run cannot be recorded
         name = NO_FAILURE_PROPERTY.name
         trace = record_trace(calls, bounds, schedule, property=name, witness=witness, scenario=scenario)
+        trace = replace(trace, failure=describe_failure(error))
         if failing is not None:
             assert trace.violation is not None
             message = failing.message if isinstance(failing, ReceiveEvent) else None
             is_local = event_kind(failing) in ("receive", "internal", "crash", "restart")
             process = getattr(failing, "process", None) if is_local else None
-            step = FailingStep(trace.names.reworded(describe(failing)), message, process)
+            step = FailingStep(trace.names.reworded(label), message, process, failing)
             trace = replace(trace, violation=replace(trace.violation, failing_step=step))
         steps = schedule if failing is None else (*schedule, failing)
         error.report = FailingRun(trace, error.exit_code, format_prints(calls, bounds, steps, scenario))

@@ -30,6 +30,11 @@ def pause_time_limit(activity: str) -> Iterator[None]:
             _paused_seconds[0] += time.monotonic() - start
 
 
+def discount_time(seconds: float) -> None:
+    """Treat the last `seconds` as a pause."""
+    _paused_seconds[0] += seconds
+
+
 def paused_for() -> str | None:
     """Return the innermost activity that pauses the time limit, or None if the clock is running."""
     return _active_pauses[-1] if _active_pauses else None

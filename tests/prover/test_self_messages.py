@@ -106,7 +106,7 @@ def test_no_hint_if_a_buffer_is_all_that_needs_declaring():
 def test_a_failure_in_the_first_step_is_one_line_and_the_error(capsys):
     assert run(["check", f"{TEXTBOOK}:DeliversAtSend", "--self=at-send", "--sends=1"]) == 75
     out, err = capsys.readouterr()
-    assert out.splitlines() == ["the model fails in step 1: send to 1,2,3"]
+    assert out.splitlines() == ["the model fails in step 1: send 1.1 from 1 to 1,2,3"]
     assert "direct = False" in err and "--self" not in err
     assert check(f"{TEXTBOOK}:NotDirect", self="at-send", sends=1).holds
 

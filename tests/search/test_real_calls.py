@@ -77,7 +77,8 @@ def test_the_command_prints_the_run_and_then_one_line(tmp_path: Path, capsys: py
     asked = ["check", f"{FIFO}:InOrder", "--processes", "2", "--sends", "2", "--channel", "unordered"]
     assert run([*asked, "--trace", str(tmp_path / "run.json")]) == 75
     printed = capsys.readouterr()
-    assert printed.out.startswith("the model fails in step 3: receive ") and printed.err.count("\n") == 1
+    assert printed.out.startswith("InOrder.receive raised AssertionError: the channel is FIFO")
+    assert "\nthe model fails in step 3: receive " in printed.out and printed.err.count("\n") == 1
     assert len(read_trace(tmp_path / "run.json").steps) == 2
     assert run(["trace", "show", str(tmp_path / "run.json")]) == 0
     for text in (printed.out, capsys.readouterr().out):  # the drawn steps are not at fault

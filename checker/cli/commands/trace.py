@@ -12,10 +12,11 @@ from typing import Any
 import click
 
 from precede.checker.api.shrinking import ShrinkOptions, run_shrink
-from precede.checker.api.trace_replay import run_regression_test, run_replay, run_validation
+from precede.checker.api.trace_replay import load_trace, run_regression_test, run_replay, run_validation
 from precede.checker.core.trace import Trace
 from precede.checker.programs import Program
-from precede.checker.support.errors import UsageError
+from precede.checker.support.errors import ModelError, UsageError
+from precede.checker.support.hooks import before_first_file
 from precede.checker.support.progress import ProgressLine
 from ..common.declared_options import declared_options
 from ..common.options import (
@@ -28,7 +29,7 @@ from ..common.options import (
     trace_file,
 )
 from ..common.program_options import takes_program
-from ..common.result_output import report, run_and_report
+from ..common.result_output import print_frames, report, run_and_report
 from ..common.trace_input import message_options, read_with_hints
 from .programs import inputs
 from .trace_formats import draw, export, import_, scenario
@@ -74,16 +75,42 @@ def show(file: Path, verbose: bool, differences: bool, process: str | None, **hi
     is_flag=True,
     help="For CI: exit with 12 while the violation recurs, with 0 once it is gone, and with 3 if the run cannot tell.",
 )
+@click.option(
+    "--pdb",
+    is_flag=True,
+    help="Stop in Python's debugger, or that of PYTHONBREAKPOINT, at the model's first line in the last step.",
+)
+@click.option("--step", type=int, metavar="N", help="With --pdb: stop in this step; 0 is the start.")
 @json_option
-def replay(file: Path, model: str | Program | None, expect_fixed: bool, json_target: str | None) -> int:
+def replay(
+    file: Path, model: str | Program | None, expect_fixed: bool, pdb: bool, step: int | None, json_target: str | None
+) -> int:
     """Execute a trace again and say whether the model still does the same: 0 it does, 12 it does not.
 
     Code named in a trace file is never run by itself: a trace of your own model needs --model, and that of a
     program --program.
     """
+    if pdb:
+        if expect_fixed or json_target is not None or isinstance(model, Program):
+            raise UsageError("--pdb stops in a Python model, and goes with none of --program, --expect-fixed, --json")
+        return _debug(file, model, step)
+    if step is not None:
+        raise UsageError("--step says where --pdb stops: give both, or see the step with `precede trace show`")
     probe_targets(json_target)
     result = run_regression_test(file, model) if expect_fixed else run_replay(file, model)
     return report(result, json_target=json_target)
+
+
+def _debug(file: Path, model: str | None, step: int | None) -> int:
+    from precede.checker.core.trace.debugging import debug_step
+
+    before_first_file.clear()  # no supervisor: the model must run in the process to which a debugger is attached
+    try:
+        click.echo(debug_step(load_trace(file), model, step))
+    except ModelError as error:
+        print_frames(error)
+        raise
+    return 0
 
 
 @trace.command()

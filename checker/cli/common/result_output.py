@@ -11,7 +11,7 @@ import click
 
 from precede.checker.api.results import save_other_traces, save_trace
 from precede.checker.core.job_result import JobResult
-from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED, PrecedeError
+from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED, ModelError, PrecedeError, PropertyError
 from precede.checker.support.options import Options
 from precede.checker.support.progress import ProgressLine
 from .options import OPEN, console_for, probe_targets, write_json
@@ -46,7 +46,20 @@ def run_job(
     except PrecedeError as error:
         if error.report is not None:
             report(error.report, trace_target, json_target)
+        else:
+            print_frames(error, json_target)
         raise
+
+
+def print_frames(error: PrecedeError, json_target: str | None = None) -> None:
+    """Print the error of a model or a property with the frames of its exception, if it has any."""
+    if isinstance(error, ModelError | PropertyError) and error.__cause__ is not None:
+        from precede.checker.core.trace.failure_frames import describe_failure
+        from precede.checker.render.run_report import failure_lines
+
+        failure = describe_failure(error)
+        for line in failure_lines(failure) if failure.frames else ():
+            console_for(json_target).print(line)
 
 
 def report(result: JobResult, trace_target: str | None = None, json_target: str | None = None) -> int:

@@ -25,6 +25,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import Any, NamedTuple, TypeVar, cast
 
+from precede.checker.support.answer_limit import CallStopped
 from precede.checker.support.errors import CallDoesNotReturn, ModelError, Stop, UsageError
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
 from ..bounds import Bounds
@@ -33,8 +34,9 @@ from ..identity import count_changeable, freeze
 from ..incarnations import tag_message
 from ..loading import LoadedModel
 from ..loading.inherited_steps import StepTracer
+from ..loading.model_frames import calls_model, list_user_frames
 from ..loading.prints import hold_back_prints, user_code_lock
-from ..loading.user_code import calls_user_code, format_exception, raise_if_stop
+from ..loading.user_code import format_exception, raise_if_stop
 from ..model_hooks import find_hooks
 from ..protocols import MAX_CUT_PACKETS, AtomicDelivery, OptionalStep, atomic, is_crash_notice
 from ..result import LabelCount
@@ -42,6 +44,7 @@ from .code_analysis.order_probes import OTHER_ORDER, seen
 from .code_analysis.reachable import NotAnalysable
 from .code_analysis.single_calls import SingleCaller, VariableChanged, remove_patch
 from .contract import SIGNAL_METHOD
+from .endless_calls import find_endless_calls
 from .full_checks import checks_every_call
 from .hidden_state import Call, HiddenStateDetector, find_label_owners
 from .repetition import RepeatedCalls
@@ -96,6 +99,9 @@ class ModelCalls(RepeatedCalls):
         """Makes the single calls of a user's model, once the analysis has allowed them."""
         self._traits: dict[int, tuple[_Traits, Any]] = {}
         """(traits, value) by the address of recent arguments. Holding the value keeps its address taken."""
+        self.endless_calls = find_endless_calls(loaded.model)
+        self.last_error: ModelError | None = None
+        """The error for the latest call that has raised or was stopped."""
         if bounds.self_addressed != "forbidden" and not self._allows_self_addressed():
             raise UsageError(_explain_forbidden_self_addressing(loaded, bounds))
         self._pure = PureModel(self.model)  # calls the model on copies of mutable arguments
@@ -193,14 +199,16 @@ class ModelCalls(RepeatedCalls):
 
     def internal(self, process: int, state: State) -> tuple[Step, ...]:
         """Return the spontaneous steps that `process` may take: the forced ones, then each `OptionalStep`."""
-        steps: tuple[Step, ...] = ()
-        if type(self.model).internal is not Model.internal:
-            steps = self._call(
-                "internal", lambda result, _: self._validate_own_steps("internal", result, process), state
-            )
+        steps = self.list_forced_steps(process, state)
         if "optional" in self.hooks:
             steps += tuple(OptionalStep(*step) for step in self._call_hook("optional", process, state))
         return steps
+
+    def list_forced_steps(self, process: int, state: State) -> tuple[Step, ...]:
+        """Return the steps of the model's `internal`."""
+        if type(self.model).internal is Model.internal:
+            return ()
+        return self._call("internal", lambda result, _: self._validate_own_steps("internal", result, process), state)
 
     def _call_hook(self, hook: str, process: int, *arguments: Any) -> tuple[Step, ...]:
         return self._call(hook, lambda result, *_: self._validate_own_steps(hook, result, process), *arguments)
@@ -302,7 +310,7 @@ class ModelCalls(RepeatedCalls):
         inherited = self._tracer.count(counts, is_model_file_labelled=own is not None)
         return (*(own or ()), *(count for count in inherited if count.label not in redefined))
 
-    @calls_user_code
+    @calls_model
     def _call(self, method: str, validate: Callable[..., Validated], *arguments: Any) -> Validated:
         """Call the model's `method`, and return its result as validated and normalised by `validate`."""
         if self.program:  # its replies are checked when they are parsed
@@ -328,6 +336,8 @@ class ModelCalls(RepeatedCalls):
                 raise_if_stop(error)
                 if isinstance(error, VariableChanged):
                     self._checked_until = math.inf
+                elif isinstance(error, CallStopped):
+                    self._record_stop(method, arguments, error)
                 return cast(Validated, self._check_in_full(method, validate, arguments))
             validated = validate(result, *arguments)
             flags = bytes(marks)
@@ -422,25 +432,41 @@ class ModelCalls(RepeatedCalls):
         self._traits[id(value)] = traits, value
         return traits
 
-    @calls_user_code
+    @calls_model
     def _evaluate(self, method: str, arguments: tuple[Any, ...], inspects: bool = True) -> Any:
         """Run the model's method as `PureModel.evaluate` does. A generator is consumed here: it runs user code too."""
         try:
             if self._is_built_in:
-                return self._run(method, arguments)
+                with self.endless_calls.limit(method, arguments):
+                    return self._run(method, arguments)
             if self.bounds.restarts and self._hidden_state:
                 self._hidden_state.clear_cached_messages()
-            with hold_back_prints(method):
+            with hold_back_prints(method), self.endless_calls.limit(method, arguments):
                 return self._pure.evaluate(method, arguments, inspects)
         except BaseException as error:
             raise_if_stop(error)
             if isinstance(error, ModelError):  # from a wrapped model; the message is already complete
                 raise
-            raise self._error_from_exception(method, error) from error
+            is_endless = isinstance(error, CallStopped) and self._record_stop(method, arguments, error)
+            self.last_error = self._error_from_exception(method, error)
+            if is_endless:
+                self.endless_calls.error = str(self.last_error)
+            raise self.last_error from error
+
+    def _record_stop(self, method: str, arguments: tuple[Any, ...], stopped: CallStopped) -> bool:
+        """Note that a call was stopped, and return whether it has had the whole answer limit."""
+        self._checked_until, self._awaits_analysis = math.inf, False  # only a full check applies the short limit
+        return self.endless_calls.record(method, arguments, stopped)
 
     def _error_from_exception(self, method: str, error: BaseException) -> ModelError:
         if method == "signal" and type(self.model).signal is Model.signal:
             return self._error(f"signal is missing: a model that transmits a Signal needs {SIGNAL_METHOD}")
+        if isinstance(error, CallStopped):
+            frame, line = list_user_frames(error)[-1]
+            return self._error(
+                f"{method} does not return: it was stopped after {error.seconds:g} s of processor time "
+                f"({frame.f_code.co_filename}, line {line})"
+            )
         frames = traceback.extract_tb(error.__traceback__)
         files = self._source_files()
         last = next((frame for frame in reversed(frames) if frame.filename in files), frames[-1])

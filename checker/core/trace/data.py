@@ -21,6 +21,7 @@ from ..property_records.record import Culprit
 from ..result import Event, FaultEvent, JointEvent, Schedule
 from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind, format_message_id
 from . import legacy_text
+from .failure import Failure
 from .replica_errors import is_comparison, is_panic
 from .value_changes import diff_values, diff_views
 from .values import Value, format_value, stored_classes
@@ -164,11 +165,15 @@ class TraceStep:
 
 
 class FailingStep(NamedTuple):
-    """A step in which the model raises an exception: its label, the message that it receives, and its process."""
+    """A step in which the model raises an exception: its label, the message that it receives, and its process.
+
+    `event` is enough to take the step again. Traces before 0.11 lack it.
+    """
 
     label: str
     message: MessageId | None = None
     process: int | None = None
+    event: Event | None = None
 
 
 @dataclass(frozen=True)
@@ -412,6 +417,8 @@ class Trace:
     """For a counterexample of a user's model: its source, and what each step ran. Older traces lack it."""
     explanation_error: str | None = field(default=None, compare=False)
     """The exception that kept precede from finding `reasons`, `lost_dependency` and `listing`, if any."""
+    failure: Failure | None = field(default=None, compare=False)
+    """The error of the model or of a property with which the run ends, if any. Traces before 0.11 lack it."""
 
     @property
     def is_ablated(self) -> bool:

@@ -64,6 +64,13 @@ class JsonFields:
         """Read an integer from `low` to `high`, or null."""
         return None if self._get(name) is None else self.integer(name, low, high)
 
+    def optional_seconds(self, name: str) -> float | None:
+        """Read a positive number of seconds, or null."""
+        seconds = self._get(name)
+        if seconds is not None and not (type(seconds) in (int, float) and 0 < seconds < 2**53):
+            raise TraceFormatError(f"{self._path_of(name)}: must be a positive number of seconds, or null")
+        return None if seconds is None else float(seconds)
+
     def integers(self, name: str, low: int, high: int) -> list[int]:
         """Read a list of distinct integers from `low` to `high`."""
         numbers = [_check_integer(v, low, high, self._path_of(name)) for v in self._list(name, high - low + 1)]

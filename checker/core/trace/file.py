@@ -17,8 +17,8 @@ from precede.checker.support.formats.tlc import TLA_TRACE
 from precede.checker.support.formats.traces import TRACE
 from ..causal_past import MessageId
 from ..external import Recording
-from ..result import FaultEvent, ReceiveEvent
-from ..semantics.event_text import DisplayNames, format_message_id
+from ..result import Event, FaultEvent, ReceiveEvent
+from ..semantics.event_text import DisplayNames, event_kind, format_message_id
 from .data import Moment, Reason, Trace, TracePacket, TraceStep, Violation
 from .fields import TraceFormatError
 from .parser import parse_trace
@@ -45,6 +45,7 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         **({"removed_step": trace.removed_step} if trace.removed_step is not None else {}),
         **({"sides": list(trace.sides)} if trace.sides else {}),
         violation=None if trace.violation is None else _violation_to_json(trace.violation),
+        **({"failure": _record_to_json(trace.failure)} if trace.failure else {}),
         **({"reasons": list(map(_reason_to_json, trace.reasons))} if trace.reasons else {}),
         **({"lost_dependency": _record_to_json(trace.lost_dependency)} if trace.lost_dependency else {}),
         **({"explanation_error": trace.explanation_error} if trace.explanation_error else {}),
@@ -69,9 +70,25 @@ def _violation_to_json(violation: Violation) -> dict[str, Any]:
     message, before = _format_optional_id(violation.message), _format_optional_id(violation.before)
     fields = vars(violation) | {"message": message, "before": before}
     if step := violation.failing_step:
-        fields["failing_step"] = step._asdict() | {"message": _format_optional_id(step.message)}
+        fields["failing_step"] = {
+            "label": step.label,
+            "message": _format_optional_id(step.message),
+            "process": step.process,
+            **({} if step.event is None else {"event": _event_to_json(step.event)}),
+        }
     optional = ("failing_step", "replica_error", "about_last_step")
     return {name: value for name, value in fields.items() if value is not None or name not in optional}
+
+
+def _event_to_json(event: Event) -> dict[str, Any]:
+    return {
+        "kind": event_kind(event),
+        "process": getattr(event, "process", None),
+        "dests": sorted(getattr(event, "dests", ())),
+        "sender": getattr(event, "sender", None),
+        "place": getattr(event, "place", 0),
+        "alternative": getattr(event, "alternative", 0),
+    }
 
 
 def _reason_to_json(reason: Reason) -> dict[str, Any]:

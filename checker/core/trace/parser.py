@@ -12,6 +12,7 @@ from precede.checker.support.errors import PrecedeError
 from precede.checker.support.formats import TRACE
 from precede.models import Message
 from ..bounds import BOUND_FLAGS, MAX_FAULTS, MAX_OPERATIONS, MAX_PROCESSES, Bounds, ReplicaBounds
+from ..causal_past import MessageId
 from ..external import BATCH_RULES, MAX_TIMERS, Exchange, Recording
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from ..semantics.event_text import NO_NAMES, DisplayNames
@@ -30,6 +31,7 @@ from .data import (
     Waiting,
 )
 from .explanation_parser import parse_listing, parse_loss, parse_reasons
+from .failure import parse_failure
 from .fields import MAX_ALTERNATIVE, MAX_COPIES, JsonFields, TraceFormatError
 from .values import MAX_EXACT_INT, Value, is_set, printable
 
@@ -78,6 +80,7 @@ def parse_trace(document: object) -> Trace:
         lost_dependency=parse_loss(top.object("lost_dependency"), *size) if "lost_dependency" in present else None,
         listing=parse_listing(top.object("listing"), *size) if "listing" in present else None,
         explanation_error=top.string("explanation_error") if "explanation_error" in present else None,
+        failure=parse_failure(top.object("failure")) if "failure" in present else None,
     )
     check_consistency(trace)
     return trace
@@ -167,16 +170,33 @@ def _parse_violation(top: JsonFields, bounds: Bounds, is_version_1: bool) -> Vio
         before=fields.optional_message("before", bounds.processes),
         loop=None if is_version_1 else fields.optional_integer("loop", 0, MAX_STEPS),
         step=fields.optional_integer("step", 1, MAX_STEPS) if "step" in fields.names() else None,
-        failing_step=_parse_failing_step(fields, bounds.processes) if "failing_step" in fields.names() else None,
+        failing_step=_parse_failing_step(fields, bounds) if "failing_step" in fields.names() else None,
         replica_error=fields.string("replica_error") if "replica_error" in fields.names() else None,
         about_last_step=fields.boolean("about_last_step") if "about_last_step" in fields.names() else None,
     )
 
 
-def _parse_failing_step(violation: JsonFields, processes: int) -> FailingStep:
-    fields = violation.object("failing_step")
+def _parse_failing_step(violation: JsonFields, bounds: Bounds) -> FailingStep:
+    fields, processes = violation.object("failing_step"), bounds.processes
     message, process = fields.optional_message("message", processes), fields.optional_integer("process", 1, processes)
-    return FailingStep(fields.string("label"), message, process)
+    event = _parse_failing_event(fields.object("event"), message, processes) if "event" in fields.names() else None
+    return FailingStep(fields.string("label"), message, process, event)
+
+
+def _parse_failing_event(fields: JsonFields, message: MessageId | None, n: int) -> Event:
+    """Parse the event of a failing step, which receives `message`, if any."""
+    kind, alternative = fields.choice("kind", STEP_KINDS), fields.integer("alternative", 0, MAX_ALTERNATIVE)
+    if kind == "joint":
+        return JointEvent(alternative)
+    process = fields.integer("process", 1, n)
+    if kind == "internal":
+        return InternalEvent(process, alternative)
+    if kind == "send":
+        return SendEvent(process, frozenset(fields.integers("dests", 1, n)), alternative)
+    sender, place = fields.optional_integer("sender", 1, n), fields.integer("place", 0, MAX_COPIES)
+    if kind == "receive":
+        return ReceiveEvent(process, message, alternative, sender, place)
+    return FaultEvent(kind, process, sender, place)
 
 
 def _parse_sides(top: JsonFields) -> tuple[str, str]:

@@ -11,11 +11,13 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
+from precede.checker.support.answer_limit import DEFAULT_ANSWER_LIMIT, get_answer_limit
 from precede.checker.support.errors import (
     HOLDS,
     INCOMPLETE,
     VIOLATED,
     ConfigurationError,
+    ModelError,
     SpecificationError,
     UsageError,
 )
@@ -28,10 +30,12 @@ from ..external import NO_FAILURE, PROGRAM_MODEL_NAME, ExternalProgram
 from ..job_result import JobResult
 from ..loading import LoadedModel, load_model
 from ..loading.digest import model_digest
+from ..loading.model_frames import limit_model_calls
 from ..loading.prints import redirect_stdout_to_stderr
 from ..loading.user_code import format_exception, raise_if_stop
 from ..model_calls import ModelCalls
 from ..properties import LIVENESS, select_properties
+from ..result import Event
 from ..scenario import parse_scenario
 from ..semantics import HELD_BACK, ImpossibleStep, Run
 from ..semantics.monitor import Monitor
@@ -117,6 +121,9 @@ class _Findings:
     violated: frozenset[str] = frozenset()
     is_state_violated: bool | None = None
     """Whether the recorded property is violated in the state where the trace says so; None if a state cannot tell."""
+    error: str | None = None
+    """The error of the model in the step in which it has failed before. `is_error_gone`: that call now returns."""
+    is_error_gone: bool = False
 
     def note_difference(self, step: int, difference: str | None) -> None:
         """Record a difference, unless it is None or an earlier one is recorded."""
@@ -131,8 +138,11 @@ def replay(trace: Trace, model: str | ExternalProgram | LoadedModel | None = Non
     Raises UsageError without it, and whatever loading the model or parsing the scenario raises.
     """
     loaded = model if isinstance(model, LoadedModel) else load_trace_model(trace, model)
-    run = _start_run(trace, loaded)
-    found = _replay_and_compare(trace, run)
+    with limit_model_calls(_choose_answer_limit(trace)):
+        run = start_run(trace, ModelCalls(loaded, trace.bounds))
+        found = _replay_and_compare(trace, run)
+        if found.finished and trace.failing_step and trace.failing_step.event is not None:
+            _retry_failing_step(trace.failing_step.event, run, found)
     is_changed = trace.digest is not None and trace.digest != model_digest(loaded.model)
     return _build_result(trace, found, _violation_status(trace, run, found), is_changed)
 
@@ -140,18 +150,39 @@ def replay(trace: Trace, model: str | ExternalProgram | LoadedModel | None = Non
 def replay_for_explanations(trace: Trace) -> Trace:
     """Execute the run of a built-in model again, and add its explanations. Add none if the run has changed."""
     loaded, classes = load_trace_model(trace), trace.stored_classes()
-    run = _start_run(trace, loaded)
+    run = start_run(trace, ModelCalls(loaded, trace.bounds))
     start, steps = run.branch(), list(map(run.apply, trace.schedule))
     replayed = (record_step(run.calls.model, step, classes) for step in steps)
     return trace if any(map(describe_step_difference, trace.steps, replayed)) else add_explanations(trace, start, steps)
 
 
-def _start_run(trace: Trace, loaded: LoadedModel) -> Run:
+def _choose_answer_limit(trace: Trace) -> float | None:
+    """Return the limit at which the trace's call was stopped, if it is lower than the default and the user set none."""
+    recorded = trace.failure.stopped_after if trace.failure else None
+    is_default = get_answer_limit() in (None, DEFAULT_ANSWER_LIMIT)
+    return min(recorded, DEFAULT_ANSWER_LIMIT) if recorded and is_default else None
+
+
+def _retry_failing_step(event: Event, run: Run, found: _Findings) -> None:
+    """Take the step in which the model has failed, and note whether it still does."""
+    try:
+        with run.calls.endless_calls.with_full_limit():
+            run.branch().take(event)
+    except ModelError as error:
+        found.error = str(error)
+    except ImpossibleStep as error:
+        found.is_error_gone = error.reason == HELD_BACK
+    else:
+        found.is_error_gone = True
+
+
+def start_run(trace: Trace, calls: ModelCalls) -> Run:
+    """Return the run of a trace before its first step."""
     scenario = None
     if trace.scenario is not None:
         name, text = trace.scenario
         scenario = parse_scenario(text, printable(name))
-    return Run(ModelCalls(loaded, trace.bounds), trace.bounds, scenario)
+    return Run(calls, trace.bounds, scenario)
 
 
 def load_trace_model(trace: Trace, model: str | ExternalProgram | None = None) -> LoadedModel:
@@ -233,6 +264,8 @@ def _violation_status(trace: Trace, run: Run, found: _Findings) -> str:
         return "none recorded"
     if not found.finished:
         return "not judged"
+    if found.error or found.is_error_gone:
+        return "there" if found.error else "gone"
     property = trace.violation.property
     if property in DELIVERY_STEP_PROPERTIES or _needs_monitor(trace, property):
         return "there" if property in found.violated else "gone"
@@ -262,6 +295,8 @@ def _build_result(trace: Trace, found: _Findings, violation: str, is_changed: bo
             "gone": f"; {property} is not violated in this run",
             "not judged": f"; {property} could not be evaluated on this run",
         }[violation]
+    if found.error:
+        text += f" in step {len(trace.steps) + 1}: {printable(found.error)}"
     return ReplayResult(
         same=is_same,
         steps=len(trace.steps),

@@ -26,6 +26,7 @@ import numpy as np
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import GRACE_SECONDS, Aborted, active_monitor
+from precede.checker.core.loading.model_frames import limit_model_calls
 from precede.checker.core.model_calls import FULLY_CHECKED_CALLS, ModelCalls
 from precede.checker.core.model_calls.hidden_state import Snapshot, find_variables
 from precede.checker.core.scenario import Scenario
@@ -426,7 +427,8 @@ def _prepare_worker(space: CallMaker, workers: int) -> Handler:
     def answer(data: bytes) -> bytes:
         started = time.process_time()
         try:
-            results, marks = _compute_block(space, pickle.loads(data))
+            with limit_model_calls():  # a worker has no timer of the main process
+                results, marks = _compute_block(space, pickle.loads(data))
         except UnknownTag:  # a value has a new class or constant, which only the main process may number
             return pickle.dumps(Refusal(is_final=False))
         except BaseException as error:
