@@ -24,7 +24,7 @@ import click
 from precede.checker.support.errors import ModelError
 from precede.checker.support.portable import can_fork, die_with_parent
 from precede.checker.support.progress import CLEAR
-from precede.checker.support.signals import available_signals
+from precede.checker.support.signals import available_signals, keep_polling_after_fork
 
 FORWARDED_SIGNALS = available_signals("SIGINT", "SIGTERM", "SIGHUP")
 CRASH_SIGNALS = available_signals("SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSYS", "SIGTRAP")
@@ -57,7 +57,8 @@ def fork_supervised(file: Path) -> None:
     child_handler = signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # if it were ignored, no end would be noticed
     mask = signal.pthread_sigmask(signal.SIG_BLOCK, (*FORWARDED_SIGNALS, signal.SIGCHLD))
     reader, writer = os.pipe()
-    child = os.fork()
+    with keep_polling_after_fork():
+        child = os.fork()
     if child:
         os.close(writer)
         _exit_like_child(Child(child, reader), file)

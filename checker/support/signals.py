@@ -276,6 +276,14 @@ def every_cpu_seconds(interval: float, callback: Callback) -> Iterator[None]:
             signal.setitimer(signal.ITIMER_VIRTUAL, *enclosing_timer)
 
 
+@contextmanager
+def keep_polling_after_fork() -> Iterator[None]:
+    """Let `every_cpu_seconds` go on in a child that this block forks. A child inherits no timer by itself."""
+    timer = signal.getitimer(signal.ITIMER_VIRTUAL)
+    yield
+    signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
+
+
 # Native calls
 
 
