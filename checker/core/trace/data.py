@@ -49,6 +49,9 @@ MAX_REASONS = 3
 REASON_KINDS = ("refused", "passed over", "untested", "admitted")
 LOSS_KINDS = ("unrecorded", "forgotten", "unprotected", "unsent", "ignored", "unforwarded", "reordered", "released")
 MAX_LOSS_ROWS = 6
+CHAIN_ROLES = ("test", "computation", "header", "")
+MAX_CHAIN_LINES, MAX_CHAIN_PARTS = 100, 9
+"""The most lines of a chain, and the most parts and callers of one line."""
 """How many values, and how many lines, a `LostDependency` has at most."""
 MAX_OUTCOMES = 20
 """How many outcomes of its tests an `ExecutedLine` has at most."""
@@ -228,7 +231,14 @@ class MissedDelivery(NamedTuple):
 class ChainLine(NamedTuple):
     """A line that `process` ran in `step`, which is 0 for `start`. `value` says what it gave, or is empty.
 
-    If it `is_final`, it ran after the last step, in a call that gave no further one.
+    If it `is_final`, it ran after the last step, in a call that gave no further one. `role` says why it is quoted:
+
+    - "test": it last wrote the `parts` of the state that a deciding test read, such as "clock[2] = 1".
+    - "computation": it computed a header.
+    - "header": it last wrote the `parts` of the state that this computation read.
+    - "": it is a later change of the state, or a line of a trace of 0.10.
+
+    `callers` are the model's lines that called a writer, the innermost first.
     """
 
     step: int
@@ -238,6 +248,9 @@ class ChainLine(NamedTuple):
     text: str
     value: str
     is_final: bool = False
+    role: str = ""
+    parts: tuple[str, ...] = ()
+    callers: tuple[SourceLine, ...] = ()
 
 
 class Reason(NamedTuple):

@@ -6,7 +6,10 @@
 from __future__ import annotations
 
 from .data import (
+    CHAIN_ROLES,
     LOSS_KINDS,
+    MAX_CHAIN_LINES,
+    MAX_CHAIN_PARTS,
     MAX_LOSS_ROWS,
     MAX_NOTES,
     MAX_OUTCOMES,
@@ -102,11 +105,21 @@ def _parse_moment(fields: JsonFields) -> Moment:
 
 
 def _parse_chain(reason: JsonFields, name: str, n: int, steps: int) -> tuple[ChainLine, ...]:
-    def parse(one: JsonFields) -> ChainLine:
-        where = one.integer("step", 0, steps), one.integer("process", 1, n), *_parse_line(one)
-        return ChainLine(*where, one.string("text"), one.string("value"), one.boolean("is_final"))
+    lines = reason.objects(name, MAX_CHAIN_LINES) if name in reason.names() else ()
+    return tuple(_parse_chain_line(line, n, steps) for line in lines)
 
-    return tuple(map(parse, reason.objects(name, MAX_CONDITIONS))) if name in reason.names() else ()
+
+def _parse_chain_line(fields: JsonFields, n: int, steps: int) -> ChainLine:
+    where = fields.integer("step", 0, steps), fields.integer("process", 1, n), *_parse_line(fields)
+    line = ChainLine(*where, fields.string("text"), fields.string("value"), fields.boolean("is_final"))
+    if "role" not in fields.names():
+        return line
+    callers = fields.objects("callers", MAX_CHAIN_PARTS)
+    return line._replace(
+        role=fields.choice("role", CHAIN_ROLES),
+        parts=tuple(fields.strings("parts", MAX_CHAIN_PARTS)),
+        callers=tuple(SourceLine(*_parse_line(caller), caller.string("text")) for caller in callers),
+    )
 
 
 def _parse_missed_delivery(fields: JsonFields, steps: int) -> MissedDelivery:

@@ -28,6 +28,14 @@ def _chain_fields(path: str, meaning: str) -> Fields:
         f"{path}[].text": (str, "its source"),
         f"{path}[].value": (str, 'what it gave, such as "gives seen[1] = 2"; may be empty'),
         f"{path}[].is_final": (bool, "whether it ran after the last step, in a call that gave no further one"),
+        f"{path}[].role": (
+            Added[str],
+            'it wrote what a "test" read, is the "computation" of a header, or wrote what a "header" read; or empty',
+        ),
+        f"{path}[].parts": (Added[list[str]], 'the parts of the state that it last wrote, such as "seen[1] = 2"'),
+        f"{path}[].callers": (Added[list], "the model's lines that called it, the innermost first"),
+        **_line_fields(f"{path}[].callers"),
+        f"{path}[].callers[].text": (str, "its source"),
     }
 
 
@@ -157,7 +165,7 @@ TRACE = Format(
         "reasons[].conditions": (list, "the tests, each followed by those that explain it"),
         **_condition_fields("reasons[].conditions"),
         "reasons[].since": (list[str], "the messages that the process delivered after it passed this one over"),
-        **_chain_fields("reasons[].chain", "the lines that led to the decision, the latest first"),
+        **_chain_fields("reasons[].chain", "the lines that gave the tests and the header their values"),
         **_chain_fields("reasons[].changes", "lines that changed the state of the process after the tests"),
         "reasons[].is_retested": (Added[bool], "whether the first test has run again since"),
         "reasons[].missed": (
