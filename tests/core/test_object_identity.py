@@ -171,22 +171,34 @@ NOTHING, ACK, NOBODY, LAST = object(), "an ack", Named(0), Frozen(0)
 
 
 class Sentinels(Remembers):
-    KIND = ("kind", 1)
-
     def send(self, state, message):
-        control = None, Phase.OPEN, NOTHING, ACK, NOBODY, LAST, self.KIND
+        control = None, Phase.OPEN, NOTHING, LAST
         return Step(state, [Packet(message.sender, *message.dests, message, control)])
 
     def receive(self, state, packet):
-        none, phase, nothing, ack, nobody, last, kind = packet.control
-        kept = [none is None, phase is Phase.OPEN, nothing is NOTHING, ack is ACK, kind is self.KIND]
-        kept += [NOBODY is nobody]
-        kept += [operator.is_(last, LAST)]
+        none, phase, nothing, last = packet.control
+        kept = [none is None, phase is Phase.OPEN, nothing is NOTHING, operator.is_(last, LAST)]
         return Step(state, delivered=[packet.message] * all(kept))
 
 
 def test_constants_stay_themselves_in_a_packet() -> None:
     assert check(Sentinels, **SMALL).verdict == "holds"
+
+
+def test_a_constant_string_or_tuple_arrives_as_a_copy() -> None:
+    class Copies(Remembers):
+        KIND = ("kind", 1)
+
+        def send(self, state, message):
+            return Step(state, [Packet(message.sender, *message.dests, message, (ACK, NOBODY, self.KIND))])
+
+        def receive(self, state, packet):
+            ack, nobody, kind = packet.control
+            is_same = ack is ACK or NOBODY is nobody or kind is self.KIND
+            is_equal = packet.control == (ACK, NOBODY, self.KIND)
+            return Step(state, delivered=[packet.message] * (is_equal and not is_same))
+
+    assert check(Copies, **SMALL).verdict == "holds"
 
 
 def test_a_model_that_stores_the_address_of_an_arrival_is_refused() -> None:
@@ -260,3 +272,8 @@ def test_the_runtime_has_the_same_identities(model: Model) -> None:
     group.send(1, [2])
     group.run_until_quiet()
     assert [delivery[:2] for delivery in group.deliveries[2]] == [(1, 1)]
+
+
+def test_a_packet_whose_kind_is_compared_with_is_is_never_delivered() -> None:
+    result = check(f"{Path(__file__).parents[1]}/cases/check/string_sentinel.py", sends=3)
+    assert (result.exit_code, result.trace.violation.property) == (11, "Delivery")

@@ -23,22 +23,23 @@ Value = TypeVar("Value")
 
 _SMALL_INTEGERS = range(-5, 257)
 """CPython has only one object for each of these."""
+_PLAIN_DATA = (str, bytes, int, float, tuple, frozenset)
+"""A network carries these by value, even if they are constants of the model."""
 
 
 class ObjectIdentity:
     """Copies the arrivals, and computes the keys of the states, of one model that compares identities."""
 
-    def __init__(self, variables: Mapping[int, tuple[str, Any]], sentinels: Iterable[Any]) -> None:
-        """`variables` is as in `PureModel`. `sentinels` are the constants that the model's tests of identity name."""
-        self._sentinels = {id(value): value for value in sentinels}
-        """The constants that stay themselves in a packet, by address. As in the runtime, global objects do too."""
-        self._sentinels |= {
-            address: value for address, (_, value) in variables.items() if not isinstance(value, tuple | frozenset)
-        }
-        self._constants = self._sentinels.keys() | variables.keys()
+    def __init__(self, variables: Mapping[int, tuple[str, Any]], named: Iterable[Any]) -> None:
+        """`variables` is as in `PureModel`. `named` are the constants that the model's tests of identity name."""
+        self._constants = {id(value): value for value in named}
+        """The objects, by address, that a state may hold in place of an equal one."""
+        self._constants |= {address: value for address, (_, value) in variables.items()}
+        self._sentinels = {address for address, value in self._constants.items() if not isinstance(value, _PLAIN_DATA)}
+        """The constants that stay themselves in a packet, as they do in the runtime."""
 
     def copy_arrival(self, packet: Value) -> Value:
-        """Return a packet or signal that shares only constants with any other value."""
+        """Return a packet or signal that shares only sentinels with any other value."""
         return self._copy(packet, {})  # type: ignore[no-any-return]
 
     def _copy(self, value: Any, mutables: dict[int, tuple[Any, Any]]) -> Any:

@@ -73,8 +73,8 @@ class PureModel:
     @cached_property
     def identity(self) -> ObjectIdentity | None:
         """What a model with `identity_tests` needs; None for any other."""
-        sentinels = [value for test in self.identity_tests for value in test.constants]
-        return ObjectIdentity(self.variables, sentinels) if self.identity_tests else None
+        named = [value for test in self.identity_tests for value in test.constants]
+        return ObjectIdentity(self.variables, named) if self.identity_tests else None
 
     def separate_arrival(self, method: str, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
         """Return the arguments of a call with a new packet or signal, if the model could tell that from an old one."""
