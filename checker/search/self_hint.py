@@ -52,13 +52,13 @@ def suggest_self_messages(
         return None
     # Only a second message can overtake another, and so show whether a "direct" model has a buffer of its own.
     counts = (2, 1) if sends == 1 and calls.model.direct else (sends,)
+    # Only Delivery is checked again, and the report may show the violation of another property, which stays.
+    subject = "this failure" if violated == NO_FAILURE else f"the violation of {violated}"
     for count, mode in product(counts, ("network", "at-send")):
         with suppress(PrecedeError):  # the model fails in this mode too, or forbids it
             if advice := _try_mode(problem, replace(bounds, sends=count, self_addressed=mode)):
-                return (
-                    "hint: this failure disappears if a broadcast includes its sender. If the algorithm is meant so, "
-                    + advice
-                )
+                cure = f"{subject} disappears if a broadcast includes its sender"
+                return f"hint: {cure}. If the algorithm is meant so, {advice}"
     return None
 
 

@@ -224,3 +224,12 @@ def test_no_hint_is_given_for_a_send_that_fails_with_own_messages_too(tmp_path):
     with pytest.raises(ModelError) as caught:
         check(str(file), property="Delivery")
     assert "AssertionError" in str(caught.value) and "hint:" not in str(caught.value)
+
+
+def test_the_hint_names_delivery_since_another_violation_may_stay():
+    model = f"{Path(__file__).parents[1]}/cases/check/tuple_order.py"
+    hint, verdict, *_ = str(check(model)).splitlines()
+    assert hint.startswith("hint: the violation of Delivery disappears if") and LINE in hint
+    assert verdict.startswith("violated: CausalOrder, Delivery;")
+    cured = check(model, sends=3, self="network").properties
+    assert (cured["Delivery"].verdict, cured["CausalOrder"].verdict) == ("holds", "violated")
