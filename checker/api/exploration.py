@@ -16,7 +16,13 @@ from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import Problem
-from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
+from precede.checker.core.problem_options import (
+    PROBLEM_FIELDS,
+    AnyModel,
+    ProblemOptions,
+    Property,
+    with_default_integrity,
+)
 from precede.checker.core.result import Result
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.options import Section, build_options, option, option_like
@@ -64,7 +70,9 @@ def run_exploration(options: ExploreOptions, progress: ProgressLine | None = Non
     # the model's own parameters, and unless the user names properties, those of the folder count.
     if lacks_default_settings(problem, out):
         problem = ProblemOptions(**{name: getattr(options, name) for name in PROBLEM_FIELDS}).build_problem()
-    problem, notes = (problem, ()) if options.properties else with_stored_properties(problem, out)
+    notes: tuple[str, ...] = ()
+    if not options.properties:
+        problem, notes = with_stored_properties(with_default_integrity(problem), out)
     result = _search(problem, out, options, progress)
     problem = replace(problem, limits=Limits(seconds=options.time_limit))
     result = _rule_out_vacuity(problem, result, progress)

@@ -94,8 +94,9 @@ class ProblemOptions:
     )
     properties: tuple[Property, ...] = _model_option(
         (),
-        "A property, or path.py:name for your own; may be repeated.  [default: what the model claims; CausalOrder, "
-        "unless your own class leaves it out; with faults also Delivery and Integrity]",
+        "A property, or path.py:name for your own; may be repeated.  [default: what the model claims; CausalOrder, and "
+        "for check and explore Integrity, unless your own class leaves them out; with faults also Delivery and "
+        "Integrity]",
         metavar="NAME",
         keyword="property",
     )
@@ -196,6 +197,13 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
         bounds = scripted_bounds(scenario, bounds)
     require_clear_hooks(loaded.model, bounds)
     return Problem(ModelCalls(loaded, bounds), bounds, properties, scenario)
+
+
+def with_default_integrity(problem: Problem) -> Problem:
+    """Return a problem whose properties the user has not named, with those of `add_integrity`."""
+    from .properties import add_integrity
+
+    return replace(problem, properties=add_integrity(problem.properties, problem.calls.model))
 
 
 def watch_inherited_steps(problem: Problem) -> Problem:

@@ -31,7 +31,16 @@ from .property_functions import (
     unwrap_partial,
     wrap_with_error_checks,
 )
-from .property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, LOCAL_RECORDS, RECORDS, SEND_PROGRESS, SYNONYMS
+from .property_records import (
+    CAUSAL_ORDER,
+    DELIVERY,
+    INTEGRITY,
+    LOCAL_RECORDS,
+    RECORDS,
+    SEND_PROGRESS,
+    SYNONYMS,
+    Incidental,
+)
 from .property_records.record import Kind
 
 BUILT_IN_PROPERTIES = tuple(RECORDS)
@@ -237,6 +246,16 @@ def default_properties(model: Model) -> tuple[str, ...]:
     if unknown := [claim for claim in claims if claim not in BUILT_IN_PROPERTIES]:
         raise SpecificationError(f"{where} names {unknown[0]!r}: the properties are {', '.join(BUILT_IN_PROPERTIES)}")
     return claims if CAUSAL_ORDER.name in claims or _has_user_claims(model) else (CAUSAL_ORDER.name, *claims)
+
+
+def add_integrity(properties: tuple[str | UserProperty, ...], model: Model) -> tuple[str | UserProperty, ...]:
+    """Add Integrity to the default properties of a search, unless `claims` that the user wrote leave it out.
+
+    Every search tests each delivery for it anyway. Since it is `Incidental`, it makes none of them longer.
+    """
+    if INTEGRITY.name in properties or _has_user_claims(model):
+        return properties
+    return (*properties, Incidental(INTEGRITY.name))
 
 
 def _has_user_claims(model: Model) -> bool:

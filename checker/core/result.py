@@ -14,7 +14,7 @@ from precede.checker.support.verdicts import Verdict, combine_verdicts, verdict_
 from .bounds import Bounds
 from .causal_past import MessageId
 from .departures import describe_departures
-from .property_records import MINIMALITY, violation_exit_code
+from .property_records import INTEGRITY, MINIMALITY, violation_exit_code
 
 
 class SendEvent(NamedTuple):
@@ -83,6 +83,11 @@ class Counterexample:
     before: MessageId | None = None
     loop: int | None = None
     """For a lasso: the number of steps before the loop that repeats for ever."""
+
+
+def warn_of_repeated_delivery(explanation: str | None) -> list[str]:
+    """Return the warning for a violation of Integrity that nobody asked about; no warning for None."""
+    return [f"in some run, {explanation}; --property {INTEGRITY.name} shows such a run"] if explanation else []
 
 
 class Detail(str):
@@ -280,6 +285,8 @@ class Result:
     """Whether `distinct_states`, `transitions` and `depth` are those of a search with partial-order reduction."""
     read_states: int | None = None
     """If the verdict assumes that a program's variables are all its state: in how many states they were read."""
+    repeated_delivery: str | None = None
+    """What violates Integrity in a run that the search met while it checked other properties. In JSON, a warning."""
 
     def __post_init__(self) -> None:
         if any(p.is_lasso for p in self.properties):
@@ -288,7 +295,9 @@ class Result:
     @property
     def warnings(self) -> list[str]:
         """The reasons why the verdict may mean less than it seems to."""
-        return [*self.caveats, *(self.sending.warnings if self.sending else ())]
+        is_checked = any(p.name == INTEGRITY.name for p in self.properties)
+        repeated = [] if is_checked else warn_of_repeated_delivery(self.repeated_delivery)
+        return [*repeated, *self.caveats, *(self.sending.warnings if self.sending else ())]
 
     @property
     def counted_labels(self) -> list[LabelCount] | None:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from precede.checker.support.verdicts import Verdict, require_evidence
 from .code.source import list_definitions
-from .property_records import RECORDS
+from .property_records import RECORDS, list_sought
 from .result import EventCounts, PropertyResult, Result
 
 if TYPE_CHECKING:
@@ -108,7 +108,8 @@ def qualify_unbreakable_order(result: Result) -> Result:
 
     If nothing else was checked, the result is incomplete. Otherwise the property holds, with the reason as its note.
     """
-    is_alone = sum(each.verdict != Verdict.NOT_APPLICABLE for each in result.properties) == 1
+    applicable = [each.name for each in result.properties if each.verdict != Verdict.NOT_APPLICABLE]
+    is_alone = len(list_sought(applicable)) == 1
 
     def qualify(each: PropertyResult) -> PropertyResult:
         evidence = _explain_small_bounds(each, result.bounds)

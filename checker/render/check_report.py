@@ -12,6 +12,7 @@ from rich.text import Text
 
 from precede.checker.core.check_defaults import STEP_OPTIONS
 from precede.checker.core.departures import credit_title, qualify_title, readings_suffix
+from precede.checker.core.property_records import Incidental
 from precede.checker.core.result import Detail, LabelCount, PropertyResult, Result
 from precede.checker.support.progress import counted, format_bytes
 from precede.checker.support.verdicts import Verdict
@@ -74,7 +75,7 @@ def _verbose_summary(result: Result) -> list[Text]:
 
 
 def _brief_summary(result: Result) -> list[Text]:
-    is_decided = all(p.verdict != Verdict.INCOMPLETE for p in result.properties)
+    is_decided = all(p.verdict != Verdict.INCOMPLETE or isinstance(p.name, Incidental) for p in result.properties)
     return [*_brief_property_lines(result), *([] if is_decided else _ending_lines(result)), *_unexecuted_lines(result)]
 
 

@@ -22,7 +22,7 @@ from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, STATE_SEARCH, Problem
 from precede.checker.core.properties import is_global, property_name
-from precede.checker.core.property_records import MINIMALITY
+from precede.checker.core.property_records import MINIMALITY, Incidental
 from precede.checker.core.result import Detail, Result
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import (
@@ -177,7 +177,7 @@ def _choose_engine_and_search(problem: Problem, on_progress: OnProgress, series:
         return replace(result, notes=(*result.notes, f"{reason}, so global states were searched instead of histories"))
     if search.engine == "histories":
         try:
-            return engines.run_histories(problem, MAX_SHORTENING_STATES)
+            return _drop_undecided_incidentals(engines.run_histories(problem, MAX_SHORTENING_STATES))
         except UnconfirmedCallError:
             problem.calls.forget_marks()
         result = engines.with_totals(engines.run_states(problem))
@@ -302,6 +302,16 @@ class _EngineRunner:
         return replace(self.limits, states=max_states or self.limits.states, spent=self.limits.spent + self.seconds)
 
 
+def _drop_undecided_incidentals(result: Result) -> Result:
+    """Replace by a note an `Incidental` property that a finished closure could neither establish nor refute."""
+    undecided = [p for p in result.properties if p.verdict == Verdict.INCOMPLETE and not p.empty]
+    if not result.exhaustive or not undecided or not all(isinstance(p.name, Incidental) for p in undecided):
+        return result
+    properties = tuple(p for p in result.properties if p not in undecided)
+    notes = (f"{p.name} was not decided: {p.note}" for p in undecided)
+    return replace(result, properties=properties, complete=True, stopped=None, notes=(*result.notes, *notes))
+
+
 def _allows_histories(problem: Problem) -> bool:
     """Return whether histories apply, and no option or property requires global states."""
     search, limits = problem.search, problem.limits or Limits()
@@ -420,6 +430,7 @@ def _merge_results(histories: Result, states: Result) -> Result:
         properties=properties,
         complete=all(p.verdict != Verdict.INCOMPLETE or p.empty for p in properties),
         stopped=states.stopped if any(p.verdict == Verdict.INCOMPLETE for p in properties) else None,
+        repeated_delivery=histories.repeated_delivery or states.repeated_delivery,
         shortest=histories.shortest and (states.shortest or not states.reduced),
         notes=(*histories.notes, Detail(f"{', '.join(by_name)}: checked on global states (engine states)")),
         **{name: getattr(states, name) for name in counts},

@@ -108,4 +108,5 @@ def merge_violations(first: Result, later: Result) -> Result:
     by_name = {p.name: p for p in later.properties}
     violated = {p.name for p in later.properties if p.verdict == Verdict.VIOLATED}
     by_name |= {p.name: p for p in first.properties if p.verdict == Verdict.VIOLATED and p.name not in violated}
-    return replace(later, properties=tuple(by_name[p.name] for p in first.properties))
+    properties = tuple(by_name[p.name] for p in first.properties)
+    return replace(later, properties=properties, repeated_delivery=first.repeated_delivery or later.repeated_delivery)

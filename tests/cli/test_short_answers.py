@@ -36,7 +36,7 @@ def list_prints(text: str) -> list[str]:
 def test_holds_takes_three_lines_whatever_the_model_prints(tmp_path, capsys):
     model = write_clocks(tmp_path, "print('offered')")
     result = check(model, sends=2)
-    assert len(result.lines()) == 3 and result.lines()[2].startswith("CausalOrder and Delivery hold; ")
+    assert len(result.lines()) == 3 and result.lines()[2].startswith("CausalOrder, Delivery and Integrity hold; ")
     assert "offered" not in "".join(capsys.readouterr())
     assert check(model, sends=2, verbose=True).holds and "offered" in capsys.readouterr().err
 

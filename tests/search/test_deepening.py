@@ -29,7 +29,7 @@ from precede.models.rst import RST
 from tests.common.fixtures import toy_replicas
 
 NODE = [sys.executable, Path(programs.__file__).parent / "examples" / "node.py"]
-ALL_HOLD = {"CausalOrder": "holds", "Delivery": "holds", "NoNeedlessDelay": "holds"}
+ALL_HOLD = {"CausalOrder": "holds", "Delivery": "holds", "NoNeedlessDelay": "holds", "Integrity": "holds"}
 sweep = pytest.mark.slow
 
 
@@ -87,7 +87,7 @@ def test_a_state_limit_adds_the_largest_bound_that_fits(options):
     assert result.completed == {"sends": 2, "verdict": "holds", "properties": ALL_HOLD, "warnings": []}
     assert result.result.completed.distinct_states == 484
     assert "largest completed bound: 3 processes with at most 2 multicasts" in result
-    assert "there CausalOrder, Delivery and NoNeedlessDelay hold" in result
+    assert "there CausalOrder, Delivery, NoNeedlessDelay and Integrity hold" in result
     assert "largest completed bound" in result._repr_html_()
 
 
@@ -152,7 +152,7 @@ def test_one_send_shows_nothing_about_order():
 def test_a_violation_in_a_small_search_is_reported(tmp_path):
     result = check("rst", reading="RST-1b", sends=9, max_states=600, trace=tmp_path / "run.json")
     assert (result.exit_code, result.bounds["sends"], result.shortest) == (12, 9, False)
-    assert [p.verdict for p in result.properties.values()] == ["violated", "incomplete", "incomplete"]
+    assert [p.verdict for p in result.properties.values()] == ["violated", "incomplete", "incomplete", "incomplete"]
     assert "found by a search with 2 sends" in result
     assert run(["trace", "replay", str(tmp_path / "run.json")]) in (0, 12)
 

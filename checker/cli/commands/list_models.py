@@ -47,7 +47,7 @@ def list_models(names: tuple[str, ...], json_target: str | None) -> None:
 
 
 def _describe_model(name: str, model: Any) -> dict[str, Any]:
-    from precede.checker.core.properties import default_properties
+    from precede.checker.core.properties import add_integrity, default_properties
     from precede.checker.papers.properties import CLAIMS
 
     defaults = find_default_reading(name, ()), find_default_setting(model, (), DEFAULT_PROCESSES)
@@ -62,7 +62,7 @@ def _describe_model(name: str, model: Any) -> dict[str, Any]:
         "load": model.load,
         "channel": model.channel,
         "size": model.size,
-        "checked": list(default_properties(model)),
+        "checked": list(add_integrity(default_properties(model), model)),
         "check_defaults": [default.option for default in defaults if default is not None],
         "default_sends": own.sends if (own := find_own_bounds(model.claims)) else sends,
         "parameters": {

@@ -6,7 +6,7 @@ To add a safety property, write its record here, with its meaning and its precon
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED
 from . import meanings
@@ -181,6 +181,15 @@ OWN_DEFAULT_SENDS = "".join(
     f"; for {name} {record.default_bounds.sends}" for name, record in RECORDS.items() if record.default_bounds
 )
 """Follows the usual default in the help of `--sends`."""
+
+
+class Incidental(str):
+    """The name of a property that a search checks on its way, but does not go on for once all others are violated."""
+
+
+def list_sought(names: Collection[str]) -> list[str]:
+    """Return the properties whose violation ends a search: those that are not `Incidental`, or else all."""
+    return [name for name in names if not isinstance(name, Incidental)] or list(names)
 
 
 def find_culprit(name: str) -> Culprit:

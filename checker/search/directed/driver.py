@@ -19,10 +19,10 @@ from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import violation_exit_code
-from precede.checker.core.result import EventCounts
+from precede.checker.core.result import EventCounts, warn_of_repeated_delivery
 from precede.checker.core.trace import Trace
 from precede.checker.core.vacuity import REQUIRED_EVENTS, explain_vacuity
-from precede.checker.render.report import arrange_report, describe_bounds, format_table, format_violated
+from precede.checker.render.report import arrange_report, describe_bounds, format_table, format_violated, warning_lines
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.formats import SEEK
 from precede.checker.support.progress import counted
@@ -106,10 +106,16 @@ class SeekResult(JobResult):
 
     trace = shortest
 
+    @property
+    def warnings(self) -> list[str]:
+        """What the runs showed beside the properties that were checked."""
+        return warn_of_repeated_delivery(self.statistics.repeated_delivery)
+
     def lines(self) -> list[Text]:
         """Return the verdict, the shortest counterexample if there is one, and the table of properties."""
         heading, verdict, *summary = format_report(self)
-        return arrange_report(heading, [verdict], counterexample_lines(self.trace) if self.trace else [], summary)
+        verdict_lines = [Text(verdict), *warning_lines(self.warnings)]
+        return arrange_report(heading, verdict_lines, counterexample_lines(self.trace) if self.trace else [], summary)
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede seek --json`."""

@@ -42,7 +42,7 @@ def search_randomly(problem: Problem, on_progress: OnProgress = None) -> Result:
                 if calls.program or stats.runs % RUNS_PER_REPORT == 1:
                     watch.must_stop(0, stats.steps, 0, stats.depth)
         result = report_samples(problem, search, watch)
-    if len(stats.found) == len(checked):
+    if search.is_decided:
         stopped = "every requested property is decided"
     elif stats.runs < options.walks:
         stopped = ENDED_EARLY
@@ -72,6 +72,7 @@ def report_samples(problem: Problem, search: GuidedSearch, watch: LimitMonitor) 
         peak_memory_bytes=peak_memory(),
         labels=labels,
         scenario=problem.scenario.name if problem.scenario else None,
+        repeated_delivery=stats.repeated_delivery,
     )
 
 

@@ -22,8 +22,11 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, property_name
+from precede.checker.core.property_records import INTEGRITY, list_sought
 from precede.checker.core.result import EventCounts, ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.scenario import Scenario
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.vacuity import REQUIRED_EVENTS
 from precede.checker.support.errors import ImpureModel, ModelError, PropertyError
@@ -73,6 +76,7 @@ class SearchStatistics:
     seconds: float = 0.0
     stopped: str = ""  # why the search ended; empty if every property is violated
     found: dict[str, Discovery] = field(default_factory=dict)
+    repeated_delivery: str | None = None  # as in `Result`
     evaluated: Counter[str] = field(default_factory=Counter)
     """For each property, its instances in the runs up to its first violation. Repeated ones count each time."""
     skipped: Counter[str] = field(default_factory=Counter)
@@ -106,9 +110,16 @@ class GuidedSearch:
         self.seed = seed
         self.statistics = SearchStatistics()
         self._undecided = {property_name(p): p for p in properties}  # the properties that are not violated yet
+        self._sought = list_sought(self._undecided)
+        self._checks_integrity = INTEGRITY.name in properties
         self._feature_counts: Counter[Hashable] = Counter()  # how many runs have had each
         self._corpus: list[CorpusRun] = []
         self._shared_steps: dict[Any, Any] = {}
+
+    @property
+    def is_decided(self) -> bool:
+        """Whether every property is violated for which the search would go on."""
+        return self._undecided.keys().isdisjoint(self._sought)
 
     def run(
         self,
@@ -128,13 +139,13 @@ class GuidedSearch:
                 on_text(f"{stats.runs:,} runs, {stats.steps:,} steps, {stats.corpus_size} kept, {rate:,.0f} runs/s")
             stats.seconds = watch.seconds
         ending = ENDED_EARLY if stats.runs < runs else f"all {stats.runs:,} runs are done"
-        stats.stopped = watch.reason or (ending if self._undecided else "")
+        stats.stopped = watch.reason or ("" if self.is_decided else ending)
         return stats
 
     def take_runs(self, runs: int, watch: LimitMonitor, ends_early: bool) -> Iterator[Walk]:
         """Take the runs of `run` under the caller's monitor, and yield each once it is counted."""
         stats, last_step = self.statistics, inf
-        while self._undecided and stats.runs < runs and stats.steps < last_step and not watch.is_interrupted():
+        while not self.is_decided and stats.runs < runs and stats.steps < last_step and not watch.is_interrupted():
             yield self._run_once(watch)
             if ends_early and stats.found:
                 last_step = min(last_step, stats.steps + STEPS_AFTER_VIOLATION)
@@ -165,6 +176,9 @@ class GuidedSearch:
             if self._undecided.pop(name, None) is not None:
                 schedule = tuple(walk.schedule[:steps])
                 stats.found[name] = Discovery(stats.runs, stats.steps + steps, watch.seconds, schedule)
+        if walk.repeats_after and not (self._checks_integrity or stats.repeated_delivery):
+            replay, schedule = Run(self.calls, self.bounds, self._scenario), tuple(walk.schedule[: walk.repeats_after])
+            stats.repeated_delivery = replay_and_explain(replay, INTEGRITY.name, schedule).explanation
         self._count_events(walk, monitor)
         if self._mutates:
             self._keep_if_rare(walk, rng)

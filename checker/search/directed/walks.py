@@ -13,7 +13,7 @@ from typing import NamedTuple
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.property_records import DELIVERY
+from precede.checker.core.property_records import DELIVERY, INTEGRITY
 from precede.checker.core.result import Event, SendEvent
 from precede.checker.core.semantics import ImpossibleStep, Run, StepTaken
 from precede.checker.core.semantics.monitor import Monitor
@@ -105,6 +105,7 @@ class Walk:
         self.schedule: list[Event] = []
         self.violations = dict.fromkeys(monitor.wrong_at_start(self.run), 0)  # by property: the steps up to it
         self.deliveries = 0
+        self.repeats_after: int | None = None  # the steps up to the first that violates Integrity, checked or not
         self.has_refused_send = False  # whether the model may have refused one
         self.pasts: list[Past] = []  # of each process after each of its steps
         self.refused_packets: set[int] = set()  # those that could not be received when they were first in line
@@ -157,6 +158,8 @@ class Walk:
         for _, process in step.deliveries:
             self._last_deliverer = process
             self.deliveries += 1
+        if self.repeats_after is None and INTEGRITY.name in step.wrong:
+            self.repeats_after = len(self.schedule)
         self._record_violations(self._monitor.wrong_after(self.run, before, step))
         self.pasts += [self.run.locals[p].past for p, _ in step.states]
         return True

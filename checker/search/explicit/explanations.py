@@ -35,6 +35,9 @@ def explain_violation(decoder: Decoder, bit: int, name: str, schedule: Schedule,
         return explain_undelivered(decoder, schedule, after, "nothing can happen any more, and these are not delivered")
     if bit in MINIMALITY_PARTS.values():
         return _explain_minimality(decoder, bit, schedule, after, last)
+    if bit == local_checks.INTEGRITY:  # of a program, whose runs are not replayed here
+        stray = ", or at its restarted sender" if decoder.space.bounds.restarts else ""
+        return Counterexample(schedule, f"a message is delivered twice{stray}", getattr(last, "process", None))
     return Counterexample(schedule, f"{name} does not hold", getattr(last, "process", None))
 
 

@@ -28,9 +28,11 @@ from precede.checker.core.property_records import (
     AGREEMENT,
     DELIVERY,
     FIFO_ORDER,
+    INTEGRITY,
     MINIMALITY,
     NO_NEEDLESS_DELAY,
     SEND_PROGRESS,
+    list_sought,
 )
 from precede.checker.core.result import NO_FACTS_RESULT, Counterexample, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
@@ -44,7 +46,7 @@ from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from precede.checker.support.verdicts import Verdict
 from .checks.local_checks import DEADLOCK
-from .checks.property_monitors import MINIMALITY_PARTS, Properties, assign_bits
+from .checks.property_monitors import BUILT_IN_BITS, MINIMALITY_PARTS, Properties, assign_bits
 from .event_counts import may_have_refused_send, weigh_evidence
 from .explanations import explain_undelivered, explain_violation
 from .reduction.reduced_cycles import is_acyclic
@@ -117,7 +119,7 @@ def explore(
     with LimitMonitor(limits or Limits(), on_progress, "reduced" if keep == "reduced" else "states") as watch:
         try:
             space = StateSpace(calls, bounds, scenario, judge_facts=MINIMALITY.name in checked)
-            run = search_class.over(space, watch, checked, *bits.values())
+            run = search_class.over(space, watch, checked, *(bits[name] for name in list_sought(bits)))
         except Aborted:
             raise CallDoesNotReturn(f"{calls.loaded.name}: start does not return") from None
         with record_early_stop(watch):
@@ -159,7 +161,16 @@ def explore(
             judged=event_counts,
             exhaustive=exhaustive,
             refuses_sends=may_have_refused_send(space),
+            repeated_delivery=explain_repeated_delivery(run),
         )
+
+
+def explain_repeated_delivery(search: Search) -> str | None:
+    """If Integrity is not checked, explain its first violation, which the kernels note in every search."""
+    bit = BUILT_IN_BITS[INTEGRITY.name]
+    if INTEGRITY.name in search.monitor.by_name or bit not in search.violations:
+        return None
+    return build_counterexample(search, bit, INTEGRITY.name).explanation
 
 
 def _select_search(search: str, keep: str) -> type[Search]:

@@ -18,7 +18,7 @@ from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name, require_local
-from precede.checker.core.property_records import DELIVERY, MINIMALITY
+from precede.checker.core.property_records import DELIVERY, INTEGRITY, MINIMALITY
 from precede.checker.core.result import NO_FACTS_RESULT, Counterexample, Detail, LabelCount, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.support.errors import CallDoesNotReturn, ModelError, PropertyError, SymmetryRefused, UsageError
@@ -28,7 +28,13 @@ from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from precede.checker.support.verdicts import Verdict
 from ..explicit.checks.local_checks import NEEDLESS_DELAY
-from ..explicit.checks.property_monitors import MINIMALITY_PARTS, Properties, PropertyMonitor, assign_bits
+from ..explicit.checks.property_monitors import (
+    BUILT_IN_BITS,
+    MINIMALITY_PARTS,
+    Properties,
+    PropertyMonitor,
+    assign_bits,
+)
 from ..explicit.decoding import Decoder
 from ..explicit.event_counts import may_have_refused_send
 from ..explicit.searches.search import record_early_stop
@@ -177,7 +183,7 @@ class HistoriesCheck:
 
     def _confirm(self, attempt: Attempt) -> None:
         """Look for real runs with the violations found; only for a few seconds if the closure was stopped."""
-        watch = self.watch if self.watch.reason is None else LimitMonitor(Limits(seconds=CONFIRMATION_SECONDS), None)
+        watch = self._select_confirmation_watch()
         violated = self._find_violated(attempt.closure)
         attempt.searched = dict.fromkeys(violated, 0)
         try:
@@ -189,10 +195,23 @@ class HistoriesCheck:
         except (Aborted, MemoryError):  # what was found so far stays
             self.watch.reason = self.watch.reason or OUT_OF_MEMORY
 
+    def _select_confirmation_watch(self) -> LimitMonitor:
+        return self.watch if self.watch.reason is None else LimitMonitor(Limits(seconds=CONFIRMATION_SECONDS), None)
+
     def _find_violated(self, closure: BaseClosure) -> dict[int, str | UserProperty]:
         """Map each bit that the closure violates to its property."""
         masks = assign_bits(self.properties)
         return {bit: item for item in self.properties for bit in closure.get_violated_bits(masks[property_name(item)])}
+
+    def explain_repeated_delivery(self, closure: BaseClosure) -> str | None:
+        """If Integrity is not checked, explain a violation of it that the closure has and a real run confirms."""
+        bit = BUILT_IN_BITS[INTEGRITY.name]
+        if INTEGRITY.name in self.properties or not closure.get_violated_bits(bit):
+            return None
+        with suppress(MemoryError, Aborted), self.calls.marks_apart():
+            run, _ = confirm_violation(closure, bit, INTEGRITY.name, self._select_confirmation_watch())
+            return run.explanation if run else None
+        return None
 
     def shorten(self, attempt: Attempt, max_states: int) -> bool:
         """Replace counterexamples by shorter ones; return whether all are now known to be shortest."""
@@ -303,6 +322,7 @@ def explore_histories(
         is_shortest = check.shorten(attempt, shorter_within)
         labels, label_notes = check.count_labels(closure)
         results = tuple(check.decide(p, attempt, counts) if p in checked else NO_FACTS_RESULT for p in properties)
+        repeated_delivery = check.explain_repeated_delivery(closure)
         watch.finished = True
         results, event_counts = counts.weigh_evidence(results, properties)
         complete = closure.complete and all(result.verdict != Verdict.INCOMPLETE or result.empty for result in results)
@@ -334,4 +354,5 @@ def explore_histories(
             judged=event_counts,
             exhaustive=closure.complete,
             refuses_sends=may_have_refused_send(space),
+            repeated_delivery=repeated_delivery,
         )

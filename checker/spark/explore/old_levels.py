@@ -57,7 +57,8 @@ def with_stored_properties(problem: Problem, out: StoragePath) -> tuple[Problem,
     """Return the problem with the properties of the exploration to resume, and a note if defaults are missing.
 
     Before version 0.2.0, faults did not add Delivery and Integrity to the default properties. Before 0.8.0,
-    CausalOrder was not among those of a built-in model that does not claim it.
+    CausalOrder was not among those of a built-in model that does not claim it. Before 0.11.0, only faults added
+    Integrity.
     """
     if not (out / PROBLEM_FILE).is_file():
         return problem, ()

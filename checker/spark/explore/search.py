@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable
 import pyarrow as pa
 
 from precede.checker.core.limits import LimitMonitor
+from precede.checker.core.property_records import list_sought
 from precede.checker.core.result import Schedule
 from precede.checker.search.explicit.checks.local_checks import FAILURE
 from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor
@@ -46,7 +47,8 @@ class SparkSearch(Search):
     ) -> None:  # fmt: skip
         """`bits` has the mask of each property. Unless `to_the_end`, the search stops once all are violated."""
         decoder, space = monitor.decoder, monitor.decoder.space
-        super().__init__(space, decoder, monitor, watch, [] if to_the_end else list(bits.values()))
+        wanted = [] if to_the_end else [bits[name] for name in list_sought(bits)]
+        super().__init__(space, decoder, monitor, watch, wanted)
         self.folder = folder
         self.fingerprints = LocalFingerprints(space)
         self.local_tables = LocalTableWriter(space, self.fingerprints, bits)

@@ -18,6 +18,7 @@ from rich.text import Text
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.result import Result, SendEvent
+from precede.checker.render.report import fit_lines, warning_lines
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits, iter_full_states
 from precede.checker.support.errors import EnvironmentProblem
@@ -114,7 +115,7 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
     shown = sets
     if sets and difference:
         shown = replace(sets, examples_ours=(), examples_tlc=(), run_ours=None, run_tlc=None)
-    lines: list[Text | str] = [*format_comparison(ours, tlc, shown)]
+    lines: list[Text | str] = [*format_comparison(ours, tlc, shown), *fit_lines(warning_lines(ours.warnings))]
     if is_coarser and ours.complete and tlc.complete and (ours.distinct_states or 0) > (tlc.distinct_states or 0):
         lines.append("\nprecede counts more states: the order of a dict, and shared objects, do not exist in TLA+")
     lines += [f"\nthe sets of states were not compared: {left_out}"] if left_out else []

@@ -150,7 +150,7 @@ def test_a_check_that_samples_first_has_the_verdict_of_one_that_does_not(at_once
 def test_sampling_first_keeps_a_violation_that_the_search_has_found_already():
     report = run_check(CheckOptions(model=f"{CASES}/deep.py:RareOrder", sends=6))
     verdicts = {name: one["verdict"] for name, one in report.as_json()["properties"].items()}
-    assert verdicts == {"CausalOrder": "violated", "Delivery": "violated"}
+    assert verdicts == {"CausalOrder": "violated", "Delivery": "violated", "Integrity": "incomplete"}
     assert (report.exit_code, len(report.trace.steps)) == (12, 4)
 
 
