@@ -7,7 +7,7 @@ reference semantics, until the exception recurs, and the user gets that run with
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
@@ -19,9 +19,6 @@ from precede.checker.core.property_records import MINIMALITY
 from precede.checker.core.result import (
     Counterexample,
     Event,
-    FaultEvent,
-    InternalEvent,
-    JointEvent,
     ReceiveEvent,
     Schedule,
     SendEvent,
@@ -92,7 +89,7 @@ def replay_failure(
                     step = run.take(event)
                     taken, failing = taken + 1, None
                     monitor.wrong_after(run, before, step)
-                for event in _list_next_attempts(run):
+                for event in run.list_attempts():
                     failing, label = event, _describe_attempt(run, event)
                     with suppress(ImpossibleStep):
                         run.branch().take(event)
@@ -106,17 +103,6 @@ def replay_failure(
             error = calls.last_error if calls.last_error and is_kept_text else raised
         _attach_run(error, calls, bounds, scenario, schedule[:taken], failing, label)
     return error
-
-
-def _list_next_attempts(run: Run) -> Iterator[Event]:
-    """Yield an event for each call of the model that the next step may make. `Run.enabled` would make the calls."""
-    for transit in run.in_transit.values():
-        yield ReceiveEvent(transit.packet.to, transit.message, 0, transit.packet.sender, run.place_of(transit))
-    for process in run.processes:
-        yield from (SendEvent(process, dests) for dests in run.candidate_dests(process))
-        yield InternalEvent(process)
-    yield JointEvent()
-    yield from (FaultEvent("restart", process) for process in run.down)
 
 
 def _describe_attempt(run: Run, event: Event) -> str:
@@ -138,6 +124,7 @@ def _attach_run(
 ) -> None:
     """Set the `report` of an error to the run `schedule`. If the model fails in a next step, that is `failing`,
     and `label` describes it."""
+    from precede.checker.core.explanation.failing_call import add_failing_call
     from precede.checker.core.explanation.model_prints import format_prints
     from precede.checker.core.trace import record_trace
     from precede.checker.core.trace.data import FailingStep
@@ -159,5 +146,7 @@ def _attach_run(
             process = getattr(failing, "process", None) if is_local else None
             step = FailingStep(trace.names.reworded(label), message, process, failing)
             trace = replace(trace, violation=replace(trace.violation, failing_step=step))
+            with suppress(Exception):  # it inspects the user's values, and no failure of that may cost the report
+                trace = add_failing_call(trace, Run(calls, bounds, scenario))
         steps = schedule if failing is None else (*schedule, failing)
         error.report = FailingRun(trace, error.exit_code, format_prints(calls, bounds, steps, scenario))

@@ -279,7 +279,7 @@ def test_traces_show_the_names_of_classes_and_fields() -> None:
     before, after = ({"me": 1, "clock": Counter({2: n, 1: 1}), "last": Slotted([n], (0,))} for n in (0, 1))
     classes = find_ambiguous_classes([before, after])
     old, new = encode(before, classes=classes), encode(after, classes=classes)
-    assert format_record(old) == "me = 1, clock = {2: 0, 1: 1}, last.class = Slotted, last.b = [0], last.a = (0)"
+    assert format_record(old) == "me = 1, clock = {2: 0, 1: 1}, last.b = [0], last.a = (0)"
     assert diff_values(old, new) == [("clock[2]", "0 -> 1"), ("last.b[1]", "0 -> 1")]
 
 

@@ -7,7 +7,7 @@ or a `TlaTrace`, the run of any TLA+ specification. Imports are late, so that th
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -25,6 +25,7 @@ from ..common.options import (
     json_option,
     model_option,
     probe_targets,
+    reject_options,
     time_limit_option,
     trace_file,
 )
@@ -34,6 +35,9 @@ from ..common.trace_input import message_options, read_with_hints
 from .programs import inputs
 from .trace_formats import draw, export, import_, scenario
 from .trace_pages import examples, gallery, html
+
+if TYPE_CHECKING:
+    from rich.text import Text
 
 
 @click.group()
@@ -46,24 +50,50 @@ def trace() -> None:
 @click.option("-v", "--verbose", is_flag=True, help="Show whole states, the initial ones too, and default readings.")
 @click.option("--differences", is_flag=True, help="With --verbose: still show only what each step changed.")
 @click.option("--process", metavar="P", help="Only the steps and states of one process.")
+@click.option("--step", type=int, metavar="N", help="List the lines that the model ran in this step; 0 is the start.")
+@click.option("--model", metavar="FILE:CLASS", help="With --step: your own model, if the trace lacks its lines.")
 @message_options
 @ascii_option
-def show(file: Path, verbose: bool, differences: bool, process: str | None, **hints: str | None) -> None:
-    """Print a trace: its diagram, and what each step changed."""
+def show(
+    file: Path,
+    verbose: bool,
+    differences: bool,
+    process: str | None,
+    step: int | None,
+    model: str | None,
+    **hints: str | None,
+) -> None:
+    """Print a trace: its diagram, and what each step changed.
+
+    With --step, list one step as it ran: each line of the model, with what it assigned and how its tests ended.
+    """
     from precede.checker.render.run_report import trace_lines
     from precede.checker.tlc.traces import trace_text
 
     trace, out = read_with_hints(file, hints), console_for(None)
+    if step is None:
+        reject_options("--step", "model")
     if isinstance(trace, Trace):
         try:
             number = None if process is None else int(process)
         except ValueError:
             raise UsageError(f"--process {process}: give the number of a process") from None
-        lines = trace_lines(trace, verbose, differences, number)
+        lines = (
+            trace_lines(trace, verbose, differences, number) if step is None else _list_step(trace, step, number, model)
+        )
+    elif step is not None:
+        raise UsageError("--step lists the lines of a model, but this trace is of a TLA+ specification")
     else:
         lines = trace_text.trace_lines(trace, verbose, differences, process)
     for line in lines:
         out.print(line)
+
+
+def _list_step(trace: Trace, step: int, process: int | None, model: str | None) -> list[Text]:
+    from precede.checker.core.explanation.step_listing import list_step
+    from precede.checker.render.step_listing import step_lines
+
+    return step_lines(trace, step, list_step(trace, step, model, process))
 
 
 @takes_program()

@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from types import FrameType
 from typing import Any, NamedTuple, Protocol, Self
 
+from precede.checker.support.answer_limit import CallStopped
 from precede.models import Message
 from ..causal_past import MessageId
 from . import line_notes
@@ -119,7 +120,10 @@ class Log:
     def __init__(self, observer: Observer, step: int, process: int, is_final: bool = False) -> None:
         self.observer, self.step, self.process, self.is_final = observer, step, process, is_final
         self.evaluations: list[Evaluation] = []
+        self.max_evaluations = MAX_EVALUATIONS
         self.lines = LineRecord()
+        self.sources: set[tuple[str, str]] = set()
+        """The name and the text of each file of which a function was called."""
         self.stack: list[Evaluation] = []
         """The evaluations that have begun and not ended, the innermost last."""
         self.calls: list[Probe] = []
@@ -128,6 +132,10 @@ class Log:
         """The operand of the latest `raise`."""
         self.is_paused = False
         """True while a value is inspected, which may run probed code, such as a `__hash__`."""
+
+    def add_call(self, sites: Sequence[Site], python: FrameType, line: int, parameters: dict[str, Any]) -> Probe:
+        """Return the probe for a new call of a function."""
+        return Probe(self, sites, python, line, parameters)
 
     @contextmanager
     def pause(self) -> Iterator[None]:
@@ -147,7 +155,9 @@ class FunctionLog(NamedTuple):
 
     def begin(self, line: int, parameters: dict[str, Any]) -> Probe | _IdleProbe:
         """Return the probe for a new call of the function that is defined in `line`."""
-        return _IdleProbe() if self.log.is_paused else Probe(self.log, self.sites, sys._getframe(1), line, parameters)
+        if self.log.is_paused:
+            return _IdleProbe()
+        return self.log.add_call(self.sites, sys._getframe(1), line, parameters)
 
 
 class _IdleProbe:
@@ -179,7 +189,9 @@ class Probe:
         self.caller = log.stack[-1] if log.stack else None
         """The evaluation during which the call began; None for the outermost call."""
         self.result: Evaluation | None = None
-        """What it has last returned or yielded."""
+        self.returned: Any = None
+        """What it has last returned or yielded: the evaluation, and its value."""
+        self.has_raised = False
         self.decisions: list[Evaluation] = []
         """Its evaluations that chose a branch."""
         self.variables: dict[str, Variable] = {}
@@ -188,6 +200,7 @@ class Probe:
         self._began = len(log.evaluations)
         """The time at which the call began, and so picked up its arguments."""
         log.calls.append(self)
+        log.sources.add((sites[0].file, sites[0].source))
         if self.caller is not None:
             self.caller.callee = self
             # A parameter continues the history of the caller's argument that is the same object.
@@ -203,32 +216,31 @@ class Probe:
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        if isinstance(error, GeneratorExit | TooManyEvaluations) or self.log.is_paused:
+        self.log.lines.is_stopped |= isinstance(error, TooManyEvaluations | CallStopped)
+        if isinstance(error, GeneratorExit) or self.log.lines.is_stopped or self.log.is_paused:
             return
+        self.has_raised = error is not None
+        notes = (
+            line_notes.describe_result("returns", self.returned) if error is None else line_notes.describe_error(error)
+        )
         with self.log.pause():
-            if error is None:
-                notes = line_notes.describe_result("returns", self.result.value if self.result else None)
-            else:
-                notes = [line_notes.describe_error(error)]
             self.log.lines.end(self.frame, notes)
 
-    def suspend(self, line: int, value: Any = None) -> Any:
+    def suspend(self, value: Any) -> Any:
         """Record that the function yields a value, and return that."""
         with self.log.pause():
-            self.log.lines.end(self.frame, line_notes.describe_result("yields", value))
+            self.log.lines.suspend(self.frame, line_notes.describe_result("yields", value))
         return value
 
     def reach(self, line: int) -> None:
         """Record that a statement begins."""
         self.frame.iterations.pop(line, None)
-        with self.log.pause():
-            self.log.lines.reach(self.frame, line)
+        self._begin_line(line)
 
     def repeat(self, line: int) -> None:
         """Record that a loop is about to test its condition, or to ask for an item."""
         if self.frame.iterations[line]:
-            with self.log.pause():
-                self.log.lines.reach(self.frame, line)
+            self._begin_line(line)
 
     def begin_iteration(self, line: int) -> None:
         """Record that the body of a loop begins."""
@@ -265,14 +277,14 @@ class Probe:
         if site.role in DECISIONS:
             self._decide(evaluation)
         elif site.role == "result":
-            self.result = evaluation
+            self.result, self.returned = evaluation, value
         elif site.role == "raise":
             self.log.raised = evaluation
         return evaluation.truth if site.role == "test" else value
 
     def iterate(self, evaluation: Evaluation, iterable: Iterable[Any]) -> Iterator[Any]:
         """Record an iterable, and return an iterator that records each item."""
-        return self._record_items(evaluation, iter(self.leave(evaluation, iterable)))
+        return self._record_items(evaluation.site, evaluation, iter(self.leave(evaluation, iterable)))
 
     def store(self, index: int, updated: Any = None) -> None:
         """Report that the value of a site has been assigned to its targets."""
@@ -290,21 +302,30 @@ class Probe:
         evaluation.operands += [failed] if failed else []
         self.leave(evaluation, type(error).__name__)
 
-    def _record_items(self, iterable: Evaluation, items: Iterator[Any]) -> Iterator[Any]:
-        site, item = iterable.site, None
+    def _begin_line(self, line: int) -> None:
+        with self.log.pause():
+            self.log.lines.reach(self.frame, line)
+
+    def _record_items(self, site: Site, iterable: Evaluation | None, items: Iterator[Any]) -> Iterator[Any]:
+        is_empty = True
         loop = site.statement if site.is_statement else None  # else it is a comprehension
         for index, value in enumerate(items):
-            item = self._add(site)
-            item.iterable, item.index = iterable, index
-            self._inspect(item, value)
-            self._assign(site.target, item)
+            is_empty = False
+            if iterable:
+                self._add_item(iterable, index, value)
             yield value
             if loop:
                 self.repeat(loop.lineno)
-        if item is None:
+        if is_empty and iterable:
             self._note([line_notes.describe_empty(iterable)])
         elif loop:
             self._note(["the loop ends"])
+
+    def _add_item(self, iterable: Evaluation, index: int, value: Any) -> None:
+        item = self._add(iterable.site)
+        item.iterable, item.index = iterable, index
+        self._inspect(item, value)
+        self._assign(iterable.site.target, item)
 
     def _note(self, notes: Iterable[str]) -> None:
         with self.log.pause():
@@ -314,7 +335,7 @@ class Probe:
     def _add(self, site: Site) -> Evaluation:
         """Append a new evaluation to the log, as an operand of the one that is running."""
         log = self.log
-        if len(log.evaluations) >= MAX_EVALUATIONS:
+        if len(log.evaluations) >= log.max_evaluations:
             raise TooManyEvaluations
         parent = log.stack[-1] if log.stack else None
         guard = self.latest.get(site.guard.node) if site.guard else None

@@ -63,7 +63,7 @@ def describe_targets(
                 yield from describe_targets([part], python, latest)
             case ast.Name(name, ast.Del()):
                 yield f"deletes {name}"
-            case ast.Name(name):
+            case ast.Name(name) if name != "_":
                 value = python.f_locals.get(name, python.f_globals.get(name, MISSING))
                 if value is not MISSING:
                     yield _describe_assignment(name, value)
@@ -71,30 +71,42 @@ def describe_targets(
                 yield _describe_part(target, latest[owner], latest)
 
 
-def describe_result(verb: str, value: Any) -> list[str]:
-    """Say what a function "returns" or "yields". Of a step, that is what it transmits and delivers."""
-    if not isinstance(value, Step):
-        return [f"{verb} {shorten_middle(format_object(value))}"]
-    notes = [f"{verb} a step with the state {shorten_middle(format_object(value.state))}"]
-    # An iterator cannot be read here, because that would use it up.
-    for packet in value.packets if isinstance(value.packets, tuple | list | deque) else ():
-        if isinstance(packet, Packet | Signal):
-            name = format_object(packet.message) if isinstance(packet, Packet) else "a signal"
-            notes.append(f"transmits {name} to {packet.to}: {shorten_middle(format_object(packet.control))}")
-    if isinstance(value.delivered, tuple | list | deque) and value.delivered:
-        notes.append(f"delivers {shorten_middle(', '.join(map(format_object, value.delivered)))}")
-    elif isinstance(value.delivered, set | frozenset) and value.delivered:
-        notes.append(f"delivers {shorten_middle(format_object(value.delivered))}")
-    return notes
+def describe_result(verb: str, value: Any) -> Iterator[str]:
+    """Say what a function "returns" or "yields". Of a step, that is also what it transmits and delivers."""
+    if isinstance(value, Step):
+        yield from _describe_step(f"{verb} a step", value)
+    elif type(value) in (list, tuple) and value and all(isinstance(step, Step) for step in value):
+        for number, step in enumerate(value):
+            yield from _describe_step(f"{verb} a step" if len(value) == 1 else f"{verb} alternative {number}", step)
+    else:
+        yield f"{verb} {_format(value)}"
 
 
-def describe_error(error: BaseException) -> str:
+def describe_error(error: BaseException) -> Iterator[str]:
     """Say that an exception leaves a function."""
-    return f"raises {shorten_middle(format_exception(error))}"
+    yield f"raises {shorten_middle(format_exception(error))}"
+
+
+def _describe_step(subject: str, step: Step) -> Iterator[str]:
+    yield f"{subject} with the state {_format(step.state)}"
+    # An iterator cannot be read here, because that would use it up.
+    for packet in step.packets if isinstance(step.packets, tuple | list | deque) else ():
+        if isinstance(packet, Packet | Signal):
+            name = _format(packet.message) if isinstance(packet, Packet) else "a signal"
+            contents = "" if packet.control is None else f": {_format(packet.control)}"
+            yield f"transmits {name} to {_format(packet.to)}{contents}"
+    if isinstance(step.delivered, tuple | list | deque) and step.delivered:
+        yield f"delivers {shorten_middle(', '.join(map(format_object, step.delivered)))}"
+    elif isinstance(step.delivered, set | frozenset) and step.delivered:
+        yield f"delivers {_format(step.delivered)}"
+
+
+def _format(value: Any) -> str:
+    return shorten_middle(format_object(value))
 
 
 def _describe_assignment(name: str, value: Any) -> str:
-    return f"{name} = {shorten_middle(format_object(value))}"
+    return f"{name} = {_format(value)}"
 
 
 def _describe_part(target: ast.expr, owner: Evaluation, latest: Mapping[ast.AST, Evaluation]) -> str:
@@ -125,8 +137,10 @@ def _describe_mutations(call: Evaluation) -> Iterator[str]:
 def _is_test(evaluation: Evaluation) -> bool:
     """Return whether an expression chooses a branch, compares, or is an operand of `and`, `or`, `all` or `any`."""
     site, parent = evaluation.site, evaluation.parent
-    if evaluation.truth is None or isinstance(site.node, ast.Constant) or evaluation.iterable:
+    if evaluation.truth is None or evaluation.iterable:
         return False
+    if isinstance(site.node, ast.Constant):
+        return site.role == "test" and not isinstance(site.statement, ast.While)
     if site.role == "test" or isinstance(site.node, ast.Compare):
         return True
     if site.role == "element" and parent is not None:

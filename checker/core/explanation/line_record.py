@@ -8,16 +8,16 @@ from __future__ import annotations
 
 import sys
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from pathlib import Path
+from os.path import basename
 from types import FrameType
 
 from ..trace.data import MAX_NOTES, Moment
 from .probes import PROBE
 from .value_text import format_object, shorten_middle
 
-MAX_MOMENTS = 600
+MAX_MOMENTS = 1000
 """Of a longer call, half as many moments are kept at each end."""
 
 
@@ -53,10 +53,15 @@ class Frame:
 
 
 class LineRecord:
-    """The `entries` of one call of a model."""
+    """The `entries` of one call of a model, without those whose numbers are in `cut`. `count` includes these.
 
-    def __init__(self) -> None:
+    `is_cutting` says whether the latest entry is left out, and `is_stopped` that the call was stopped before its end.
+    """
+
+    def __init__(self, cut: range = range(0)) -> None:
         self.entries: list[Entry] = []
+        self.count, self.is_cutting, self.is_stopped = 0, False, False
+        self._cut = cut
         self._frames: dict[FrameType, Frame] = {}
         self._running: list[Frame] = []
         """The frames that ran at the latest event, the innermost last."""
@@ -65,7 +70,7 @@ class LineRecord:
         """Record the call of a function that is defined in `line`."""
         self._follow_stack()
         call = self._add_call(python, line)
-        variables = _read_variables(python)
+        variables = self._read_variables(python)
         call.variables = {name: text for name, text in variables.items() if name not in python.f_code.co_freevars}
         frame = self._frames[python] = Frame(python, call, call)
         self._running.append(frame)
@@ -73,31 +78,56 @@ class LineRecord:
 
     def reach(self, frame: Frame, line: int) -> None:
         """Record that a function begins to run a line."""
-        self._follow_stack()
+        if self._running[-1:] != [frame]:
+            self._follow_stack()
         self._add(frame, "line", line)
 
-    def end(self, frame: Frame, notes: Sequence[str]) -> None:
-        """Record that a function returns, yields or raises."""
-        self._follow_stack()
-        self._add(frame, "return", frame.latest.line).notes += notes
-        frame.latest.variables = _read_variables(frame.python)
+    def suspend(self, frame: Frame, notes: Iterable[str]) -> None:
+        """Record that a function gives control back to its caller."""
+        if self._running[-1:] != [frame]:
+            self._follow_stack()
+        entry = self._add(frame, "return", frame.latest.line)
+        entry.notes += () if self.is_cutting else notes
         self._running.pop()
+
+    def end(self, frame: Frame, notes: Iterable[str]) -> None:
+        """Record that a function returns or raises."""
+        self.suspend(frame, notes)
+        del self._frames[frame.python]
 
     def note(self, frame: Frame, notes: Sequence[str]) -> None:
         """Add notes to the line that is running. A lambda or a generator expression of `frame` may run in another."""
         self._follow_stack()
         (self._running[-1] if self._running else frame).latest.notes += notes
 
-    def finish(self) -> None:
-        """Let go of the frames when the call is over."""
-        self._frames, self._running = {}, []
+    def list_moments(self) -> dict[int, Moment]:
+        """Return the moments in order, by the numbers of their entries. A cut has that of the first one left out."""
+        moments: dict[int, Moment] = {}
+        known: dict[Entry | None, dict[str, str]] = {}  # the variables that have been shown, by call
+        expected = 0
+        for entry in self._select():
+            place = entry.depth, entry.function, entry.file, entry.line
+            if (gap := entry.number - expected) > 0:
+                moments[expected] = Moment(
+                    "cut", *place, notes=(f"{gap:,} line{'s are' if gap > 1 else ' is'} left out",)
+                )
+            shown = known.setdefault(entry if entry.kind == "call" else entry.parent, {})
+            changed = [
+                (name, shorten_middle(text)) for name, text in entry.variables.items() if shown.get(name) != text
+            ]
+            shown |= entry.variables
+            moments[entry.number] = Moment(entry.kind, *place, entry.iteration, _abridge(entry.notes), tuple(changed))
+            expected = entry.number + 1
+        if self.is_stopped and moments:
+            note = "the rest is left out: the call was stopped before it returned"
+            moments[expected] = Moment("cut", *place, notes=(note,))
+        return moments
 
-    def select(self) -> list[Entry]:
-        """Return the entries to show: all, or those at both ends, with the calls that are under way after the cut."""
-        if len(self.entries) <= MAX_MOMENTS:
-            return self.entries
-        tail = self.entries[-MAX_MOMENTS // 2 :]
-        kept = {*self.entries[: MAX_MOMENTS // 2], *tail, *_list_parents(tail[0])}
+    def _select(self) -> list[Entry]:
+        """Return the entries at both ends, and the calls that are under way after the cut, with their callers."""
+        head, rest = self.entries[: MAX_MOMENTS // 2], self.entries[MAX_MOMENTS // 2 :]
+        tail = rest[-MAX_MOMENTS // 2 :]
+        kept = {*head, *tail, *(_list_parents(tail[0]) if tail else ())}
         return sorted(kept, key=lambda entry: entry.number)
 
     def _follow_stack(self) -> None:
@@ -108,53 +138,39 @@ class LineRecord:
         for frame in stack[len(self._running) :]:
             frame.call = frame.latest = self._add_call(frame.python, frame.latest.line)
             frame.call.notes.append("resumes")
-            frame.call.variables = _read_variables(frame.python)
+            frame.call.variables = self._read_variables(frame.python)
             self._running.append(frame)
 
     def _add_call(self, python: FrameType, line: int) -> Entry:
         # Without a caller, it is the model's method, or precede is consuming a generator that this has returned.
         caller = self._running[-1].latest if self._running else None
         depth, code = caller.depth + 1 if caller else 0, python.f_code
-        entry = Entry("call", depth, code.co_name, Path(code.co_filename).name, line, caller, len(self.entries))
-        self.entries.append(entry)
-        return entry
+        return self._append(Entry("call", depth, code.co_name, basename(code.co_filename), line, caller, self.count))
 
     def _add(self, frame: Frame, kind: str, line: int) -> Entry:
         """End the latest entry of a frame, and begin the next."""
         if frame.latest.kind == "line":
-            frame.latest.variables = _read_variables(frame.python)
+            frame.latest.variables = self._read_variables(frame.python)
         call = frame.call
-        frame.latest = Entry(kind, call.depth, call.function, call.file, line, call, len(self.entries))
-        self.entries.append(frame.latest)
+        frame.latest = self._append(Entry(kind, call.depth, call.function, call.file, line, call, self.count))
         return frame.latest
 
+    def _append(self, entry: Entry) -> Entry:
+        self.count, self.is_cutting = self.count + 1, entry.number in self._cut
+        if not self.is_cutting:
+            self.entries.append(entry)
+        return entry
 
-def list_moments(entries: Sequence[Entry]) -> dict[Entry | int, Moment]:
-    """Return the moments of selected entries, in order. A cut has the number of the first entry that it leaves out."""
-    moments: dict[Entry | int, Moment] = {}
-    known: dict[Entry | None, dict[str, str]] = {}  # the variables that have been shown, by call
-    expected = 0
-    for entry in entries:
-        place = entry.depth, entry.function, entry.file, entry.line
-        if entry.number > expected:
-            moments[expected] = Moment("cut", *place, notes=(f"{entry.number - expected:,} lines are left out",))
-        shown = known.setdefault(entry if entry.kind == "call" else entry.parent, {})
-        changed = [(name, shorten_middle(text)) for name, text in entry.variables.items() if shown.get(name) != text]
-        shown |= entry.variables
-        moments[entry] = Moment(entry.kind, *place, entry.iteration, _abridge(entry.notes), tuple(changed))
-        expected = entry.number + 1
-    return moments
+    def _read_variables(self, python: FrameType) -> dict[str, str]:
+        variables = {} if self.is_cutting else python.f_locals
+        return {name: format_object(value) for name, value in variables.items() if name not in (PROBE, "__class__")}
 
 
 def _abridge(notes: Sequence[str]) -> tuple[str, ...]:
     if len(notes) <= MAX_NOTES:
         return tuple(notes)
     half = (MAX_NOTES - 1) // 2
-    return *notes[:half], f"... {len(notes) - 2 * half:,} more ...", *notes[-half:]
-
-
-def _read_variables(python: FrameType) -> dict[str, str]:
-    return {name: format_object(value) for name, value in python.f_locals.items() if name not in (PROBE, "__class__")}
+    return *notes[:half], "...", *notes[-half:]
 
 
 def _list_parents(entry: Entry) -> Iterator[Entry]:

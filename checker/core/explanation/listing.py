@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Set
+from collections.abc import Iterator, Sequence, Set
 from typing import Any
 
 from ..trace.data import MAX_OUTCOMES, AssignedPart, ExecutedLine, Listing, ModelCall, SourceFile
@@ -11,19 +11,45 @@ from ..trace.fields import MAX_STRING_LENGTH
 from .assignments import Link
 from .chain import describe_link, find_header
 from .evaluations import Log
-from .line_record import list_moments
 from .parts import Path, format_part, name_part
 from .run_log import Call, RunLog
 
 
 def build_listing(run: RunLog, first_index: int) -> Listing | None:
     """Return the listing of a run; None if a call is missing, or a file is too long or has the name of another."""
-    files = {SourceFile(probe.sites[0].file, probe.sites[0].source) for call in run.calls for probe in call.log.calls}
-    are_usable = len({file.name for file in files}) == len(files) and all(len(t) <= MAX_STRING_LENGTH for _, t in files)
-    if not (run.is_complete and are_usable):
+    files = _list_files([*run.calls, *run.listed_calls]) if run.is_listed else None
+    if files is None:
         return None
-    calls = (call for call in run.calls if call.after is not None or call.refused)
-    return Listing(tuple(sorted(files)), tuple(_describe_call(run, call, first_index) for call in calls))
+    calls = [_describe_call(run, call, first_index) for call in run.calls if call.after is not None or call.refused]
+    calls += [whole for call in run.listed_calls for whole in _describe_as_whole(call)]
+    return Listing(files, tuple(sorted(calls, key=lambda call: (call.step, call.refused is not None))))
+
+
+def build_listing_of(calls: Sequence[Call]) -> Listing | None:
+    """Return the listing of single calls, without the parts that they assign; None as for `build_listing`."""
+    files = _list_files(calls)
+    return None if files is None else Listing(files, tuple(map(_describe_lines, calls)))
+
+
+def _list_files(calls: Sequence[Call]) -> tuple[SourceFile, ...] | None:
+    files = {SourceFile(*source) for call in calls for source in call.log.sources}
+    are_usable = len({file.name for file in files}) == len(files) and all(len(t) <= MAX_STRING_LENGTH for _, t in files)
+    return tuple(sorted(files)) if are_usable else None
+
+
+def _describe_lines(call: Call) -> ModelCall:
+    log = call.log
+    moments = tuple(log.lines.list_moments().values())
+    return ModelCall(log.step, log.process, call.method, _list_lines(log), (), call.refused, moments)
+
+
+def _describe_as_whole(call: Call) -> list[ModelCall]:
+    """Describe a call whose values were not followed: its last line gives the whole state, of each of its processes."""
+    described = _describe_lines(call)
+    last = described.moments[-1]
+    assigned = (AssignedPart("", last.file, last.line, None, len(described.moments) - 1),)
+    processes = call.after if call.method == "joint" else [described.process]
+    return [described._replace(process=process, assigned=assigned) for process in processes]
 
 
 def list_assigned(run: RunLog, call: Call) -> list[tuple[Path, Link]]:
@@ -59,14 +85,13 @@ def _skip_moves(link: Link) -> Link | None:
 
 
 def _describe_call(run: RunLog, call: Call, first_index: int) -> ModelCall:
-    log = call.log
-    moments = list_moments(log.lines.select())
-    indices = {entry: index for index, entry in enumerate(moments)}
+    moments = enumerate(call.log.lines.list_moments().items())
+    indices = {number: index for index, (number, moment) in moments if moment.kind != "cut"}
 
     def describe(value: Any, path: Path, link: Link, packet: int | None) -> AssignedPart:
         line = describe_link(link)
         return AssignedPart(
-            name_part(value, path, first_index), line.file, line.line, packet, indices.get(link.evaluation.line)
+            name_part(value, path, first_index), line.file, line.line, packet, indices.get(link.evaluation.line.number)
         )
 
     assigned = [describe(call.after, path, link, None) for path, link in list_assigned(run, call)]
@@ -77,8 +102,7 @@ def _describe_call(run: RunLog, call: Call, first_index: int) -> ModelCall:
             whole = [] if any(not path for path, _ in computed) else [((), header)]
             assigned += [describe(packet.control, path, link, number) for path, link in (*whole, *computed)]
     distinct = {part._replace(moment=None): part for part in assigned}
-    where = log.step, log.process, call.method
-    return ModelCall(*where, _list_lines(log), tuple(distinct.values()), call.refused, tuple(moments.values()))
+    return _describe_lines(call)._replace(assigned=tuple(distinct.values()))
 
 
 def _list_lines(log: Log) -> tuple[ExecutedLine, ...]:

@@ -12,7 +12,7 @@ from contextlib import contextmanager, redirect_stderr, suppress
 from types import FunctionType
 from typing import Any, NamedTuple
 
-from precede.models import Model
+from precede.models import Joint, Model
 from ..code.reach import HANDLERS, IMPLICIT_MEMBERS, NamedCode, get_package, is_user_module, may_be_model_module
 from ..loading.prints import redirect_stdout_to_stderr
 from ..loading.user_code import raise_if_stop
@@ -68,7 +68,7 @@ class ProbedModel:
                 with self._probes_inserted(method, log):
                     result = getattr(self._model, method)(*copies)
                     with suppress(_Found):
-                        if method in STATE_METHODS:
+                        if method in STATE_METHODS or isinstance(result, Joint):
                             keep(method, result)
                         else:
                             self._pure.snapshot_result(method, result, keep)
@@ -77,8 +77,6 @@ class ProbedModel:
         except BaseException as error:
             raise_if_stop(error)
             return None
-        finally:
-            log.lines.finish()
         return outcomes if log.calls else None
 
     def _take_snapshot(self, method: str, original: Any) -> Any:
@@ -86,6 +84,8 @@ class ProbedModel:
             state = self._pure.snapshot(method, original, "state")
             self._assignments.copy(original, state)
             return state
+        if isinstance(original, Joint):
+            return self._pure.snapshot_step(method, original)
         original = original._replace(packets=tuple(original.packets))
         step = self._pure.snapshot_step(method, original)
         self._assignments.copy((original.state, original.packets), (step.state, step.packets))

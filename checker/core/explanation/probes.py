@@ -230,7 +230,7 @@ class _ProbeInserter(ast.NodeTransformer):
         if isinstance(node, SUSPENSIONS):
             node.value = node.value and self._probe(node.value, "result")  # type: ignore[assignment]
             if isinstance(node, ast.Yield):
-                node.value = _call_probe("suspend", node.lineno, node.value or ast.Constant(None))
+                node.value = _call_probe("suspend", node.value or ast.Constant(None))
             return node
         index = len(self.sites)
         self._add_site(node, role, node.target if isinstance(node, ast.NamedExpr) and not target else target)

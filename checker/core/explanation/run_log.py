@@ -12,12 +12,14 @@ from typing import Any, NamedTuple
 from precede.models import Model, Packet, Signal, State, Step
 from ..causal_past import id_of
 from ..model_calls.snapshots import STATE_METHODS
-from ..protocols import is_crash_notice
+from ..protocols import OptionalStep, is_crash_notice
+from ..result import JointEvent
 from ..semantics import Run, StepTaken, Transit
 from ..trace.values import encode, is_same_value
 from .assignments import Link
 from .data_flow import DataFlow
 from .evaluations import Log
+from .long_calls import record_lines
 from .probed_calls import Outcome, ProbedModel
 
 MAX_STEPS, MAX_EVALUATIONS = 200, 200_000
@@ -45,12 +47,18 @@ class Call(NamedTuple):
 
 
 class RunLog:
-    """The repeated `calls` of the run from `start` through `steps`. `is_complete` says that none is missing."""
+    """The repeated `calls` of the run from `start` through `steps`. `is_complete` says that none is missing.
 
-    def __init__(self, start: Run, steps: Sequence[StepTaken]) -> None:
+    No values are followed through a joint step or a very long call. Those are in `listed_calls`, and `is_listed` says
+    that each call is in one of the two lists. The steps before `first_step` are not repeated.
+    """
+
+    def __init__(self, start: Run, steps: Sequence[StepTaken], first_step: int = 0) -> None:
         self.model, self.steps, self.flow = start.calls.model, steps, DataFlow()
         self.calls: list[Call] = []
-        self.is_complete = True
+        self.listed_calls: list[Call] = []
+        self.is_complete = self.is_listed = True
+        self._first_step = first_step
         self._start, self._probed = start, ProbedModel(self.model, self.flow.assignments)
         self._states: dict[int, tuple[State, Set[Link]]] = {}
         """The state of each process, or its last one before a crash, with its origins."""
@@ -59,8 +67,10 @@ class RunLog:
         """How many messages each process had sent when it last began to number them anew."""
         for process, state in start.states.items():
             self._repeat(0, process, "start", (process, start.bounds.processes), state, ())
+        self._real_states = start.states
         for number, step in enumerate(steps, 1):
             self._repeat_step(number, step)
+            self._real_states |= step.states
 
     def calls_at(self, process: int) -> list[Call]:
         """Return the calls that gave a process its steps, the last one first."""
@@ -77,6 +87,9 @@ class RunLog:
         return self.calls[-1]
 
     def _repeat_step(self, number: int, step: StepTaken) -> None:
+        if isinstance(step.event, JointEvent):
+            self._repeat_joint(number, dict(step.states))
+            return
         kind, sender = getattr(step.event, "kind", ""), getattr(step.event, "process", None)
         if kind == "duplicate" and step.taken and step.taken.number in self._packets:
             self._packets[step.transmitted[0].number] = self._packets[step.taken.number]
@@ -100,8 +113,31 @@ class RunLog:
                 own_message = self._start.calls.build_message(process, message.number - earlier, message.dests, earlier)
                 method, arguments = "send", (state, own_message)
             else:
-                method, arguments = "internal", (state,)
+                method, arguments = self._name_own_step(step, process), (state,)
             self._repeat(number, process, method, arguments, after, own)
+
+    def _name_own_step(self, step: StepTaken, process: int) -> str:
+        """Return the method that has given a process a step without a message or packet."""
+        with self._start.calls.marks_apart():
+            alternatives = self._start.calls.internal(process, self._real_states[process])
+        return "optional" if type(alternatives[getattr(step.event, "alternative", 0)]) is OptionalStep else "internal"
+
+    def _repeat_joint(self, number: int, after: dict[int, State]) -> None:
+        before = tuple(state for state, _ in self._states.values())
+        expected = encode(tuple(after.values()))
+        self._states |= {process: (state, set()) for process, state in after.items()}
+        self.is_complete = is_found = False
+        if self._is_affordable(number):
+            log, is_found = record_lines(
+                self._probed, "joint", (before,), number, 1, lambda joint: is_same_value(encode(joint.states), expected)
+            )
+            self.listed_calls += [Call(log, "joint", before, None, after)] if is_found else []
+        self.is_listed &= is_found
+
+    def _is_affordable(self, step: int) -> bool:
+        left = len(self.steps) - step
+        has_room = left < LAST_STEPS or (left < MAX_STEPS and len(self.flow.origins) < MAX_EVALUATIONS)
+        return has_room and step >= self._first_step
 
     def _receipt(self, transit: Transit) -> tuple[str, tuple[Any, ...]]:
         """Return the method that takes a packet, and its arguments after the state."""
@@ -114,9 +150,8 @@ class RunLog:
         self, step: int, process: int, method: str, arguments: tuple[Any, ...], after: State, sent: Sequence[Transit]
     ) -> None:
         """Repeat a call that gave the state `after`, and transmitted `sent`."""
-        log, left = Log(self.flow, step, process), len(self.steps) - step
+        log = Log(self.flow, step, process)
         before, self.flow.state_origins = (None, set()) if method == "start" else self._states[process]
-        is_affordable = left < LAST_STEPS or (left < MAX_STEPS and len(self.flow.origins) < MAX_EVALUATIONS)
 
         def as_step(result: Any) -> Step:
             return Step(result) if method in STATE_METHODS else result
@@ -127,9 +162,14 @@ class RunLog:
             has_deliveries = method in STATE_METHODS or self._has_real_deliveries(found, step, process)
             return has_packets and has_deliveries and is_same_value(encode(found.state), encode(after))
 
-        outcomes = self._probed.call(method, arguments, log, is_real) if is_affordable else None
+        outcomes = self._probed.call(method, arguments, log, is_real) if self._is_affordable(step) else None
         if not (outcomes and is_real(outcomes[-1].result)):
             self._states[process], self.is_complete = (after, set()), False
+            is_found = False
+            if len(log.evaluations) >= log.max_evaluations:
+                log, is_found = record_lines(self._probed, method, arguments, step, process, is_real)
+                self.listed_calls += [Call(log, method, before, None, after)] if is_found else []
+            self.is_listed &= is_found
             return
         result, (origins, delivery) = as_step(outcomes[-1].result), self._find_origins(outcomes[-1], method)
         packets = tuple(_match_packets(result, sent))

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+from types import FunctionType, MethodType
 from typing import Any
 
 from precede.models import Model
 from ..model_calls.values import is_plain
 from ..trace.values import encode, format_named, shorten
+from .buffer_entries import COLLECTIONS
 
 MAX_VALUE_LENGTH = 120
 MAX_LISTED_LENGTH = 300
 """The length of a value in a sentence of the report, and in the listing of a step."""
+MAX_ITEMS = 1000
+"""A loop that fills a larger collection would spend its time formatting it."""
 MAX_CACHED_TEXTS = 2000
 _texts: dict[int, tuple[object, str]] = {}
 """Immutable values with their texts, by address. A loop over a large one would format it in each iteration."""
@@ -41,6 +45,10 @@ def format_object(value: Any) -> str:
 def _format_anew(value: Any) -> str:
     if isinstance(value, Model):
         return type(value).__name__
+    if isinstance(value, FunctionType | MethodType):
+        return f"the function {value.__name__}"
+    if type(value) in COLLECTIONS and len(value) > MAX_ITEMS:
+        return f"a {type(value).__name__} of {len(value):,} items"
     try:
         is_literal = value is None or type(value) is str
         return repr(value) if is_literal else format_named(encode(value, depth=1, classes={"list", "deque"}))

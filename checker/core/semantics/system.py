@@ -174,6 +174,16 @@ class System:
         steps = *self.enabled_sends(), *self.enabled_receives(), *self.enabled_internals(), *self.enabled_joints()
         return *steps, *self.enabled_faults()
 
+    def list_attempts(self) -> Iterator[Event]:
+        """Yield an event for each call of the model that the next step may make. `enabled` would make the calls."""
+        for transit in self.in_transit.values():
+            yield ReceiveEvent(transit.packet.to, transit.message, 0, transit.packet.sender, self.place_of(transit))
+        for process in self.processes:
+            yield from (SendEvent(process, dests) for dests in self.candidate_dests(process))
+            yield InternalEvent(process)
+        yield JointEvent()
+        yield from (FaultEvent("restart", process) for process in self.down)
+
     def enabled_sends(self) -> tuple[Event, ...]:
         """Return the sends that the bounds, the scenario, the model and, in a rendezvous, the receivers allow now."""
         return tuple(

@@ -80,7 +80,8 @@ def _parse_call(fields: JsonFields, n: int, steps: int) -> ModelCall:
     )
     moments = tuple(map(_parse_moment, fields.objects("moments", MAX_VALUES))) if "moments" in fields.names() else ()
     assigned = tuple(_parse_assigned(part, len(moments)) for part in fields.objects("assigned", MAX_VALUES))
-    where = fields.integer("step", 0, steps), fields.integer("process", 1, n), fields.string("method")
+    # The call in which the model fails comes after the last step.
+    where = fields.integer("step", 0, steps + 1), fields.integer("process", 1, n), fields.string("method")
     return ModelCall(*where, lines, assigned, fields.optional_integer("refused", 1, MAX_EXACT_INT), moments)
 
 

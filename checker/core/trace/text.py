@@ -132,6 +132,24 @@ def describe_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
     return f"{'signal' if packet.message is None else 'packet'} to {names.place(packet.to)}"
 
 
+def label_step(trace: Trace, step: TraceStep, taken: TracePacket | None) -> str:
+    """Describe a step. If the packet that it has `taken` is a signal, name its kind and show its contents."""
+    if taken is None or taken.message is not None:
+        return trace.label(step)
+    label = describe(step.event, step.message, step.called, trace.names, signal=name_packet(trace, taken))
+    return label + describe_signal(trace, taken)
+
+
+def describe_signal(trace: Trace, packet: TracePacket) -> str:
+    """Return ": " and the contents of a signal; "" for a packet with a message, or if its name tells all."""
+    contents = format_record(packet.control)
+    is_told = packet.control in (None, []) or contents in (
+        name_packet(trace, packet),
+        f"({name_packet(trace, packet)})",
+    )
+    return "" if packet.message is not None or is_told else f": {contents}"
+
+
 def format_waiting(waiting: Iterable[Waiting], names: DisplayNames = NO_NAMES) -> str:
     """Format waiting packets: "2.1 at 3, signal at 1" (the first message of process 2, and a control message)."""
     return ", ".join(f"{names.message(message)} at {names.place(at)}" for _, message, at in waiting) or "none"
@@ -143,9 +161,7 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket |
     `taken` is the packet that the step receives, duplicates or loses, if any.
     """
     names = trace.names
-    label = trace.label(step)
-    if taken is not None and taken.message is None:
-        label = describe(step.event, step.message, step.called, names, signal=name_packet(trace, taken))
+    label = label_step(trace, step, taken)
     alternative = f"  (alternative {step.alternative} of the model's steps)" if step.alternative else ""
     lines = [f"{number:>3}  {printable(label)}{alternative}"]
     if trace.is_of_log:

@@ -152,7 +152,7 @@ def format_value(value: Value) -> str:
 
 def format_record(value: Value) -> str:
     """Format an encoded value on one line, with field names if it is a struct: CI = {(1,1,{2})}, DC = {}."""
-    if is_struct(value):
+    if is_struct(value) and not (_has_class(value) or is_message(value)):
         return ", ".join(f"{printable(name)} = {text}" for name, text in format_fields(value))
     return format_named(value)
 
@@ -175,15 +175,22 @@ def format_named(value: Value) -> str:
 def format_fields(value: Value, keep: Callable[[Value], bool] = lambda _: True) -> list[tuple[str, str]]:
     """Return (name, formatted value) for each field of a state; those of a nested state are named as in "ks.LOG".
 
-    A state without fields is one field, "state". `keep` selects fields by their values.
+    A state without fields is one field, "state", and a class is none. `keep` selects fields by their values.
     """
     found = []
-    for name, part in as_struct(value).items():
-        if is_struct(part) and not is_message(part):
+    for name, part in (_list_fields(value) or {"state": value}).items():
+        if _list_fields(part):
             found += [(f"{name}.{inner}", text) for inner, text in format_fields(part, keep)]
         elif keep(part):
             found.append((name, format_named(part)))
     return found
+
+
+def _list_fields(value: Value) -> dict[str, Value]:
+    """Return the fields of a struct, without its class; none for a message, or for another value."""
+    if not is_struct(value) or is_message(value):
+        return {}
+    return dict(list(value.items())[1:]) if _has_class(value) else value
 
 
 def holds_message(value: Value, message: tuple[int, int]) -> bool:

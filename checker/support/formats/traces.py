@@ -203,7 +203,7 @@ TRACE = Format(
         "listing.files[].name": (str, "its name, without the folder"),
         "listing.files[].text": (str, "its contents"),
         "listing.calls": (list, "the calls of the model, in order"),
-        "listing.calls[].step": (int, "the step that it gave; 0 for `start`"),
+        "listing.calls[].step": (int, "its step; 0 for `start`, and one after the last for a call that fails"),
         "listing.calls[].process": (int, "the process"),
         "listing.calls[].method": (str, 'the method, such as "receive"'),
         "listing.calls[].lines": (list, "the lines that it ran"),
