@@ -106,7 +106,7 @@ def test_a_built_in_model_is_run_again(show):
     lines = show("ks --reading KS-2a --sends 3", 5)
     (union,) = (index for index, line in enumerate(lines) if line.endswith("# RCV(4) union"))
     assert "(1,1): {3}" in lines[union + 1]
-    assert "(1,1): {3}" in next(line for line in lines if line.startswith("-> returns a step"))
+    assert "((1,1),{3})" in next(line for line in lines if line.startswith("-> returns a step"))
     lines = show("gk --reading GK-3a --sends 2", 2)
     assert any(line.endswith("# R3") for line in lines) and "-> SC = ((0,0,0), (0,0,0), (1,0,0))" in lines
     assert not any("left out" in line for line in lines)
