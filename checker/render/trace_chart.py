@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from precede.checker.core.property_records import find_culprit
 from precede.checker.core.property_records.record import Culprit
-from precede.checker.core.trace.data import Trace, TracePacket, TraceStep
+from precede.checker.core.trace.data import Trace, TracePacket
 from precede.checker.core.trace.lifetimes import (
     find_stuck_messages,
     hold_intervals,
@@ -20,7 +20,7 @@ from precede.checker.core.trace.lifetimes import (
     sender_waits,
 )
 from precede.checker.core.trace.signals import name_packet
-from precede.checker.core.trace.values import printable
+from precede.checker.core.trace.values import holds_message, printable
 from .chart import Arrow, Chart, Mark, Row, Wait
 
 
@@ -65,7 +65,7 @@ def chart_of(trace: Trace) -> Chart:
     ]
     packets = {life.packet.number: life.packet for life in lifetimes}
     withheld = {hold.since for hold in at_senders}
-    rows = [_row(trace, step, packets, is_withheld=i in withheld) for i, step in enumerate(trace.steps)]
+    rows = [_row(trace, i, packets, is_withheld=i in withheld) for i in range(len(trace.steps))]
     if trace.ends_in_program_failure:
         rows[-1] = replace(rows[-1], mark="wrong", note="the program fails")
     elif trace.failing_next_step and rows:
@@ -76,12 +76,12 @@ def chart_of(trace: Trace) -> Chart:
     return Chart(columns, rows, arrows, waits, trace.loop)
 
 
-def _row(trace: Trace, step: TraceStep, packets: Mapping[int, TracePacket], is_withheld: bool) -> Row:
-    """Return the row of a step, such as "receive 1.2; deliver 1.1". `packets` are all of the run, by their number.
+def _row(trace: Trace, index: int, packets: Mapping[int, TracePacket], is_withheld: bool) -> Row:
+    """Return the row of step `index`, such as "receive 1.2; deliver 1.1". `packets` are all of the run, by number.
 
     `is_withheld` says that the step sends a message without transmitting it yet.
     """
-    names = trace.names
+    names, step = trace.names, trace.steps[index]
     taken = "" if step.taken is None else name_packet(trace, packets[step.taken])
     if step.kind in ("lose", "duplicate"):
         return Row((), f"{taken} is {'lost' if step.kind == 'lose' else 'duplicated'}")
@@ -94,7 +94,7 @@ def _row(trace: Trace, step: TraceStep, packets: Mapping[int, TracePacket], is_w
     elif step.kind != "receive":
         parts = [step.called or f"{step.kind} step"]
     elif (step.id, step.process) in step.held:
-        parts = [f"receive {taken}: it waits"]
+        parts = [f"receive {taken}: {'it waits' if _is_kept(trace, index) else 'not delivered'}"]
     else:
         is_delivered_at_once = step.delivered[:1] == ((step.id, step.process),)  # then "deliver" says enough
         parts = [] if is_delivered_at_once else [f"receive {taken}"]
@@ -109,6 +109,20 @@ def _row(trace: Trace, step: TraceStep, packets: Mapping[int, TracePacket], is_w
     if step.kind in ("crash", "restart"):
         mark = "crash" if step.kind == "crash" else "restart"
     return Row(columns, "; ".join(parts), mark)
+
+
+def _is_kept(trace: Trace, index: int) -> bool:
+    """Return whether the run shows that the receiver keeps the message of step `index`, and has not dropped it."""
+    step = trace.steps[index]
+    assert step.id is not None
+    if any(holds_message(new.state, step.id) for new in step.states):
+        return True
+    for later in trace.steps[index + 1 :]:
+        if later.kind == "receive" and (later.id, later.process) == (step.id, step.process):
+            return False  # a delivery from here on may be that of the other copy
+        if (step.id, step.process) in later.delivered:
+            return True
+    return False
 
 
 def _mark_violation(trace: Trace, row: Row) -> Row:
