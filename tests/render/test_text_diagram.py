@@ -8,12 +8,14 @@ from pathlib import Path
 import pytest
 from rich.cells import cell_len
 
+from precede import check
 from precede.checker import papers
 from precede.checker.core.trace import read_trace
 from precede.checker.render import Arrow, Chart, Row, Wait, chart_of, draw_text
 from tests.common.support.sampling import choose_seeds
 
 STORED = Path(papers.__file__).parent / "counterexamples"
+CASES = Path(__file__).parents[1] / "cases" / "models"
 
 
 def drawn(chart: Chart, width: int = 80, ascii_only: bool = False) -> str:
@@ -108,3 +110,11 @@ def test_any_chart_fits_its_width_and_has_no_control_characters(seeds):
         for line in draw_text(random_chart(rng), width):
             assert cell_len(line.plain) <= width, seed
             assert line.plain.isprintable(), seed
+
+
+@pytest.mark.slow
+def test_only_a_message_that_its_receiver_keeps_is_said_to_wait():
+    dropped = drawn(chart_of(check(f"{CASES / 'drop_old.py'}:DropOld").trace), width=100)
+    assert (dropped.count(": not delivered"), dropped.count("it waits")) == (3, 0)
+    kept = drawn(chart_of(check(f"{CASES / 'wrong_name.py'}:Rescan").trace), width=100)
+    assert (kept.count(": not delivered"), kept.count("it waits")) == (0, 2)

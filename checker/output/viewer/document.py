@@ -25,11 +25,13 @@ from typing import Any, NamedTuple, TypedDict
 
 from precede.checker.core.departures import is_literal
 from precede.checker.core.explanation.reason_text import Explanation, add_listing, explain_messages
+from precede.checker.core.properties import default_properties
 from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, find_culprit
 from precede.checker.core.property_records.record import Culprit
 from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
 from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
 from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.failure import Failure
 from precede.checker.core.trace.signals import usual_kind
 from precede.checker.core.trace.text import display_title, heading_lines
 from precede.checker.render.marks import describe_violation_mark
@@ -135,6 +137,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
             "reasons": [],  # for Minimality; they need a replay
             "why": list(map(_encode_explanation, explanations)),
             "failure": _encode_failure(trace),
+            "error": trace.failure and _encode_error(trace.failure),
         }
     states = [*trace.initial, *(new.state for step in trace.steps for new in step.states)]
     return {
@@ -154,6 +157,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
             "messages": {format_message_id(message): own for message, own in trace.names.messages.items()},
         },
         "isFifo": trace.bounds.channel.startswith("fifo"),
+        "isCausal": _seems_causal(trace),
         "loop": trace.loop,
         "violation": violation,
         "hasStates": any(state is not None for state in states),
@@ -161,6 +165,16 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
         "values": pool.values,
         "pane": build_model_pane(trace, trace.listing, explanations) if with_source and trace.listing else None,
     }
+
+
+def _seems_causal(trace: Trace) -> bool:
+    """Return whether causal order may be given as the context of a wait, for want of the model's claims.
+
+    A heuristic: where processes exchange signals, a message more likely waits for one of those.
+    """
+    if trace.violation is not None and trace.violation.property == CAUSAL_ORDER.name:
+        return True
+    return all(packet.message is not None for step in trace.steps for packet in step.packets)
 
 
 def _pending_before_failure(earlier: Sequence[StepFields], last: StepFields, pool: Pool) -> int:
@@ -196,7 +210,12 @@ def _encode_failure(trace: Trace) -> dict[str, Any] | None:
         return None
     message, process = trace.failing_place
     where = {"message": message and format_message_id(message), "process": process}
-    return where | {"text": describe_violation_mark(trace), "isNext": trace.failing_next_step is not None}
+    step = trace.failing_step
+    return where | {"text": describe_violation_mark(trace), "isNext": step is not None, "label": step and step.label}
+
+
+def _encode_error(failure: Failure) -> dict[str, Any]:
+    return {"exception": failure.exception, "frames": [frame._asdict() for frame in failure.frames]}
 
 
 def _recorded_fields(trace: Trace, pool: Pool) -> Document:
@@ -236,6 +255,7 @@ def _replayed_fields(trace: Trace, replayed: Replay, pool: Pool) -> Document:
     ]
     return {
         "notExecuted": None,
+        "isCausal": CAUSAL_ORDER.name in (*default_properties(replayed.recorder.calls.model), trace.property_label),
         "atStart": states[0],
         "steps": steps,
         "properties": [_encode_property(name, trace) for name in replayed.properties],

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any
@@ -10,7 +11,7 @@ from typing import Any
 from precede.checker.core.explanation.listing import build_listing
 from precede.checker.core.explanation.reason_text import Explanation
 from precede.checker.core.explanation.run_log import RunLog
-from precede.checker.core.trace.data import MAX_OUTCOMES, Listing, ModelCall, Trace, TracePacket
+from precede.checker.core.trace.data import Listing, ModelCall, Moment, SourceLine, Trace, TracePacket
 from precede.checker.core.trace.lifetimes import find_stuck_messages
 from precede.checker.core.trace.values import Value, format_named, is_map, list_parts
 from .replay import Replay
@@ -18,6 +19,8 @@ from .source_pane import PaneLine, PaneMark, PaneSection, encode_pane
 
 MAX_LISTED_BYTES = 4000
 """The total size of a run's new states, as JSON, up to which it is listed. A heuristic: a byte takes about 0.3 ms."""
+FAILURE_GROUP = -1
+"""The group of the mark of the line that fails, which belongs to no explanation."""
 
 
 def is_costly_to_list(trace: Trace) -> bool:
@@ -39,16 +42,20 @@ def list_calls(trace: Trace, replayed: Replay) -> Listing | None:
 def build_model_pane(trace: Trace, listing: Listing, explanations: Sequence[Explanation]) -> dict[str, Any]:
     """Return the pane, with one section for each call, and with what app/assignments.js reads:
 
-    assignments   [section, process, packet or null, part, file, line], in the order of execution
+    assignments   [section, process, packet or null, part, file, line, moment or null], in the order of execution
     keys          [key, its text in the name of a part], for the keys of all mappings in states and headers
     """
     packets = {packet.number: packet for step in trace.steps for packet in step.packets}
     sections = [_build_section(trace, call, packets) for call in listing.calls]
-    marks = [mark for group, one in enumerate(explanations) for mark in _list_marks(listing, packets, group, one)]
+    marks = [mark for group, why in enumerate(explanations) for mark in _list_marks(listing, packets, group, why)]
+    if failure := _build_failure_section(trace, listing):
+        last = failure.moments[-1]
+        marks.insert(0, PaneMark(FAILURE_GROUP, failure.step, len(sections), last.file, last.line, moment=last.depth))
+        sections.append(failure)
     assignments = [
-        [section, call.process, one.packet, one.part, one.file, one.line]
+        [section, call.process, assigned.packet, assigned.part, assigned.file, assigned.line, assigned.moment]
         for section, call in enumerate(listing.calls)
-        for one in call.assigned
+        for assigned in call.assigned
         if call.refused is None  # a refusal changes nothing
     ]
     states = [*trace.initial, *(new.state for step in trace.steps for new in step.states)]
@@ -62,15 +69,24 @@ def _build_section(trace: Trace, call: ModelCall, packets: dict[int, TracePacket
     if call.refused is not None:
         message = packets[call.refused].message if call.refused in packets else None
         title += f" refuses {'a signal' if message is None else trace.names.message(message)}"
-    lines = (PaneLine(one.file, one.line, _format_outcomes(one.outcomes)) for one in call.lines)
-    return PaneSection(call.step, title, tuple(lines))
+    lines = tuple(PaneLine(executed.file, executed.line) for executed in call.lines)
+    return PaneSection(call.step, title, lines, call.moments)
 
 
-def _format_outcomes(outcomes: Sequence[bool]) -> str:
-    """Return the outcomes of a line's tests in their order, such as "true ×2, false"."""
-    runs = [(str(outcome).lower(), len(list(same))) for outcome, same in groupby(outcomes)]
-    text = ", ".join(word if count == 1 else f"{word} ×{count}" for word, count in runs)
-    return f"first {MAX_OUTCOMES}: {text}" if len(outcomes) >= MAX_OUTCOMES else text
+def _build_failure_section(trace: Trace, listing: Listing) -> PaneSection | None:
+    """Return a section with a moment of the kind "failure" for each frame of the model's error, the outermost first."""
+    files = {file.name for file in listing.files}
+    frames = [frame for frame in trace.failure.frames if frame.file in files] if trace.failure else []
+    if trace.failure is None or not frames:
+        return None
+    moments = []
+    for depth, frame in enumerate(frames):
+        notes = (trace.failure.exception,) if frame is frames[-1] else ()
+        moments.append(Moment("failure", depth, frame.function, frame.file, frame.line, 0, notes, frame.values))
+    step, process = len(trace.steps) + (trace.failing_step is not None), trace.failing_place[1]
+    who = frames[0].function + (f" at {trace.names.process(process)}" if process else "")
+    title = f"{who} {'fails' if trace.failure.stopped_after is None else 'is stopped'}"
+    return PaneSection(step, title, tuple(PaneLine(frame.file, frame.line) for frame in frames), tuple(moments))
 
 
 def _list_marks(
@@ -82,22 +98,59 @@ def _list_marks(
         """Return the call that ran the line: for a test, rather a refusal of the message; else the step's own call."""
         ranked = []
         for index, call in enumerate(listing.calls):
-            if (call.step, call.process) == (step, process) and any(one[:2] == (file, line) for one in call.lines):
+            if (call.step, call.process) == (step, process) and _has_run(call, file, line):
                 refuses_it = call.refused in packets and packets[call.refused].message == explanation.message
                 ranked.append((not (is_test and refuses_it), call.refused is not None, index))
         return min(ranked)[-1] if ranked else None
 
+    def mark(step: int, section: int | None, file: str, line: int, texts: list[str], is_after: bool) -> PaneMark:
+        """Return the mark of a line. It repeats the explanation's `texts` only if no moment shows what the line did."""
+        moment = None if section is None else _find_moment(listing.calls[section].moments, file, line, texts)
+        note = "; ".join(texts).replace("`", "") if moment is None else ""
+        return PaneMark(group, step, section, file, line, note, is_after, moment)
+
     if (step := explanation.tested) is not None:
-        for (file, line), same in groupby(explanation.conditions, lambda one: (one.file, one.line)):
+        for (file, line), same in groupby(explanation.conditions, lambda condition: (condition.file, condition.line)):
             test, *operands = same
-            values = [row for one in (test, *operands) for row in one.values]
+            values = [row for condition in (test, *operands) for row in condition.values]
             section = locate(step, explanation.process, file, line, is_test=True)
             is_refusal = section is not None and listing.calls[section].refused is not None
-            note = "; ".join([f"{test.test} {test.outcome}", *values])
-            yield PaneMark(group, step, section, file, line, note, is_refusal)
-    for one in (one for part in explanation.chain for one in part.lines):
-        section = locate(one.step, one.process, one.file, one.line, is_test=one.is_final)
-        yield PaneMark(group, one.step, section, one.file, one.line, one.value, one.is_final)
+            yield mark(step, section, file, line, [f"`{test.test}` {test.outcome}", *values], is_refusal)
+    for quoted in (quoted for part in explanation.chain for quoted in part.lines):
+        section = locate(quoted.step, quoted.process, quoted.file, quoted.line, is_test=quoted.is_final)
+        texts = [f"`{quoted.text}` {quoted.value}"] if quoted.value else []
+        writer = mark(quoted.step, section, quoted.file, quoted.line, [*texts, *quoted.parts], quoted.is_final)
+        yield writer
+        yield from _mark_callers(listing, writer, quoted.callers)
+
+
+def _has_run(call: ModelCall, file: str, line: int) -> bool:
+    places = {executed[:2] for executed in call.lines} | {(moment.file, moment.line) for moment in call.moments}
+    return (file, line) in places
+
+
+def _mark_callers(listing: Listing, callee: PaneMark, callers: Sequence[SourceLine]) -> Iterator[PaneMark]:
+    """Yield the lines that called a marked one, the innermost first, each at its latest moment before that."""
+    moments = () if callee.section is None else listing.calls[callee.section].moments[: callee.moment]
+    for file, line, _ in callers:
+        earlier = [i for i, moment in enumerate(moments) if (moment.file, moment.line) == (file, line)]
+        yield callee._replace(file=file, line=line, note="", moment=max(earlier, default=None))
+
+
+def _find_moment(moments: Sequence[Moment], file: str, line: int, texts: Sequence[str]) -> int | None:
+    """Return the index of the execution of a line that an explanation quotes with these `texts`; None if it has none.
+
+    A heuristic, since an explanation names no moment: it is the last of those whose notes have most of these values.
+    """
+    pieces = [piece for text in texts for piece in re.split(r" gives |, (?=[^ ]+ = )", text)]
+    # A line may know a part of the state by another name: only "[2] = 1" of "clock[2] = 1" is surely the same.
+    pieces += [ending for piece in pieces for ending in re.findall(r"\[\w+\] = .*", piece)]
+    ranked = [
+        (sum(piece in note for piece in pieces for note in moment.notes), index)
+        for index, moment in enumerate(moments)
+        if (moment.kind, moment.file, moment.line) == ("line", file, line)
+    ]
+    return max(ranked)[1] if ranked else None
 
 
 def _list_keys(value: Value) -> Iterator[Value]:

@@ -1,7 +1,7 @@
 """The data of the page's source pane (app/source.js), which knows nothing of the language that it shows.
 
-A pane has files, *sections* and *marks*. A section lists the lines that ran in one call or action of a step. A mark is
-a line that the explanation of a violation quotes.
+A pane has files, *sections* and *marks*. A section lists the lines that ran in one call or action of a step, and has
+the moments of the call, if they are known. A mark is a line that the explanation of a violation quotes.
 """
 
 from __future__ import annotations
@@ -10,15 +10,16 @@ import re
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
+from precede.checker.core.trace.data import Moment
 from precede.checker.core.trace.values import printable
+from .highlighting import highlight_lines
 
 
 class PaneLine(NamedTuple):
-    """A line of a file, from 1, and a short note to show beside it, such as the outcome of its test."""
+    """A line of a file, from 1."""
 
     file: str
     line: int
-    note: str = ""
 
 
 class PaneSection(NamedTuple):
@@ -27,11 +28,13 @@ class PaneSection(NamedTuple):
     step: int
     title: str
     lines: tuple[PaneLine, ...]
+    moments: tuple[Moment, ...] = ()
 
 
 class PaneMark(NamedTuple):
     """A line that explanation number `group`, from 0, quotes from a step. `section` is the index of the section in
-    which it ran, if any. `is_after`: it was evaluated in the state after that step, as a guard that is false."""
+    which it ran, if any. `is_after`: it was evaluated in the state after that step, as a guard that is false.
+    `moment` is the index, in that section, of the execution that is meant. The `note` is shown in its step only."""
 
     group: int
     step: int
@@ -40,6 +43,7 @@ class PaneMark(NamedTuple):
     line: int
     note: str = ""
     is_after: bool = False
+    moment: int | None = None
 
 
 def encode_pane(
@@ -47,10 +51,14 @@ def encode_pane(
 ) -> dict[str, Any]:
     """Return the field "pane" of a document. `files` has the name and the text of each. Sections are in run order."""
     return {
-        "files": [{"name": name, "lines": _split_lines(text)} for name, text in files],
-        "sections": [section._asdict() for section in sections],
+        "files": [{"name": name, "lines": highlight_lines(name, _split_lines(text))} for name, text in files],
+        "sections": list(map(_encode_section, sections)),
         "marks": [mark._asdict() for mark in marks],
     }
+
+
+def _encode_section(section: PaneSection) -> dict[str, Any]:
+    return section._asdict() | {"moments": [moment._asdict() for moment in section.moments]}
 
 
 def _split_lines(text: str) -> list[str]:

@@ -64,7 +64,8 @@ def test_each_step_shows_its_lines_and_outcomes_without_the_models_file(opened, 
     write_trace(barrier, tmp_path / "t.json")
     browser = opened(read_trace(tmp_path / "t.json"))
     assert texts(browser, ".line .text code") == (CASES / "barrier_bug.py").read_text().splitlines()
-    assert numbers(browser, ".line.ran") == [17, 18, 19, 20] and texts(browser, ".outcomes") == ["true"]
+    assert numbers(browser, ".line.ran") == [17, 18, 19, 20] and position(browser) == (3, 17)
+    assert " is true" in text(browser, ".line[aria-current] .did")
     press(browser, LEFT)
     assert numbers(browser, ".line.ran") == [11, 12, 13, 14] and "send at process 1" in text(browser, ".source-card h2")
 
@@ -95,7 +96,7 @@ def test_a_header_leads_to_the_line_that_made_it(opened, barrier):
 
 def test_the_keyboard_reaches_a_part(opened, barrier):
     browser = opened(barrier)
-    browser.execute_script("document.querySelector('.code .quote:last-of-type button').focus()")
+    browser.execute_script("document.querySelector('.frame').focus()")
     for _ in range(10):
         press(browser, TAB)
         if browser.switch_to.active_element.get_attribute("data-part"):
@@ -109,7 +110,8 @@ def test_the_keyboard_reaches_a_part(opened, barrier):
 
 def test_each_line_of_the_chain_is_marked_and_leads_to_its_step(opened, barrier):
     (why,) = explain_messages(barrier)
-    chain = [(one.step, one.line) for part in why.chain for one in part.lines]
+    quoted = [line for part in why.chain for line in part.lines]
+    chain = [(writer.step, line.line) for writer in quoted for line in (writer, *writer.callers)]
     assert (1, 13) in chain
     browser = opened(barrier)
     assert numbers(browser, ".line.quoted") == sorted({17, *(line for _, line in chain)})
@@ -126,7 +128,8 @@ def test_a_stuck_message_opens_on_the_call_that_refuses_it(opened, tmp_path):
     browser = opened(check(f"{tmp_path / 'stuck.py'}:Barrier", processes=2, sends=1).trace)
     own, refusal = texts(browser, ".calls button")
     assert own.startswith("send at") and " refuses " in refusal and numbers(browser, ".line.ran") == [17]
-    assert texts(browser, ".outcomes") == ["false"] and texts(browser, "[data-line='17'] .to-line") == ["after step 1"]
+    assert " is false" in text(browser, ".line[aria-current] .did")
+    assert texts(browser, "[data-line='17'] .to-line") == ["after step 1"]
     click_button(browser, own)
     assert numbers(browser, ".line.ran") == [11, 12, 13, 14]
 
@@ -182,13 +185,18 @@ def test_a_large_run_says_that_it_has_no_pane(opened):
 def test_the_pane_can_show_a_specification(opened):
     states = [parse_state(f"x = {value}") for value in (0, 1)]
     trace = build_trace("Count", "TLC", states, [Action("Next")], Failure("invariant", "Inv"))
-    sections = [PaneSection(1, "Next", (PaneLine("Count.tla", 2, "enabled"),))]
+    sections = [PaneSection(1, "Next", (PaneLine("Count.tla", 2),))]
     marks = [PaneMark(0, 0, None, "Count.tla", 1, "x = 0")]
     pane = encode_pane([("Count.tla", "Init == x = 0\r\nNext == x' = x + 1\r\n")], sections, marks)
     browser = opened(build_tla_document(trace) | {"pane": pane})
-    assert texts(browser, ".line.ran .text") == ["Next == x' = x + 1enabled"]
+    assert texts(browser, ".line.ran .text") == ["Next == x' = x + 1"]
+    assert texts(browser, ".definition") == [
+        "Init",
+        "Next",
+    ]
+    assert texts(browser, ".quote") == ["◆ start"] and not find(browser, ".line-controls")[0].is_displayed()
     click(browser, ".quote button")
-    assert position(browser) == (0, 1)
+    assert position(browser) == (0, 1) and texts(browser, ".quote") == ["◆ start x = 0"]
 
 
 def test_a_message_that_follows_in_the_same_step_is_not_called_undelivered(opened):

@@ -3,10 +3,10 @@
 //   branch    other steps that were chosen (run.js)    hidden  the processes that are collapsed
 //   selected  a packet or an event (see stepOf)        zoom    a factor, or "fit"
 //   beside    whether a second algorithm's run is shown too; null leaves that to the document
-//   place     the line that the source pane shows (source.js); the address does not keep it
+//   place     what the source pane shows (source.js); the address keeps its section and moment
 //   isWhole   whether the diagram shrinks to fit the page, which it does until the reader zooms
 
-import { isBranch } from "./run.js";
+import { isBranch, lastStepOf } from "./run.js";
 
 // `opensAtEnd(run)` says whether a run is shown in whole if the address names no step.
 export function read(runs, opensAtEnd) {
@@ -15,11 +15,14 @@ export function read(runs, opensAtEnd) {
   const run = runs[trace];
   const asked = (found.get("branch") || "").split(".").map(Number);
   const branch = isBranch(run, asked) ? asked : [];
-  const steps = branch.length ? branch[0] + branch.length - 1 : run.steps.length;
+  const steps = branch.length ? branch[0] + branch.length - 1 : lastStepOf(run);
   const step = found.get("step") === "end" ? steps : whole(found.get("step"), 0, steps, null);
   const isWhole = step === null && opensAtEnd(run);
+  const [section, moment] = (found.get("moment") ?? "").split(".").map(Number);
+  const { file, line } = (run.pane?.sections[section]?.step === step && run.pane.sections[section].moments[moment]) || {};
   return {
     trace,
+    place: line ? { section, moment, file, line } : null,
     branch,
     step: step ?? (isWhole ? steps : 0),
     isWhole: isWhole && !found.has("zoom"),
@@ -36,6 +39,7 @@ export function write(view, runs, more = {}) {
   const found = new URLSearchParams();
   if (runs.length > 1) found.set("trace", view.trace + 1);
   found.set("step", view.step);
+  if (Number.isInteger(view.place?.moment)) found.set("moment", `${view.place.section}.${view.place.moment}`);
   if (view.selected) found.set("select", view.selected);
   if (view.branch.length) found.set("branch", view.branch.join("."));
   if (view.beside !== null) found.set("beside", Number(view.beside));

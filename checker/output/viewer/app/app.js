@@ -13,7 +13,7 @@ import { differencePanel, heading, narration, nextPanel, propertyPanel, sentPane
 import { Player } from "./player.js";
 import { Run } from "./run.js";
 import { picture, savePng, saveSvg } from "./saving.js";
-import { showSource } from "./source.js";
+import { moveByLine, showSource } from "./source.js";
 import { statementPanel } from "./statements.js";
 import { selectionPanel, statePanel } from "./states.js";
 import { notation } from "./values.js";
@@ -35,10 +35,10 @@ export function open(documents, extended = {}) {
       show({ step: view.step + 1 });
       return view.step < limit();
     },
-    () => view.step === run.steps.length && view.step === limit() && show({ step: 0 }),
+    () => view.step >= run.steps.length && view.step === limit() && show({ step: 0 }),
   );
   const act = {
-    goTo, zoomBy, changeTheme, selectNext, leaveBranch, fit: () => show({ zoom: "fit" }), stepBy: (by) => goTo({ step: view.step + by }),
+    goTo, moveByLine, zoomBy, changeTheme, selectNext, leaveBranch, fit: () => show({ zoom: "fit" }), stepBy: (by) => goTo({ step: view.step + by }),
     play: () => player.toggle(), speedBy: (by) => player.speedBy(by), saveAsSvg: () => save(saveSvg), saveAsPng: () => save(savePng),
   };
   parts = build(act, player, extension.panels ? [] : sources.map((one) => one.called));
@@ -76,7 +76,16 @@ function show(changes) {
 }
 
 function limit() {
-  return Math.min(run.steps.length, extension.limit?.(run, view) ?? Infinity);
+  return Math.min(lastStep(), extension.limit?.(run, view) ?? Infinity);
+}
+
+function lastStep() {
+  return run.lastStep ?? run.steps.length;
+}
+
+// The number of steps whose outcome is shown. A step in which the model fails has none.
+function completed() {
+  return Math.min(view.step, run.steps.length);
 }
 
 function update(next) {
@@ -93,8 +102,8 @@ function update(next) {
   if (isNew || view.zoom !== before.zoom || view.isWhole !== before.isWhole || String([...view.hidden]) !== String([...before.hidden])) draw();
   showStep();
   if (isNew || view.step !== before.step || view.zoom !== before.zoom) bringIntoView();
-  if (isNew || view.step !== before.step) announce(`Step ${view.step} of ${run.steps.length}.`, ".narration p, .reason, .difference, .verdict, .story li, .question, .reply, .moral, .origin span, .line[aria-current]");
-  else if (view.place !== before.place) announce("", ".origin span, .line[aria-current]");
+  if (isNew || view.step !== before.step) announce(`Step ${view.step} of ${lastStep()}.`, ".narration p, .reason, .difference, .verdict, .story li, .question, .reply, .moral, .origin span, .line[aria-current]");
+  else if (view.place !== before.place) announce("", ".origin span, .line[aria-current], .callers, .variable.changed");
   else if (view.selected !== before.selected) announce("", ".selection-card .lead");
 }
 
@@ -110,27 +119,29 @@ function showRun(source) {
   document.body.classList.toggle("with-source", Boolean(run.pane?.files.length));
   run.partOf = (owner, value) => selectable(run, view, goTo, owner, value);
   parts.counter.style.setProperty("min-width", `${7 + 2 * String(run.steps.length).length}ch`);
-  parts.slider.max = run.steps.length;
+  parts.slider.max = lastStep();
   parts.choice.selectedIndex = view.trace;
   replace(parts.list, stepList(run, goTo));
 }
 
 function showPanels() {
   const wasOnPart = document.activeElement?.matches(".part");
+  const hasFailed = view.step > run.steps.length;
+  const settled = { ...view, step: completed(), hasFailed };
   const panels = run.panels?.(view) ?? {
     heading: heading(run, !extension.panels),
     banner: banner(),
     narration: narration(run, view),
     story: violationPanel(run, view, goTo),
-    difference: differencePanel(run, other, view, goTo),
-    waits: waitPanel(run, view, goTo),
-    sent: sentPanel(run, other, view.step),
-    step: statementPanel(run, view.step),
-    selection: selectionPanel(run, other, view, goTo),
-    others: nextPanel(run, view, goTo),
-    properties: propertyPanel(run, view.step, goTo),
-    states: statePanel(run, other, view, extension.inWords),
-    ...extension.panels?.(run, view),
+    difference: differencePanel(run, other, settled, goTo),
+    waits: !hasFailed && waitPanel(run, view, goTo),
+    sent: !hasFailed && sentPanel(run, other, view.step),
+    step: !hasFailed && statementPanel(run, view.step),
+    selection: selectionPanel(run, other, settled, goTo),
+    others: !hasFailed && nextPanel(run, view, goTo),
+    properties: !hasFailed && propertyPanel(run, view.step, goTo),
+    states: statePanel(run, other, settled, extension.inWords),
+    ...extension.panels?.(run, settled),
   };
   for (const [name, panel] of Object.entries(parts.panels)) fill(panel, panels[name]);
   showSource(run, view, goTo, originNote(run, view, goTo));
@@ -178,16 +189,16 @@ function toggle(process) {
 }
 
 function showStep() {
-  drawn.diagram.showStep(view.step);
+  drawn.diagram.showStep(completed(), view.step > run.steps.length);
   parts.slider.value = view.step;
-  parts.counter.textContent = `step ${view.step} of ${run.steps.length}`;
+  parts.counter.textContent = `step ${view.step} of ${lastStep()}`;
   parts.slider.setAttribute("aria-valuetext", `${parts.counter.textContent}: ${parts.panels.narration.firstChild.textContent}`);
   for (const button of [parts.first, parts.back]) button.setAttribute("aria-disabled", view.step === 0);
   for (const button of [parts.next, parts.last]) button.setAttribute("aria-disabled", view.step === limit());
   parts.list.querySelector("[aria-current]")?.removeAttribute("aria-current");
   const entries = [...parts.list.firstChild.children];
   entries.forEach((entry, i) => entry.toggleAttribute("hidden", i > view.step && !run.byHand));
-  entries[view.step].setAttribute("aria-current", "step");
+  entries[completed()].setAttribute("aria-current", "step");
   parts.list.parentNode.hidden = !entries[1] || entries[1].hidden;
   parts.canvas.querySelectorAll(".selected").forEach((element) => element.classList.remove("selected"));
   for (const element of elementsOf(view.selected)) element.classList.add("selected");
@@ -196,9 +207,9 @@ function showStep() {
 
 function bringIntoView() {
   const { layout, room } = drawn;
-  const x = layout.x(view.step || 1);
+  const x = layout.x(completed() || 1);
   if (x < parts.scroll.scrollLeft + layout.column || x > parts.scroll.scrollLeft + room - 1.5 * layout.column) parts.scroll.scrollLeft = x - 0.6 * room;
-  const y = layout.y(run.at(view.step).process ?? 1);
+  const y = layout.y(run.at(completed()).process ?? 1);
   if (y < parts.scroll.scrollTop + 30 || y > parts.scroll.scrollTop + parts.scroll.clientHeight - 30) parts.scroll.scrollTop = y - parts.scroll.clientHeight / 2;
   parts.list.scrollTop = parts.list.querySelector("[aria-current]").offsetTop - parts.list.clientHeight / 2;
   const { states } = parts.panels;
@@ -228,7 +239,7 @@ function seen(what) {
 function look(what) {
   const lit = seen(what ?? view.selected);
   drawn.diagram.light(lit);
-  replace(parts.legend, run.legend ? run.legend(view.step) : legend(run, view.step, lit !== null));
+  replace(parts.legend, run.legend ? run.legend(view.step) : legend(run, completed(), lit !== null));
 }
 
 function zoomBy(factor) {
@@ -252,7 +263,7 @@ function changeTheme() {
 // A saved picture shows the run up to the current step; from the start, where that is nothing, the whole run.
 function save(how) {
   const diagram = new Diagram(run, drawn.layout, drawn.causality, {});
-  diagram.showStep(view.step || run.steps.length);
+  diagram.showStep(completed() || run.steps.length);
   parts.canvas.append(diagram.element);
   const names = drawn.layout.rows.map((y, i) => ({ text: run.who(i + 1), y }));
   how(picture(diagram.element, names), (run.called || "run").replace(/[^\w.-]+/g, "-").slice(0, 60));

@@ -1,4 +1,4 @@
-// Leads from a part of a state or header to the step and line that last assigned it (model_source.py).
+// Leads from a part of a state or header to the moment that last wrote it (model_source.py).
 
 import { html } from "./dom.js";
 import { isRecord, same } from "./values.js";
@@ -41,11 +41,11 @@ function isUnchanged(run, { owner, part, from }, since) {
 
 function goToAssignment(run, goTo, origin, end) {
   const index = findAssignment(run, origin, end);
-  const [section, , , name, file, line] = run.pane.assignments[index] ?? [];
+  const [section, , , name, file, line, moment] = run.pane.assignments[index] ?? [];
   const step = run.pane.sections[section]?.step;
   const isLast = end === run.pane.assignments.length;
   if (index < 0 || (isLast && !isUnchanged(run, origin, step))) goTo({ place: { origin } });
-  else goTo({ step, place: { section, file, line, origin: { ...origin, index, name, isLast } } });
+  else goTo({ step, place: { section, moment, file, line, origin: { ...origin, index, name, isLast } } });
 }
 
 // What the source pane says about the selected part.

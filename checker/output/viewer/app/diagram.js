@@ -231,24 +231,30 @@ export class Diagram {
   failure() {
     const { run, layout } = this;
     if (!run.violation?.failure?.isNext) return null;
-    const { message, process } = run.violation.failure;
-    const packet = run.packets.find((one) => isLeft(one) && one.message === message && one.to === process);
-    const x = packet ? layout.landing(packet)[0] : layout.end + 0.6 * layout.slotWidth;
+    const [{ process }, x] = [run.violation.failure, this.failureColumn()];
     return svg("g", { class: "violated-here", "aria-hidden": "true" }, svg("line", { x1: x, y1: TOP, x2: x, y2: layout.below - 14, class: "failure" }),
       svg("text", { x, y: TOP - 9, "text-anchor": "middle", class: "fails" }, `${run.steps.length + 1} fails`), process && rings(x, layout.y(process)));
   }
 
-  // Show the state after `step` steps: what comes later is hidden.
-  showStep(step) {
+  failureColumn() {
     const { run, layout } = this;
-    this.now.setAttribute("x", (layout.x(step || 0.5) - Math.max(6, layout.column * 0.94) / 2).toFixed(1));
-    this.now.classList.toggle("start", step === 0);
+    const { message, process } = run.violation.failure;
+    const packet = run.packets.find((left) => isLeft(left) && left.message === message && left.to === process);
+    return packet ? layout.landing(packet)[0] : layout.end + 0.6 * layout.slotWidth;
+  }
+
+  // Show the state after `step` steps: what comes later is hidden. `hasFailed`: the failing step after them is current.
+  showStep(step, hasFailed = false) {
+    const { run, layout } = this;
+    const middle = hasFailed ? this.failureColumn() : layout.x(step || 0.5);
+    this.now.setAttribute("x", (middle - Math.max(6, layout.column * 0.94) / 2).toFixed(1));
+    this.now.classList.toggle("start", step === 0 && !hasFailed);
     const isOver = step === run.steps.length;
     this.element.classList.toggle("over", isOver);
     this.element.classList.toggle("violated", run.isViolated(step));
     [layout.x(step + 0.5) + 5, layout.x(step + 0.97)].forEach((x, i) => this.clips[i].firstChild.setAttribute("width", isOver ? layout.width : x));
     for (const [since, element] of this.timed) element.classList.toggle("later", since > step);
-    this.ticks.forEach((tick, i) => tick.classList.toggle("current", i + 1 === step));
+    this.ticks.forEach((tick, i) => tick.classList.toggle("current", i + 1 === step && !hasFailed));
     this.moveEnvelopes(step);
   }
 

@@ -5,8 +5,9 @@ import { html } from "./dom.js";
 const SCROLLED = 120;
 const HELP = [
   ["Space or k", "play or pause (Space presses a button that you reached with Tab)"], ["< >", "slower, faster"], ["← →", "one step back or forward"],
+  [", . or Shift with ← →", "one line of the source back or forward"], ["o, u", "over the calls of a line; out of its function"],
   ["Home, End", "the first state, the last state"], ["PageUp, PageDown", "ten steps"], ["↑ ↓ or p n", "select the previous or next message"],
-  ["Tab, then arrows and Enter", "in a state or header: choose a part, and go to the line that assigned it"],
+  ["Tab, then arrows and Enter", "in a state or header: choose a part, and go to the moment that wrote it"],
   ["Shift with ↑ ↓", "scroll the page"], ["Escape", "clear the selection"], ["b", "back to the recorded run"],
   ["+ − 0 f", "wider, narrower, usual width, fit the whole run"], ["t", "light or dark"],
 ];
@@ -30,6 +31,7 @@ export function listenToKeys(act, help) {
     ArrowRight: () => act.stepBy(1), ArrowLeft: () => act.stepBy(-1), PageDown: () => act.stepBy(10), PageUp: () => act.stepBy(-10),
     Home: () => act.stepBy(-Infinity), End: () => act.stepBy(Infinity),
     ArrowDown: () => act.selectNext(1), ArrowUp: () => act.selectNext(-1), n: () => act.selectNext(1), p: () => act.selectNext(-1),
+    ",": () => act.moveByLine("back"), ".": () => act.moveByLine("into"), o: () => act.moveByLine("over"), u: () => act.moveByLine("out"),
     Escape: () => act.goTo({ selected: null }), b: act.leaveBranch,
     "+": () => act.zoomBy(1.25), "-": () => act.zoomBy(0.8), 0: () => act.goTo({ zoom: 1 }), f: act.fit, t: act.changeTheme, "?": () => help.showModal(),
   };
@@ -40,10 +42,11 @@ export function listenToKeys(act, help) {
     if (event.ctrlKey || event.metaKey || event.altKey || help.open || !Object.hasOwn(keys, event.key)) return;
     const vertical = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     const arrow = vertical ?? { ArrowRight: 1, ArrowLeft: -1 }[event.key];
-    const isForControl = event.key === " " ? event.target.matches?.("button, summary, select") : vertical && event.target.matches?.("select, .code");
+    const isForControl = event.key === " " ? event.target.matches?.("button, summary, select") : vertical && event.target.matches?.("select, .code, .frame");
     if (hasTabbed && isForControl) return;
     event.preventDefault();
     if (vertical && event.shiftKey) scrollBy(0, vertical * SCROLLED);
+    else if (arrow && (event.shiftKey || event.target.matches?.(".line-controls input"))) act.moveByLine(arrow > 0 ? "into" : "back");
     else if (hasTabbed && arrow && event.target.matches?.(".part")) focusPart(event.target, arrow);
     else keys[event.key]();
   });

@@ -5,7 +5,7 @@ import { aboutStep, count, named, storyOf } from "./sentences.js";
 import { linkToMark, when } from "./source.js";
 import { carried } from "./states.js";
 import { firstReason, waitDetails } from "./waits.js";
-import { chip, fold, link, note } from "./widgets.js";
+import { chip, codeOf, fold, link, note } from "./widgets.js";
 
 const OUTLOOKS = { now: ["bad", "violated at once"], later: ["open", "can still be violated"], never: ["good", "cannot be violated from here"], unknown: ["muted", "not known"] };
 const MOST_CARRIED = 3;
@@ -28,6 +28,7 @@ export function heading(run, showsVerdict) {
 
 export function narration(run, view) {
   const { step } = view;
+  if (step > run.steps.length) return failureNarration(run.violation, step);
   if (step === 0) return html("p", { class: "lead" }, "Nothing has happened yet.", run.steps.length > 0 && html("span", { class: "muted" }, " Press Play, or go step by step."));
   const now = run.at(step);
   const isFirstSend = now === run.sends.values().next().value && run.name(now.message) === now.message;
@@ -37,6 +38,10 @@ export function narration(run, view) {
     isFirstSend && note(named(run, now.message), ` means: from process ${now.process}, its message number ${now.count}. Click an arrow to see what it carries.`),
     now.alternative && note(`The algorithm allows several outcomes here; this is alternative ${now.alternative}, counted from 0.`),
   ];
+}
+
+function failureNarration({ failure, error }, step) {
+  return [html("p", { class: "lead" }, `Step ${step}: ${failure.label} `, chip("bad", "the model fails")), error && html("p", { class: "reason" }, error.exception)];
 }
 
 export function sentPanel(run, other, step) {
@@ -51,17 +56,32 @@ export function sentPanel(run, other, step) {
 
 // It stays while the reader follows its lines back to earlier steps.
 export function violationPanel(run, view, goTo) {
-  if (!run.isViolated(view.place?.line ? Infinity : view.step)) return null;
+  if (!run.isViolated(view.place?.isQuoted ? Infinity : view.step)) return null;
   const { property } = run.violation;
   const meaning = run.properties.find(({ name }) => name === property)?.meaning;
   const toStep = (at) => at && link(`step ${at}`, () => goTo({ step: at }), "to-step");
   return [
     html("h2", {}, "What goes wrong"),
     html("p", { class: "verdict" }, chip("bad", `${property} is violated`), " ", run.violation.explanation),
+    run.violation.error && traceback(run, run.violation.error, goTo),
     (run.violation.why ?? []).map((why, group) => explanation(run, why, group, toStep, goTo)),
     html("ol", { class: "story" }, storyOf(run).map(([text, at]) => html("li", {}, text, " ", toStep(at)))),
     meaning && note(`${property} says: ${meaning}`),
   ];
+}
+
+// The frames of the model's error, the outermost first, each with its values.
+function traceback(run, { exception, frames }, goTo) {
+  const mark = run.pane?.marks.find(({ group }) => group < 0);
+  const inPane = frames.filter(({ file }) => run.pane?.files.some(({ name }) => name === file));
+  const row = (frame) => {
+    const { file, line, text, values, omitted } = frame;
+    const place = `${file}:${line}`;
+    return html("li", {}, omitted > 0 && note(count(omitted, "more call")),
+      mark && inPane.includes(frame) ? linkToMark({ ...mark, file, line, moment: inPane.indexOf(frame) }, place, goTo) : html("span", { class: "muted" }, place),
+      html("span", { class: "muted" }, ` in ${frame.function} `), codeOf(text), values.map(([name, value]) => codeOf(`${name} = ${value}`, "operands")));
+  };
+  return html("div", { class: "why traceback" }, html("p", {}, html("b", {}, exception)), html("ul", {}, frames.map(row)));
 }
 
 // Why a message is stuck or too early (reason_text.py): the model's tests, and the chain of lines that led to them.
@@ -71,11 +91,12 @@ function explanation(run, { process, sentence, conditions, tested, chain, remark
     const mark = run.pane?.marks.find((one) => one.group === group && one.step === at && one.file === file && one.line === line);
     return [mark ? linkToMark(mark, `${file}:${line}`, goTo) : html("span", { class: "muted" }, `${file}:${line}`), " "];
   };
-  const quote = (one) => html("li", {}, place(one.step, one.file, one.line), html("span", { class: "muted" }, `${when(one.step, one.is_final)}, ${run.who(one.process)} `),
-    html("code", {}, one.text), one.value && html("code", { class: "operands" }, one.value));
+  const quote = (quoted) => html("li", {}, place(quoted.step, quoted.file, quoted.line), html("span", { class: "muted" }, `${when(quoted.step, quoted.is_final)}, ${run.who(quoted.process)} `),
+    codeOf(quoted.text), (quoted.parts.length ? quoted.parts : [quoted.value]).map((row) => row && codeOf(row, "operands")),
+    quoted.callers.map(([file, line, text]) => html("div", { class: "depth-1" }, html("span", { class: "muted" }, "called from "), place(quoted.step, file, line), codeOf(text))));
   const condition = ({ file, line, test, outcome, values, depth }, i) => html("li", { class: `depth-${Math.min(depth, 3)}` },
-    (conditions[i - 1]?.file !== file || conditions[i - 1].line !== line) && place(tested, file, line), html("code", {}, test), " ", html("b", {}, outcome), values.map((row) => html("code", { class: "operands" }, row)));
-  const fields = (title, pairs) => pairs.length > 0 && html("p", {}, `${title} of ${run.who(process)}:`, pairs.map(([name, value]) => html("code", { class: "operands" }, `${name} = ${value}`)));
+    (conditions[i - 1]?.file !== file || conditions[i - 1].line !== line) && place(tested, file, line), codeOf(test), " ", html("b", {}, outcome), values.map((row) => codeOf(row, "operands")));
+  const fields = (title, pairs) => pairs.length > 0 && html("p", {}, `${title} of ${run.who(process)}:`, pairs.map(([name, value]) => codeOf(`${name} = ${value}`, "operands")));
   return html("div", { class: "why" }, html("p", {}, html("b", {}, sentence), " ", toStep(tested ?? step)),
     changes.length > 0 && html("p", {}, changes.map((row) => html("code", { class: "operands" }, row))),
     lines.length > 0 && html("ul", {}, lines.map(([file, line, text]) => html("li", {}, html("span", { class: "muted" }, `${file}:${line} `), html("code", {}, text)))),

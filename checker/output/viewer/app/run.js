@@ -2,6 +2,7 @@
 // A branch is a list: the number of recorded steps that it keeps, then the index of each edge that it follows.
 
 import { barsOf, happeningsOf, placeInSlots, shortenNames } from "./parts.js";
+import { showContents } from "./values.js";
 
 export const HUES = 8;
 
@@ -22,6 +23,11 @@ export class Run {
     if (this.violation) this.violation = { ...this.violation, chain: this.chain(this.violation.before, this.violation.message) };
   }
 
+  // The last step that can be shown. A step in which the model fails has no outcome, and is not among `steps`.
+  get lastStep() {
+    return this.branch.length ? this.steps.length : lastStepOf(this.source);
+  }
+
   // What is known after so many steps.
   at(step) {
     return step === 0 ? this.atStart : this.steps[step - 1];
@@ -35,6 +41,13 @@ export class Run {
   kindOf(content) {
     const [kind, carries] = this.values[content]?.slice(6) ?? [];
     return kind ?? (carries?.length ? `[${carries.map((one) => this.name(one)).join(" ")}]` : this.signalKind);
+  }
+
+  // What a signal says besides its kind, in brackets; "" for a message, and for a batch, whose name says it.
+  contentsOf(content) {
+    const [message, , , control, , , , carries] = this.values[content] ?? [];
+    if (message !== null || (carries?.length && this.kindOf(content).startsWith("["))) return "";
+    return showContents(this.values[control], this.kindOf(content));
   }
 
   who(process) {
@@ -88,7 +101,7 @@ export class Run {
 
   action(move) {
     const [action, taken] = this.values[move];
-    return { delivered: [], met: [], message: null, ...this.values[action], from: this.values[taken]?.[1], signal: this.kindOf(taken) };
+    return { delivered: [], met: [], message: null, ...this.values[action], from: this.values[taken]?.[1], signal: this.kindOf(taken), contents: this.contentsOf(taken) };
   }
 
   // Append a step: take its packet out of the network, put in those that it transmits, and note what waits afterwards.
@@ -152,7 +165,7 @@ export class Run {
   transmit(content, step, isMet) {
     const [message, sender, to, control, units, bytes, , carries = []] = this.values[content];
     const packet = {
-      number: this.packets.length + 1, content, message, sender, to, control, units, bytes, carries, sent: step.number, kind: this.kindOf(content),
+      number: this.packets.length + 1, content, message, sender, to, control, units, bytes, carries, sent: step.number, kind: this.kindOf(content), contents: this.contentsOf(content),
       waitsAfter: null, received: isMet ? step.number : null, lost: null, copiedFrom: step.kind === "duplicate" ? step.taken : null,
     };
     this.packets.push(packet);
@@ -217,6 +230,10 @@ export class Run {
     }
     return [];
   }
+}
+
+export function lastStepOf(source) {
+  return source.steps.length + (source.violation?.failure?.isNext ? 1 : 0);
 }
 
 export function isBranch(source, [kept, ...path]) {

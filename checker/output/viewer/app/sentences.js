@@ -1,6 +1,7 @@
 // A run in sentences. Each function returns a list of texts and elements; the name of a message has its colour.
 
 import { html } from "./dom.js";
+import { fieldsOf, holdsMessage, isRecord } from "./values.js";
 
 const MOST_NAMED = 3;
 
@@ -15,6 +16,11 @@ export function plain(sentence) {
 
 export function named(run, message, kind) {
   return message || kind ? html("span", { class: `message ink-${run.ink(message)}` }, run.name(message, kind)) : "a signal";
+}
+
+// A message by its name, or a signal with its contents.
+function withContents(run, { message, kind, contents }) {
+  return [named(run, message, kind), contents ? [kind ? "" : " ", html("span", { class: "contents" }, contents)] : ""];
 }
 
 export function listed(parts) {
@@ -42,12 +48,12 @@ function some(run, messages) {
 
 export function aboutStep(run, step) {
   if (step.sentence) return [step.sentence];
-  const [who, message] = [subject(run, step.process), named(run, step.message, step.signal)];
+  const [who, message] = [subject(run, step.process), withContents(run, { ...step, kind: step.signal })];
   const here = step.delivered.filter(([, at]) => at === step.process).map(([one]) => one);
   const there = step.delivered.filter(([, at]) => at !== step.process).map(([one, at]) => words`; ${run.who(at)} delivers ${named(run, one)} at once`);
-  const signals = (step.packets ?? []).filter((packet) => !packet.message && packet.kind && step.kind !== "duplicate");
-  const answers = [...new Set(signals.map(({ kind }) => kind))].map((kind) =>
-    words`, and sends ${named(run, null, kind)} to ${whom(run, [...new Set(signals.filter((one) => one.kind === kind).map(({ to }) => to))])}`);
+  const signals = (step.packets ?? []).filter((packet) => !packet.message && (packet.kind || packet.contents) && step.kind !== "duplicate");
+  const answers = [...Map.groupBy(signals, ({ kind, contents }) => `${kind} ${contents}`).values()].map((alike) =>
+    words`, and sends ${withContents(run, alike[0])} to ${whom(run, [...new Set(alike.map(({ to }) => to))])}`);
   const delivers = [here.length ? words`, and delivers ${some(run, here)}${step.atomic ? " atomically" : ""}` : "", answers, there];
   switch (step.kind) {
     case "send": {
@@ -73,7 +79,7 @@ export function aboutStep(run, step) {
 }
 
 // A message, or a signal (null), that is not delivered at a process after so many steps, and what precedes it in causal
-// order. That need not be the algorithm's reason, so no sentence here claims a cause.
+// order, if the algorithm is to keep that. That need not be its reason, so no sentence here claims a cause.
 export function whyItWaits(run, step, message, at) {
   const place = run.who(at);
   const refused = run.at(step).waiting.filter(({ packet }) => packet.message === message && packet.to === at);
@@ -84,12 +90,13 @@ export function whyItWaits(run, step, message, at) {
   const send = run.sends.get(message);
   if (!send.dests.includes(at)) return words`${waits}, which is none of its destinations.`;
   if (run.isDelivered(message, at, step)) return words`Another copy of ${waits}, which has delivered that message already.`;
+  if (!run.isCausal) return words`${waits}.${storage(run, step, message, at)}${signalsAbout(run, step, message)}`;
   const unseen = run.before(message).filter((other) => !run.isDelivered(other, at, step));
   const missing = unseen.filter((other) => run.sends.get(other).dests.includes(at));
   if (!missing.length) {
     const elsewhere = unseen.filter((other) => run.sends.get(other).process !== at);
     const hint = elsewhere.length ? words` ${some(run, elsewhere)} came before it, but ${elsewhere.length > 1 ? "are" : "is"} not addressed to ${place}.` : "";
-    return words`${waits}, although causal order would allow its delivery.${hint}`;
+    return words`${waits}, although causal order would allow its delivery.${hint}${signalsAbout(run, step, message)}`;
   }
   const [first, ...rest] = missing.reverse();
   const link = send.after ? "on which it depends"
@@ -99,15 +106,35 @@ export function whyItWaits(run, step, message, at) {
   return words`${waits}; ${named(run, first)}, ${link}, ${whereabouts(run, step, first, at)}.${more}`;
 }
 
-// The same for a message that has not left its sender.
+// The fields of a process's state that hold a message, as a sentence.
+function storage(run, step, message, at) {
+  const state = run.values[run.statesAt(step)[at - 1].state];
+  const fields = isRecord(state) ? fieldsOf(state).filter(([, value]) => holdsMessage(value, message)) : [];
+  return fields.length ? words` It is stored there in ${listed(fields.map(([name]) => html("code", {}, name)))}.` : "";
+}
+
+// The signals in transit that mention a message, as a sentence.
+function signalsAbout(run, step, message) {
+  const signals = inTransit(run, step).filter((packet) => !packet.message && holdsMessage(run.values[packet.control], message));
+  const told = signals.slice(0, MOST_NAMED).map((packet) => words`${withContents(run, packet)} from ${run.who(packet.sender)} to ${run.who(packet.to)}`);
+  if (signals.length > MOST_NAMED) told.push(`${signals.length - MOST_NAMED} more`);
+  return told.length ? words` Not received yet: ${listed(told)}.` : "";
+}
+
+function inTransit(run, step) {
+  return run.packets.filter(({ sent, received, lost }) => sent <= step && (received ?? lost ?? Infinity) > step);
+}
+
+// Like `whyItWaits`, for a message that has not left its sender.
 export function whyItIsWithheld(run, step, message) {
   const { process } = run.sends.get(message);
   const waits = words`${named(run, message)} waits at its sender, ${run.who(process)}`;
+  if (!run.isCausal) return words`${waits}.${signalsAbout(run, step, message)}`;
   const open = run.before(message).flatMap((other) => run.sends.get(other).dests.filter((at) => !run.isDelivered(other, at, step)).map((at) => [other, at]));
   if (open.length) return words`${waits}; ${named(run, open.at(-1)[0])}, which came before it, has not been delivered at ${run.who(open.at(-1)[1])} yet.`;
-  const flying = run.packets.filter(({ sent, received, lost }) => sent <= step && (received ?? lost ?? Infinity) > step);
+  const flying = inTransit(run, step);
   const news = flying.find((packet) => packet.to === process && !packet.message) ?? flying.find((packet) => !packet.message);
-  const why = news ? words`, and ${news.kind && "the "}${named(run, null, news.kind)} from ${run.who(news.sender)} to ${run.who(news.to)} has not been received yet`
+  const why = news ? words`, and ${news.kind && "the "}${withContents(run, news)} from ${run.who(news.sender)} to ${run.who(news.to)} has not been received yet`
     : ", and no control message is on its way";
   return words`${waits}. Every message before it has been delivered${why}.`;
 }
@@ -127,7 +154,7 @@ function whereabouts(run, step, message, at) {
 export function aboutPacket(run, packet, step) {
   const events = [[packet.sent, packet.copiedFrom === null ? "sent in" : "duplicated in"], [packet.waitsAfter, "has to wait after"], [packet.lost, packet.inferred ? "gone in" : "lost in"], [packet.received, packet.inferred ? "inferred to be received in" : "received in"]];
   const known = events.filter(([when]) => when && when <= Math.max(step, packet.sent)).map(([when, what]) => `${what} step ${when}`);
-  return `${run.name(packet.message, packet.kind)} from ${run.who(packet.sender)} to ${run.who(packet.to)}: ${known.join(", ")}`;
+  return `${run.name(packet.message, packet.kind)}${packet.contents ?? ""} from ${run.who(packet.sender)} to ${run.who(packet.to)}: ${known.join(", ")}`;
 }
 
 // The violation in one sentence.
@@ -147,7 +174,7 @@ function notDelivered(run, place) {
 export function storyOf(run) {
   const { property, message, before, process, chain, step, reasons } = run.violation;
   if (property !== "CausalOrder" || !chain.length || !process) {
-    const left = [...run.inTransit].map((packet) => words`${named(run, packet.message, packet.kind)} to ${run.who(packet.to)}`);
+    const left = [...run.inTransit].map((packet) => words`${withContents(run, packet)} to ${run.who(packet.to)}`);
     return [
       ...reasons.map((reason) => [reason, null]),
       ...run.at(step).withheld.filter((one) => one === message).map((one) => [words`No packet of ${named(run, one)} has left its sender.`, run.sends.get(one).number]),

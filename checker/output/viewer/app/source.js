@@ -1,11 +1,15 @@
-// The source pane: the lines that a step ran, and those that an explanation quotes. It shows `run.pane` (source_pane.py),
-// whatever the language. `view.place` is the line that the reader has asked for: { section, file, line }.
+// The source pane: the lines that a step ran, one by one, and those that an explanation quotes. It shows `run.pane`
+// (source_pane.py), whatever the language. `view.place` is what the reader has asked for: { section, moment, file, line }.
 
 import { classes, html, replace } from "./dom.js";
-import { fill, link, note } from "./widgets.js";
+import { LineControls, atMoment, findMove, momentPanel, notesOf } from "./line_stepper.js";
+import { framesAt } from "./moments.js";
+import { breakable, codeOf, fill, link, note } from "./widgets.js";
 
 const [head, code, signs] = [html("div"), html("div", { class: "code", tabindex: "0", role: "group" }), html("p", { class: "muted small" })];
-export const sourceCard = html("section", { class: "card source-card", "aria-label": "Source" }, head, code, signs);
+const frame = html("div", { class: "frame", tabindex: "0", role: "group", "aria-label": "Callers and local variables" });
+const controls = new LineControls({ move: moveByLine, seek });
+export const sourceCard = html("section", { class: "card source-card", "aria-label": "Source" }, head, controls.element, code, frame, signs);
 
 // What the pane showed last. A file is laid out only when it changes, and scrolled only when the lines do.
 let shown = {};
@@ -16,8 +20,23 @@ export function when(step, isAfter) {
 
 // A button that leads to a mark's step and line.
 export function linkToMark(mark, text, goTo) {
-  const { step, section, file, line } = mark;
-  return link(text, () => goTo({ step, branch: [], place: { section, file, line } }), "to-line");
+  const { step, section, moment, file, line } = mark;
+  return link(text, () => goTo({ step, branch: [], place: { section, moment, file, line, isQuoted: true } }), "to-line");
+}
+
+// `move` is "back", "into", "over" or "out".
+export function moveByLine(move) {
+  const changes = !sourceCard.hidden && findMove(shown.run, shown.step, shown.at, move);
+  if (changes) goToMoment(changes);
+}
+
+function seek(moment) {
+  goToMoment(atMoment(shown.pane, shown.at.section, moment));
+}
+
+// A reader who has come from a line of the explanation keeps that in sight.
+function goToMoment({ step, place }) {
+  shown.goTo({ step, place: { ...place, isQuoted: shown.place?.isQuoted } });
 }
 
 // Bring the pane up to date. `lead` is shown above the source.
@@ -27,56 +46,94 @@ export function showSource(run, view, goTo, lead) {
   sourceCard.hidden = !pane?.files.length;
   if (sourceCard.hidden) return;
   const isRecorded = !run.branch.length || step <= run.branch[0];
-  const sections = isRecorded ? pane.sections.filter((one) => one.step === step) : [];
+  const sections = isRecorded ? pane.sections.filter((section) => section.step === step) : [];
   const marks = run.branch.length ? [] : pane.marks;
   // Unless the reader has chosen, the pane goes to the first line of this step that is marked, or else that ran.
   const marked = marks.find((mark) => sections.includes(pane.sections[mark.section]));
-  const section = [place, marked].map((one) => pane.sections[one?.section]).find((one) => sections.includes(one)) ?? sections[0];
-  const ran = (section?.lines ?? []).map(([file, line, text]) => ({ file, line, text }));
-  const targets = [place, pane.sections[marked?.section] === section && marked, ...ran].filter((one) => one?.file);
-  const file = [...targets, shown].map((one) => pane.files.find(({ name }) => name === one.file)).find(Boolean) ?? pane.files[0];
-  const isHere = (one) => one.file === file.name;
+  const section = [place, marked].map((target) => pane.sections[target?.section]).find((found) => sections.includes(found)) ?? sections[0];
+  const index = pane.sections.indexOf(section);
+  const moments = section?.moments ?? [];
+  const isAsked = place?.line || (place?.section === index && moments[place.moment]);
+  const wanted = isAsked ? place : marked?.section === index && marked;
+  const at = moments.length ? { section: index, moment: wanted?.section === index && moments[wanted.moment] ? wanted.moment : 0 } : null;
+  // A line that is asked for, but has no moment in this section, is shown without the values of another one.
+  const moment = at && (!wanted || moments[wanted.moment]) ? moments[at.moment] : null;
+  const ran = (section?.lines ?? []).map(([file, line]) => ({ file, line }));
+  const targets = [place?.file && place, moment, wanted, ...ran].filter((target) => target?.file);
+  const file = [...targets, shown].map((target) => pane.files.find(({ name }) => name === target.file)).find(Boolean) ?? pane.files[0];
+  const isHere = (target) => target?.file === file.name;
 
   const tab = (text, isOn, to) => html("button", { "aria-pressed": String(isOn), onclick: () => goTo({ place: to }) }, text);
-  const withSigns = (name) => name + (ran.some((one) => one.file === name) ? " ▸" : "") + (marks.some((one) => one.file === name) ? " ◆" : "");
+  const withSigns = (name) => name + (ran.some((line) => line.file === name) ? " ▸" : "") + (marks.some((mark) => mark.file === name) ? " ◆" : "");
   fill(head,
     html("h2", {}, pane.files.length === 1 ? file.name : "The source", step ? ` in step ${step}` : " at the start", sections.length === 1 && `: ${section.title}`),
-    sections.length > 1 && html("div", { class: "tabs calls" }, sections.map((one) => tab(one.title, one === section, { section: pane.sections.indexOf(one) }))),
-    pane.files.length > 1 && html("div", { class: "tabs files" }, pane.files.map(({ name }) => tab(withSigns(name), name === file.name, { section: pane.sections.indexOf(section), file: name }))),
+    sections.length > 1 && html("div", { class: "tabs calls" }, sections.map((other) => tab(other.title, other === section, { section: pane.sections.indexOf(other) }))),
+    pane.files.length > 1 && html("div", { class: "tabs files" }, pane.files.map(({ name }) => tab(withSigns(name), name === file.name, { section: index, moment: at?.moment, file: name }))),
     !ran.length && note(isRecorded ? "No line is recorded for this step." : "Lines are recorded only for the steps of the recorded run."), lead);
-  replace(signs, "▸ ran in this step", marks.length > 0 && " · ◆ in the explanation", pane.assignments && " · click a value to find its assignment");
+  controls.show(run, step, at);
+  sourceCard.classList.toggle("steps-by-line", !controls.element.hidden);
+  fill(frame, moment && momentPanel(moments, at.moment, seek));
+  replace(signs, "▸ ran in this step", marks.length > 0 && " · ◆ in the explanation", pane.assignments && " · click a part of a state to see it written");
 
-  const [before, now] = [shown, { pane, file: file.name, marks: marks.length, step, section, place }];
-  const differs = (...keys) => keys.some((key) => now[key] !== before[key]);
-  shown = now;
+  const before = shown;
+  shown = { run, goTo, at, pane, file: file.name, marks: marks.length, step, section, place };
+  const differs = (...keys) => keys.some((key) => shown[key] !== before[key]);
   if (differs("pane", "file", "marks")) layOut(file, marks.filter(isHere), goTo);
-  if (!differs(...Object.keys(now))) return;
-  highlight(ran.filter(isHere), place && isHere(place) && place.line);
-  scrollToLines(targets.find((one) => isHere(one) && one.line)?.line);
+  if (!differs("pane", "file", "marks", "step", "section", "place")) return;
+  const current = [moment, place?.line && place].find(isHere)?.line;
+  highlight(ran.filter(isHere), current);
+  if (moment) annotate(framesAt(moments, at.moment).at(-1)?.lines.filter(isHere) ?? [], moment);
+  const isDue = (mark) => mark.step === step && (mark.section === null || mark.section === index);
+  marks.filter(isHere).forEach((mark, i) => {
+    if (mark.note && isDue(mark)) code.querySelector(`[data-mark="${i}"]`)?.append(html("span", { class: "values" }, " ", breakable(mark.note)));
+  });
+  if (moment && !differs("pane", "file", "section")) keepInSight(code.children[current - 1]);
+  else scrollToLines(targets.find((target) => isHere(target) && target.line)?.line);
   if (place?.line) sourceCard.scrollIntoView({ block: "nearest" });
 }
 
 function layOut(file, marks, goTo) {
-  const quote = (mark) => html("div", { class: "quote" }, "◆ ", linkToMark(mark, when(mark.step, mark.is_after), goTo), mark.note && ` ${mark.note}`);
+  const quote = (mark) => html("span", { class: "quote", "data-mark": marks.indexOf(mark) }, "◆ ", linkToMark(mark, when(mark.step, mark.is_after), goTo));
   code.setAttribute("aria-label", `Source of ${file.name}`);
-  replace(code, file.lines.map((text, i) => {
+  replace(code, file.lines.map((pieces, i) => {
     const quotes = marks.filter(({ line }) => line === i + 1).map(quote);
-    return html("div", { class: classes("line", quotes.length && "quoted"), "data-line": i + 1, place: { "--indent": `${text.length - text.trimStart().length}ch` } },
-      html("span", { class: "number" }, String(i + 1)), html("span", { class: "sign" }), html("div", {}, html("div", { class: "text" }, html("code", {}, text)), quotes));
+    const text = html("code", {}, pieces.map((piece, k) => k % 2 === 1 && html("span", { class: pieces[k - 1] || null }, breakable(piece))));
+    const indent = text.textContent.length - text.textContent.trimStart().length;
+    return html("div", { class: classes("line", quotes.length && "quoted"), "data-line": i + 1, place: { "--indent": `${indent}ch` } },
+      html("span", { class: "number" }, String(i + 1)), html("span", { class: "sign" }), html("div", {}, html("div", { class: "text" }, text, quotes)));
   }));
 }
 
 function highlight(ran, current) {
-  for (const added of code.querySelectorAll(".sign > *, .outcomes")) added.remove();
+  for (const added of code.querySelectorAll(".sign > *, .did, .values")) added.remove();
   for (const row of code.querySelectorAll(".ran")) row.classList.remove("ran");
   code.querySelector("[aria-current]")?.removeAttribute("aria-current");
   code.children[current - 1]?.setAttribute("aria-current", "location");
-  for (const { line, text } of ran.filter((one) => code.children[one.line - 1])) {
-    const row = code.children[line - 1];
+  for (const row of ran.map(({ line }) => code.children[line - 1]).filter(Boolean)) {
     row.classList.add("ran");
     replace(row.querySelector(".sign"), html("span", { role: "img", "aria-label": "ran" }, "▸"));
-    if (text) row.querySelector(".text").append(html("span", { class: "chip outcomes" }, text));
   }
+}
+
+// Write below each line of the current function what it did last, up to the `current` moment.
+function annotate(moments, current) {
+  for (const [line, executions] of Map.groupBy(moments, (moment) => moment.line)) {
+    const last = executions.at(-1);
+    const notes = executions.slice(last.kind === "return" ? -2 : -1).flatMap(notesOf);
+    const rows = last === current ? notes : [notes.join("; ")];
+    if (notes.length) code.children[line - 1]?.querySelector(".text").after(html("div", { class: classes("did", last.kind === "failure" && "error") }, rows.map(noteRow)));
+  }
+}
+
+// The parts of a note between backquotes are source.
+function noteRow(text) {
+  return html("div", {}, text.split("`").map((part, i) => codeOf(part, i % 2 === 1 && "quoted-source")));
+}
+
+function keepInSight(row) {
+  if (!row) return;
+  const margin = Math.min(36, (code.clientHeight - row.offsetHeight) / 2);
+  code.scrollTop = Math.min(row.offsetTop - Math.max(0, margin), Math.max(code.scrollTop, row.offsetTop + row.offsetHeight + margin - code.clientHeight));
 }
 
 // Show `line`, and all lines that ran if they fit too.

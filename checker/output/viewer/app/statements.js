@@ -1,7 +1,7 @@
 // The labelled statements that ran: the paper's pseudo-code first, the model's Python behind it.
 
 import { html } from "./dom.js";
-import { chip, fold, note } from "./widgets.js";
+import { chip, codeOf, fold, note } from "./widgets.js";
 
 // `ran` holds [label, whether it changed its variable, lines of Python]. "RCV(4) loop 1" is a part of "RCV(4)".
 export function statementList(run, ran, kind = "") {
@@ -11,7 +11,7 @@ export function statementList(run, ran, kind = "") {
     steps.set(label, [...(steps.get(label) ?? []), one]);
   }
   return html("ol", { class: `statements ${kind}` }, [...steps].map(([label, parts]) => {
-    const python = parts.flatMap(([, , lines]) => lines.map((line) => html("code", {}, line)));
+    const python = parts.flatMap(([, , lines]) => lines.map((line) => codeOf(line)));
     const idle = parts.every(([, changed]) => changed === false) && [" ", chip("muted", "no change")];
     const text = Object.hasOwn(run.pseudoCode, label) && run.pseudoCode[label];
     const otherwise = run.chosen.filter(([, question]) => question.includes(label)).map(([, , answer]) => note(`Read differently in this run: ${answer}.`));

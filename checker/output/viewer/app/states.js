@@ -17,18 +17,20 @@ export function statePanel(run, other, view, inWords) {
   });
   const cards = run.initial.map((_, i) => {
     if (view.hidden.has(i + 1)) return null;
-    const acted = view.step > 0 && sides[0].states[i].since === view.step;
+    const acted = view.step > 0 && !view.hasFailed && sides[0].states[i].since === view.step;
     const values = sides.map((side) => side.run.values[side.states[i].state]);
     const compares = other && run.beside.comparable && sides[0].states[i].since <= other.steps.length;
-    const bodies = sides.map((side, k) => stateOf(side, i + 1, view.step, compares ? values[1 - k] : rivalView(run, sides[0].states, i + 1, view.step), inWords));
+    const bodies = sides.map((side, k) => stateOf(side, i + 1, view.hasFailed ? view.step + 1 : view.step, compares ? values[1 - k] : rivalView(run, sides[0].states, i + 1, view.step), inWords));
     return html("section", { class: classes("state", acted && "acted"), "aria-label": run.who(i + 1) },
       html("h3", {}, run.who(i + 1), run.names.processes.length > 0 && !run.isOfLog && !run.compared && !inWords && html("span", { class: "muted" }, ` (process ${i + 1})`), acted && chip("now", "took this step")),
       html("div", { class: other && "sides" }, bodies));
   });
   const signs = [["new", "changed in this step"], ["gone", "removed in this step"], ["blocks", "makes a message wait"], ["differs", "differs between the two"]];
   const stopped = other?.steps.length < view.step && note(`The right side stops after step ${other.steps.length}: it cannot take the next one.`);
+  // The source pane may be in the middle of the step.
+  const moment = run.pane && view.step > 0 && ` after step ${view.step}`;
   const used = signs.filter(([kind]) => cards.some((card) => card?.querySelector(`.${kind}`)));
-  return [html("h2", {}, run.isOfLog ? "The latest log entry of each process" : run.compared ? "What each replica shows" : "What each process stores"), other && sideNames(run), stopped, cards, html("p", { class: "signs" }, used.map(([kind, text]) => html("span", { class: kind }, text))),
+  return [html("h2", {}, run.isOfLog ? "The latest log entry of each process" : run.compared ? "What each replica shows" : "What each process stores", moment), other && sideNames(run), stopped, cards, html("p", { class: "signs" }, used.map(([kind, text]) => html("span", { class: kind }, text))),
     run.firstIndex === 1 && !inWords && cards.some((card) => card?.querySelector(".matrix, .vector, .rows")) && note("Vectors and matrices are indexed from 1, as in the paper.")];
 }
 

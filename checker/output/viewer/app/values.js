@@ -4,6 +4,8 @@ import { classes, html } from "./dom.js";
 
 const ABSENT = Symbol("no such part");
 const MOST_ON_A_LINE = 36;
+const LONGEST_CONTENTS = 60;
+const CONTAINERS = ["list", "deque", "set", "frozenset", "dict", "defaultdict", "OrderedDict"];
 
 // How an index from 0 and an entry of a set are written. Built-in models count from 1, and the course puts names in place of the numbers.
 export const notation = { index: (i) => String(i + 1), entry: show };
@@ -13,15 +15,34 @@ export function show(value) {
   if (Array.isArray(value)) return `(${joined(value)})`;
   if (isList(value)) return `${value.class === "list" ? "" : value.class}[${joined(value.value)}]`;
   if (typeof value !== "object") return String(value);
+  if (unwrap(value) !== value) return show(unwrap(value));
+  if (isMessage(value)) return `${value.sender}.${value.number}`;
   const kind = kindOf(value);
   if (kind === "set") return `{${joined(value.set)}}`;
   if (kind === "map") return `{${value.map.map(([key, item]) => `${show(key)}: ${show(item)}`).join(", ")}}`;
   if (kind === "text") return Object.values(value)[0];
-  if (Object.keys(value)[0] === "class" && typeof value.class === "string") {
-    const fields = Object.entries(value).slice(1);
+  if (hasClass(value)) {
+    const fields = fieldsOf(value);
     return `${value.class}(${fields.map(([name, item]) => (fields.length > 1 ? `${name}=` : "") + show(item)).join(", ")})`;
   }
   return `(${joined(Object.values(value))})`;
+}
+
+// What a signal says besides its kind, as in commit(1.1, (2,1)); "" if it says no more.
+export function showContents(control, kind) {
+  const value = unwrap(control);
+  if (value === null || value === kind) return "";
+  let parts = [show(value)];
+  if (Array.isArray(value)) parts = (value[0] === kind ? value.slice(1) : value).map(show);
+  else if (isRecord(value)) parts = fieldsOf(value).filter(([, item]) => item !== kind).map(([name, item]) => `${name}=${show(item)}`);
+  const text = parts.join(", ");
+  return text && `(${text.length > LONGEST_CONTENTS ? `${text.slice(0, LONGEST_CONTENTS - 1)}…` : text})`;
+}
+
+// Whether a message, such as "1.2", occurs in a value.
+export function holdsMessage(value, message) {
+  if (value === null || typeof value !== "object") return false;
+  return isMessage(value) ? show(value) === message : Object.values(value).some((part) => holdsMessage(part, message));
 }
 
 export function same(a, b) {
@@ -38,14 +59,15 @@ export function render(value, marks = {}) {
 }
 
 function renderPart(value, marks) {
-  const list = Array.isArray(unwrap(value)) ? unwrap(value) : null;
+  const content = unwrap(value);
+  const list = Array.isArray(content) ? content : null;
   const rows = list?.map(unwrap);
-  if (!list && isRecord(value)) return record(value, marks);
+  if (isRecord(content) && fieldsOf(content).length) return record(content, marks);
   if (isMatrix(rows)) return table("matrix", rows[0], rows.map((row, i) => [html("th", { scope: "row" }, notation.index(i)), cells(row, within(marks, i))]));
   if (list?.length > 1 && list.every(isScalar)) return table("vector", list, [cells(list, marks)]);
-  if (kindOf(value) === "set") return entries(value.set, marks, "set", notation.entry);
-  if (kindOf(value) === "map") return entries(value.map, marks, "map", ([key, item]) => `${show(key)}: ${show(item)}`);
-  if (list?.length && (show(value).length > MOST_ON_A_LINE || list.every((item) => kindOf(item) === "set"))) {
+  if (kindOf(content) === "set") return entries(content.set, marks, "set", notation.entry);
+  if (kindOf(content) === "map") return entries(content.map, marks, "map", ([key, item]) => `${show(key)}: ${show(item)}`);
+  if (list?.length && (show(value).length > MOST_ON_A_LINE || rows.every((item) => kindOf(item) === "set"))) {
     return html("ol", { class: "rows", start: Number(notation.index(0)) === 0 ? "0" : "1" }, list.map((item, i) => html("li", {}, renderPart(item, within(marks, i)))));
   }
   return marked("span", value, marks, "leaf");
@@ -55,7 +77,7 @@ function renderPart(value, marks) {
 export function partAt(value, path) {
   let [name, part] = ["", value];
   for (const key of path) {
-    if (typeof key === "number" && part.class) part = part.value;
+    part = typeof key === "number" && part.class ? part.value : unwrap(part);
     if (kindOf(part) === "set") return { name, part: part.set[key], isEntry: true };
     if (kindOf(part) === "map") {
       [name, part] = [`${name}[${show(part.map[key][0])}]`, part.map[key][1]];
@@ -89,7 +111,7 @@ function marked(tag, value, { before, other, lit, part }, kind) {
 }
 
 function record(value, marks) {
-  return html("dl", { class: "record" }, Object.entries(value).map(([name, item]) => html("div", {}, html("dt", {}, button(name, within(marks, name).part)), html("dd", {}, renderPart(item, within(marks, name))))));
+  return html("dl", { class: "record", title: hasClass(value) && value.class }, fieldsOf(value).map(([name, item]) => html("div", {}, html("dt", {}, button(name, within(marks, name).part)), html("dd", {}, renderPart(item, within(marks, name))))));
 }
 
 function cells(row, marks) {
@@ -102,11 +124,11 @@ function table(kind, columns, rows) {
 }
 
 function entries(items, marks, kind, text) {
-  const itemsOf = (value) => (value === undefined ? items : kindOf(value) === kind ? value[kind] : []);
+  const itemsOf = (value) => (value === undefined ? items : kindOf(unwrap(value)) === kind ? unwrap(value)[kind] : []);
   const [before, other] = [itemsOf(marks.before), itemsOf(marks.other)].map((some) => new Set(some.map(text)));
   const entry = (shown, kinds, word, part) => html("li", { class: kinds, title: word, "aria-label": word && `${word}: ${shown}` }, button(shown, part));
   // An entry of a set is no part of its own: it stands for the set.
-  const partOf = (item) => (kind === "set" ? marks.part : narrow(marks.part, `[${marks.part?.nameKey(item[0])}]`, (map) => map?.map?.find?.(([key]) => same(key, item[0]))));
+  const partOf = (item) => (kind === "set" ? marks.part : narrow(marks.part, `[${marks.part?.nameKey(item[0])}]`, (map) => unwrap(map)?.map?.find?.(([key]) => same(key, item[0]))));
   // A key of a mapping that gets another value is changed, not removed and added.
   const identify = kind === "map" ? ([key]) => JSON.stringify(key) : text;
   const [kept, old] = [new Set(items.map(identify)), new Map(itemsOf(marks.before).map((item) => [identify(item), text(item)]))];
@@ -133,17 +155,31 @@ function isList(value) {
   return (value?.class === "list" || value?.class === "deque") && Array.isArray(value.value);
 }
 
-// The items of a Python list or deque, as those of a tuple are stored; any other value as it is.
+// The contents of a Python list, deque, set or dict, without the name of its class; any other value as it is.
 function unwrap(value) {
-  return isList(value) ? value.value : value;
+  const isContainer = hasClass(value) && Object.keys(value).join() === "class,value" && CONTAINERS.includes(value.class);
+  return isContainer ? value.value : value;
+}
+
+function hasClass(value) {
+  return typeof value?.class === "string" && Object.keys(value)[0] === "class";
+}
+
+// The [name, value] of each field of a record. Its class is no field.
+export function fieldsOf(value) {
+  return Object.entries(value).slice(hasClass(value) ? 1 : 0);
+}
+
+function isMessage(value) {
+  return kindOf(value) === "record" && fieldsOf(value).map(([name]) => name).join() === "sender,number,dests";
 }
 
 export function isRecord(value) {
-  return kindOf(value) === "record";
+  return kindOf(unwrap(value)) === "record" && !isMessage(value);
 }
 
 function isScalar(value) {
-  return value === null || typeof value !== "object" || (kindOf(value) === "text");
+  return value === null || typeof value !== "object" || kindOf(value) === "text";
 }
 
 function isMatrix(value) {

@@ -18,6 +18,15 @@ export function chip(kind, text) {
   return html("span", { class: `chip ${kind}` }, text);
 }
 
+// Code or a value, which may wrap after punctuation and so need not wrap inside a name.
+export function breakable(text) {
+  return text.split(/(?<=[(,[{=]|\.(?=\D)|\.$)/).map((piece) => [piece, /[(,[{=.]$/.test(piece) && html("wbr")]);
+}
+
+export function codeOf(text, kind) {
+  return html("code", { class: kind }, breakable(text));
+}
+
 export function note(...content) {
   return html("p", { class: "muted" }, content);
 }
