@@ -45,6 +45,7 @@ def test_every_search_warns_if_the_properties_leave_out_integrity(search):
     result = check(TWICE, sends=2, property="CausalOrder", **search)
     assert result.exit_code == (3 if search.get("search") in ("random", "directed") else 0)
     assert list(verdicts(result)) == ["CausalOrder"] and has_warning(result)
+    assert re.fullmatch(WARNING, *result.json["warnings"])
     assert "warning" not in check("bss", sends=2, property="CausalOrder", **search)
 
 

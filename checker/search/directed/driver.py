@@ -134,6 +134,7 @@ class SeekResult(JobResult):
             stopped=self.statistics.stopped or None,
             seconds=round(self.statistics.seconds, 3),
             exit_code=self.exit_code,
+            warnings=self.warnings,
         )
 
     def _property_json(self, name: str) -> dict[str, Any]:
