@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.job_result import JobResult
+from precede.checker.core.loading.model_frames import limit_model_calls
 from precede.checker.core.loading.prints import show_all_prints
 from precede.checker.core.problem import DEFAULT_SENDS, Problem
 from precede.checker.core.problem_options import Property, watch_inherited_steps, with_default_integrity
@@ -43,7 +44,12 @@ DIRECTED_HINT = "`--search directed` may find a bug sooner"
 
 def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> JobResult:
     """Run the mode that the options select, and show `progress` if given. Raises a PrecedeError for a mistake."""
-    with use_workers(options.workers), options.program_model or nullcontext(), show_all_prints(options.verbose):
+    with (
+        use_workers(options.workers),
+        options.program_model or nullcontext(),
+        show_all_prints(options.verbose),
+        limit_model_calls(options.answer_limit),
+    ):
         if replica_options := options.select_replica():
             from precede.checker.replicas.check import run_replica_check
 

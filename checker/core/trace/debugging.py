@@ -10,7 +10,7 @@ import ast
 import inspect
 import linecache
 import sys
-from bdb import BdbQuit
+from bdb import Bdb, BdbQuit
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from types import CodeType, FrameType, FunctionType
@@ -115,14 +115,13 @@ class _DebuggedCalls(ModelCalls):
         if not self.is_armed or method == self.skipped_method:
             return super()._call(method, validate, *arguments)
         self._pure.is_mutable = True  # the call gets copies, so the user may change any value
-        tracer = sys.gettrace()
         with _breakpoint_inserted(self.model, method), on_interrupt(_end_session):
             notify(self.step)
             try:
                 result = self._evaluate_with_prints(method, arguments)
             finally:
-                if sys.gettrace() is not tracer:  # pdb must not follow into the checker
-                    sys.settrace(tracer)
+                if isinstance(getattr(sys.gettrace(), "__self__", None), Bdb):  # pdb must not follow into the checker
+                    sys.settrace(None)
         validate(result, *arguments)
         raise _CallEnded
 
