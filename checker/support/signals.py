@@ -269,11 +269,12 @@ def every_cpu_seconds(interval: float, callback: Callback) -> Iterator[None]:
         if not replaced:
             yield
             return
-        enclosing_timer = signal.setitimer(signal.ITIMER_VIRTUAL, interval, interval)
+        left, enclosing_interval = signal.setitimer(signal.ITIMER_VIRTUAL, interval, interval)
         try:
             yield
         finally:
-            signal.setitimer(signal.ITIMER_VIRTUAL, *enclosing_timer)
+            # Linux adds a clock tick whenever this timer is set, so many short blocks would put it off for long.
+            signal.setitimer(signal.ITIMER_VIRTUAL, min(left, enclosing_interval or left), enclosing_interval)
 
 
 @contextmanager
