@@ -1,17 +1,19 @@
 """Shows a counterexample in the browser, as an HTML page on which the user can step through the run.
 
 With --open, `open_run` writes that page and opens it. Without it, `page_command` gives the command line that would do
-so, which is printed under a violation.
+so, which is printed under a violation. `listing_command` gives the one that lists a step in the terminal.
 """
 
 from __future__ import annotations
 
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
+from precede.checker.core.result import FaultEvent
 from precede.checker.support.files import write_text
 from precede.checker.support.shell import format_command
 from ..help.pages import ARGUMENTS
@@ -21,6 +23,7 @@ if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
     from precede.checker.tlc.traces.tla_trace import TlaTrace
 
+TRACE, TRACE_FILE = "--trace", "run.json"
 COMMAND_WIDTH = 78
 """A longer command is continued on the next line, after a backslash."""
 
@@ -59,7 +62,7 @@ def page_command(trace_file: str | None) -> list[str]:
     if context is None:
         return []
     if trace_file is not None:
-        words = ["trace", "html", f"./{trace_file}" if trace_file.startswith("-") else trace_file]
+        words = ["trace", "html", _as_argument(trace_file)]
         if program := context.params.get("program"):
             words += "--program", program
         elif model := _own_model():
@@ -68,12 +71,53 @@ def page_command(trace_file: str | None) -> list[str]:
         words = context.meta[ARGUMENTS]  # the current command line
     else:
         return []
+    return ["to step through this run in the browser:", *_wrap_command([*words, OPEN])]
+
+
+def listing_command(trace: Trace, trace_file: str | None) -> list[str]:
+    """Return the lines that give the command which lists the deciding step of a model's run; none if there is none.
+
+    Without a trace file, a first command repeats the current one to write it.
+    """
+    context = click.get_current_context(silent=True)
+    step = _find_deciding_step(trace)
+    if context is None or step is None:
+        return []
+    lines = [f"to list step {step} line by line:" if step else "to list `start` line by line:"]
+    if trace_file is None:
+        if ARGUMENTS not in context.meta or not any(TRACE in parameter.opts for parameter in context.command.params):
+            return []
+        trace_file = TRACE_FILE
+        lines += _wrap_command([*(word for word in context.meta[ARGUMENTS] if word != OPEN), TRACE, trace_file])
+    words = ["trace", "show", _as_argument(trace_file), "--step", str(step)]
+    if trace.listing is None and (model := _own_model()):
+        words += "--model", model
+    return lines + _wrap_command(words)
+
+
+def _find_deciding_step(trace: Trace) -> int | None:
+    """Return the step that fails, or that of the deciding test, or else the last one in which the model was called."""
+    if trace.violation is None or trace.program or trace.is_of_log or trace.is_of_replicas or trace.is_ablated:
+        return None
+    if trace.failing_next_step:
+        return len(trace.steps) + 1
+    if trace.reasons:
+        return trace.reasons[0].step
+    numbered = enumerate(trace.steps[: trace.violated_after], 1)
+    return max((number for number, step in numbered if not isinstance(step.event, FaultEvent)), default=0)
+
+
+def _as_argument(file: str) -> str:
+    return f"./{file}" if file.startswith("-") else file
+
+
+def _wrap_command(words: Sequence[str]) -> list[str]:
     lines = ["  precede"]
-    for word in map(format_command, [*words, OPEN]):
+    for word in map(format_command, words):
         if len(lines[-1]) + len(word) >= COMMAND_WIDTH:
             lines[-1:] = [f"{lines[-1]} \\", "   "]
         lines[-1] += f" {word}"
-    return ["to step through this run in the browser:", *lines]
+    return lines
 
 
 def _own_model() -> str | None:

@@ -11,11 +11,12 @@ import click
 
 from precede.checker.api.results import save_other_traces, save_trace
 from precede.checker.core.job_result import JobResult
+from precede.checker.core.trace import Trace
 from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED, ModelError, PrecedeError, PropertyError
 from precede.checker.support.options import Options
 from precede.checker.support.progress import ProgressLine
 from .options import OPEN, console_for, probe_targets, write_json
-from .page_opening import open_run, page_command
+from .page_opening import listing_command, open_run, page_command
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -98,6 +99,8 @@ def _offer_page(result: JobResult, trace_target: str | None, out: Console) -> No
     if context is not None and context.meta.get(OPEN):
         out.print("\n" + ("no counterexample, so no page" if result.trace is None else open_run(result.trace)))
     elif (lines := page_command(trace_target)) and _has_run(result, trace_target):
+        if isinstance(result.trace, Trace):
+            lines += listing_command(result.trace, trace_target)
         out.print(("\n" if trace_target is None else "") + "\n".join(lines))
 
 

@@ -4,8 +4,8 @@
   `listing` turns the record into the lines of each step.
 - Why a message is stuck or too early: `reasons` and `reason_text`. `deciding_tests` selects the tests that decided,
   `causes` says why they came out so, and `condition_text` describes both.
-- The lines that gave these tests their values: `data_flow` records the `assignments` to the `parts` of values, and
-  `chain` follows them back.
+- The lines that gave these tests their values: `data_flow` records the `assignments` to the `parts` of values,
+  `last_writers` those to a state, and `chain` follows them back.
 - The step that loses a dependency: `experiments` finds it, and `lost_dependency` describes it.
 
 A model that buffers a message keeps it in an *entry*: a packet, or a tuple or struct with one message, such as (sender,

@@ -10,9 +10,9 @@ from collections.abc import Iterator, Set
 from dataclasses import dataclass, field
 from typing import Any
 
-from .buffer_entries import find_entry
-from .evaluations import Evaluation
+from .evaluations import Evaluation, Log
 from .parts import WHOLE, Path, has_fields, is_atom, parts_of
+from .probes import Site
 
 UNCHANGED = " (unchanged)"
 """Ends the `value` of a link that has assigned the old value again."""
@@ -20,28 +20,53 @@ UNCHANGED = " (unchanged)"
 
 @dataclass(eq=False)
 class Link:
-    """An assignment of a variable, a part, a parameter or a function's result. `time` orders all links of a run.
-
-    `value` says what it gave. If it `is_move`, it only gives a value another name. If it `is_skip`, it assigned
-    nothing here but could have: it is a test whose other branch has an assignment, or leads to neighbouring parts.
-    """
+    """An assignment of a variable, a part, a parameter or a function's result. `time` orders all links of a run."""
 
     evaluation: Evaluation
     time: int
     inputs: Set[Link]
     value: str = ""
+    """What it gave, in words."""
     is_move: bool = False
-    is_skip: bool = False
+    """Whether it only gives a value another name."""
+    is_store: bool = False
+    """Whether it changes a container that exists already, as `clock[k] = 1` and `log.append(x)` do."""
+    is_header: bool = False
+    """Whether it makes a packet or a signal."""
+    assigned: Any = None
+    variable: str = ""
+    """The local variable that gets the `assigned` value, if any."""
+    setting: str = ""
+    """Its target and value, such as "clock[2] = 1", if the target has a name."""
+
+    @property
+    def log(self) -> Log:
+        """The record of the model's call in which it ran."""
+        return self.evaluation.probe.log
+
+
+@dataclass(eq=False, kw_only=True)
+class StateRead(Link):
+    """Takes a part of the state into a call. The `writer` is also its input if that ran in the same call."""
+
+    path: Path
+    shown: str
+    writer: Link | None
+
+
+def latest(*links: Link | None) -> Link | None:
+    """Return the link that ran last, if there is any."""
+    return max(filter(None, links), key=lambda link: link.time, default=None)
 
 
 @dataclass
 class _History:
     """The links that last assigned the `parts` of a container, by key. `updates` has the latest link of each expression
-    that changed the whole container or skipped a change, under (expression, key of the part or None)."""
+    that changed the whole container, or a part whose key is no longer known."""
 
     container: Any
     parts: dict[Any, Link] = field(default_factory=dict)
-    updates: dict[tuple[object, Any], Link] = field(default_factory=dict)
+    updates: dict[Site, Link] = field(default_factory=dict)
 
 
 class Assignments:
@@ -58,19 +83,26 @@ class Assignments:
         """Return the link that last assigned a part by itself."""
         return self._history_of(container).parts.get(key)
 
+    def last_update(self, container: Any) -> Link | None:
+        """Return the link that last changed a container as a whole."""
+        return latest(*self._history_of(container).updates.values())
+
+    def last_removal(self, container: Any) -> Link | None:
+        """Return the link that last removed a key from a dict."""
+        parts = self._history_of(container).parts if isinstance(container, dict) else {}
+        return latest(*(link for key, link in parts.items() if key not in container))
+
     def assign(self, container: Any, key: Any, link: Link) -> None:
         """Record the assignment of a part, or of unknown parts if `key` is `WHOLE`."""
         history = self._history_of(container)
-        if link.is_skip:
-            history.updates[link.evaluation.site, None if key is WHOLE else key] = link
-            return
         if key is not WHOLE:
             history.parts[key] = link
             return
         moved = [] if isinstance(container, dict) or has_fields(container) else list(history.parts)
-        for one in (*map(history.parts.pop, moved), link):  # the items of a sequence may have other indices now
-            known = history.updates.get((one.evaluation.site, None))
-            history.updates[one.evaluation.site, None] = known if known and known.time > one.time else one
+        for update in (*map(history.parts.pop, moved), link):  # the items of a sequence may have other indices now
+            known = history.updates.get(update.evaluation.site)
+            if known is None or known.time < update.time:
+                history.updates[update.evaluation.site] = update
 
     def copy(self, original: Any, copy: Any, depth: int = 20) -> None:
         """Give a copy the history of its original, and its parts theirs, down to `depth` levels."""
@@ -84,29 +116,23 @@ class Assignments:
 
     def read_part(self, container: Any, key: Any, origins: Set[Link]) -> set[Link]:
         """Return the origins of a part. Those of the container count if they have carried it since its assignment."""
-        if key is WHOLE:
-            return {*origins, *self.read_contents(container)}
         history = self._history_of(container)
-        updates = {link for (_, updated), link in history.updates.items() if updated is None or updated == key}
         own = history.parts.get(key)
-        found = {link for link in (*origins, *updates, *filter(None, [own])) if own is None or link.time >= own.time}
-        # An assignment with a wrong index shows only among the neighbours.
-        if not has_fields(container) and (others := set(history.parts.values()) - found):
-            last = max(others, key=lambda link: link.time)
-            found.add(Link(last.evaluation, last.time, others, is_move=True, is_skip=True))
-        return found
+        links = {*origins, *history.updates.values()}
+        return links if own is None else {own, *(link for link in links if link.time > own.time)}
 
-    def read_contents(self, value: Any) -> set[Link]:
-        """Return the origins of all parts of a value. A buffer's entries are left out: each is read by itself."""
-        return {link for _, link in self.walk(value, enters_entries=False)}
+    def list_links(self, container: Any) -> list[Link]:
+        """Return the links that last assigned a container's own parts."""
+        history = self._history_of(container)
+        return [*history.parts.values(), *history.updates.values()]
 
-    def walk(self, value: Any, enters_entries: bool = True) -> Iterator[tuple[Path, Link]]:
+    def walk(self, value: Any) -> Iterator[tuple[Path, Link]]:
         """Yield the links that last assigned the parts of a value, at any depth, each with the path of its part."""
         pending: list[tuple[Path, Any]] = [((), value)]
         seen = set()
         while pending:
             path, value = pending.pop()
-            if is_atom(value) or id(value) in seen or (path and not enters_entries and find_entry(value)):
+            if is_atom(value) or id(value) in seen:
                 continue
             seen.add(id(value))
             history = self._history_of(value)

@@ -1,4 +1,4 @@
-"""Leads from a value that a user's model has computed to the values and tests that produced it: a backward slice.
+"""Says why a test in a user's model came out as it did, by the tests and Booleans that it is made of.
 
 For `ready = a <= b and c <= d`, which is false since `a <= b` is, the cause of `ready` is the `and`, and its cause is
 `a <= b`. This is heuristic: it affects only the explanation of a counterexample, never a verdict.

@@ -1,132 +1,182 @@
-"""Selects the lines that led to a decision: a backward slice of the run, cut to the lines nearest to that decision.
+"""Finds the *chain* of a decision: the lines that gave the deciding tests their values. It follows one rule.
 
-Every line that is listed has run in its step, and has given the value beside it. Only which ones fit is a heuristic:
-a line costs more the more assignments lie between it and the decision, a test or a line of `start` more than
-an assignment, and a line less if experiments have singled out its step.
+- For each part of the state that a test read, the chain has the line that last wrote it, and the callers of that line.
+- For the header of the message, and any other that was read, it has the lines of the transmitting call that computed
+  it, and the last writers of the parts of the state that these lines read.
+
+Both come from a backward slice of one call, along the inputs of its links.
 """
 
 from __future__ import annotations
 
 import ast
-import heapq
-from collections.abc import Callable, Iterable, Iterator, Set
-from itertools import count
+from collections.abc import Iterable, Iterator, Sequence, Set
+from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from precede.models import Packet, Signal
-from ..trace.data import ChainLine
+from ..trace.data import MAX_CHAIN_LINES, MAX_CHAIN_PARTS, ChainLine, SourceLine
 from ..trace.values import shorten
-from .assignments import UNCHANGED, Link
-from .condition_text import MAX_TEXT_LENGTH, describe_outcome
-from .deciding_tests import find_controlling_tests
-from .evaluations import Evaluation, Log
+from .assignments import UNCHANGED, Link, StateRead
+from .condition_text import MAX_TEXT_LENGTH
+from .evaluations import Evaluation
+from .last_writers import find_computation
+from .parts import Path, name_part
+from .probes import Site
 from .run_log import Call, RunLog
 
-MAX_LINKS = 3000
-"""The most links that are visited for one chain."""
-ASSIGNMENT_COST, TEST_COST = 2, 4
-Place = tuple[str, int]
-"""(file, line)."""
+
+class _Read(NamedTuple):
+    """A part of a state with its value, such as "clock[2] = 1", and the link that last wrote it."""
+
+    text: str
+    writer: Link
 
 
-def find_chain(
-    run: RunLog, roots: Iterable[tuple[int, Link]], quoted: Set[Place], length: int, step: int | None
-) -> tuple[ChainLine, ...]:
-    """Return at most `length` lines that led to the `roots`, which come with their costs, the latest first.
+@dataclass
+class Slice:
+    """What some values of one call came from: its own `links`, the `reads` of its state, and other `headers`."""
 
-    Lines that are `quoted` already are left out, and none is listed twice. Those of `step` cost less.
+    links: list[Link] = field(default_factory=list)
+    reads: list[_Read] = field(default_factory=list)
+    paths: set[Path] = field(default_factory=set)
+    """The paths of the parts that were read."""
+    headers: list[Link] = field(default_factory=list)
+
+
+def find_chain(run: RunLog, tested: Slice, packet: object) -> tuple[ChainLine, ...]:
+    """Return the chain for the slice of the deciding tests, and for the `packet` that brought the message."""
+    lines = _describe_writers(tested.reads, "test")
+    calls = {call.log: call for call in run.calls}
+    headers = list(dict.fromkeys([*find_header(run, packet), *tested.headers]))
+    for header in headers:  # the list grows if a header was computed from another, as at a relay
+        if header.log not in calls or len(lines) >= MAX_CHAIN_LINES:
+            continue
+        # The model may have changed the header after it made the packet, so its contents are read only now.
+        contents = run.flow.read_contents(header.evaluation, header.evaluation.value.control)
+        computed = _slice_call(calls[header.log], [header, *contents])
+        lines += [*_describe_computation(computed.links), *_describe_writers(computed.reads, "header")]
+        headers += [earlier for earlier in computed.headers if earlier not in headers]
+    return tuple(lines[:MAX_CHAIN_LINES])
+
+
+def slice_tests(run: RunLog, call: Call, tests: Iterable[Evaluation]) -> Slice:
+    """Return what the tests of a call have read. The slice ends at the state, even where this call has written it."""
+    roots = [link for test in tests for link in run.flow.origins.get(test, ())]
+    return _slice_call(call, roots, run.flow.find_writing_sites(call.log, call.after, call.origins))
+
+
+def _slice_call(call: Call, roots: Iterable[Link], writing_sites: Set[Site] | None = None) -> Slice:
+    """Follow links back through one call. With its `writing_sites`, stop at what it wrote; else go on through that."""
+    found, reached, pending = Slice(), set[Link](), list(roots)
+    while pending:
+        link = pending.pop()
+        if link in reached:
+            continue
+        reached.add(link)
+        if link.log is not call.log:
+            found.headers += [link] if link.is_header else []
+        elif isinstance(link, StateRead) and (writing_sites is not None or not link.inputs):
+            found.paths.add(link.path)
+            name = name_part(call.before, link.path, first_index=0) or "state"
+            found.reads += [_Read(f"{name} = {link.shown}", link.writer)] if link.writer else []
+        elif writing_sites and (writer := _find_writer_of_next_state(link, writing_sites)):
+            found.reads.append(_Read(link.setting, writer))
+        else:
+            found.links.append(link)
+            pending += link.inputs
+    found.headers.sort(key=lambda header: -header.time)
+    return found
+
+
+def _find_writer_of_next_state(link: Link, writing_sites: Set[Site]) -> Link | None:
+    """Return the writer if a link updates a value that is to become part of the new state; else None.
+
+    A model with an immutable state works on local variables, as in `clock = merge(clock, stamp)`.
     """
-    lines: dict[Place, list[Link]] = {}  # the links of each line in the first call in which it is met
-    for link in _walk_back(run, roots, step, lambda place: place in quoted or place in lines):
-        place = _locate(link.evaluation)[:2]
-        if _is_worth_quoting(link) and place not in quoted and (place in lines or len(lines) < length):
-            links = lines.setdefault(place, [])
-            if links and _log_of(link).step == step and _log_of(links[0]).step not in (step, len(run.steps)):
-                links.clear()
-            links += [link] if not links or _log_of(link) is _log_of(links[0]) else []
-    chosen = (max(links, key=_rank_within_line) for links in lines.values())
-    return tuple(map(describe_link, sorted(chosen, key=lambda link: -link.time)))
+    site = link.evaluation.site
+    if not link.setting:
+        return None
+    if link.variable and site.role != "update":
+        names = {node.id for node in ast.walk(site.node) if isinstance(node, ast.Name)}
+        if link.variable not in names:
+            return None
+    writer = find_computation(link)
+    return writer if writer and writer.evaluation.site in writing_sites else None
+
+
+def _describe_writers(reads: Sequence[_Read], read_by: str) -> list[ChainLine]:
+    """Return a line for each writer, the latest first. Executions of one line in one call count as one writer."""
+    groups: dict[object, list[_Read]] = {}
+    for read in sorted(reads, key=lambda read: -read.writer.time):
+        evaluation = read.writer.evaluation
+        groups.setdefault((read.writer.log, _quote(evaluation), _list_callers(evaluation)), []).append(read)
+    lines = []
+    for group in groups.values():
+        parts = _list_outermost({read.text for read in group})
+        if len(parts) > MAX_CHAIN_PARTS:
+            parts[MAX_CHAIN_PARTS - 1 :] = [f"and {len(parts) - MAX_CHAIN_PARTS + 1} more"]
+        line = describe_link(group[0].writer)
+        if not all(read.writer.value.endswith(UNCHANGED) for read in group):
+            line = line._replace(value=line.value.removesuffix(UNCHANGED))
+        lines.append(line._replace(role=read_by, parts=tuple(parts), callers=_list_callers(group[0].writer.evaluation)))
+    return lines
+
+
+def _list_outermost(parts: Set[str]) -> list[str]:
+    """Sort texts such as "clock[2] = 1", and leave out a part if one around it is there."""
+    inner_prefixes = tuple(text.partition(" = ")[0] + separator for text in parts for separator in "[.")
+    return sorted(text for text in parts if not text.startswith(inner_prefixes))
+
+
+def _describe_computation(links: Iterable[Link]) -> list[ChainLine]:
+    """Return the lines that computed a header, the latest first, each with the last value that it gave."""
+    by_line: dict[SourceLine, Link] = {}
+    for link in sorted(filter(_is_computation, links), key=lambda link: (link.is_header, bool(link.value), link.time)):
+        by_line[_quote(link.evaluation)] = link
+    chosen = sorted(by_line.values(), key=lambda link: -link.time)
+    return [describe_link(link)._replace(role="computation") for link in chosen]
+
+
+def _is_computation(link: Link) -> bool:
+    """Return False for the item of a loop, for `found = []`, and for a move, unless it builds a variable's value."""
+    site = link.evaluation.site
+    if link.evaluation.iterable or (link.variable and site.text == "[]"):
+        return False
+    is_built = bool(link.variable) and not isinstance(site.node, ast.Name | ast.Attribute | ast.Subscript)
+    return is_built or not link.is_move
 
 
 def describe_link(link: Link) -> ChainLine:
-    """Describe an assignment, or a test with its outcome."""
-    evaluation, log = link.evaluation, _log_of(link)
-    if link.is_skip:
-        site = evaluation.site
-        text, outcome = shorten(site.text, MAX_TEXT_LENGTH), describe_outcome(evaluation)
-        return ChainLine(log.step, log.process, site.file, site.node.lineno, text, outcome, log.is_final)
-    file, line, text = _locate(evaluation)
-    is_literal = text.endswith(f"= {link.value.removeprefix('gives ')}")  # `busy = False` needs no "gives False"
-    return ChainLine(log.step, log.process, file, line, text, "" if is_literal else link.value, log.is_final)
+    """Describe an assignment, with what it gave."""
+    file, line, text = _quote(link.evaluation)
+    is_literal = text.endswith(f" = {link.value.removeprefix('gives ')}")  # `busy = False` needs no "gives False"
+    value = "" if is_literal else link.value
+    return ChainLine(link.log.step, link.log.process, file, line, text, value, link.log.is_final)
 
 
 def find_header(run: RunLog, packet: object) -> list[Link]:
     """Return the link of the line that made a packet or a signal, if it is one and that line is known."""
     link = run.flow.assignments.last_of(packet, "control") if isinstance(packet, Packet | Signal) else None
-    return [link] if link else []
+    return [link] if link and link.is_header else []
 
 
-def _walk_back(
-    run: RunLog, roots: Iterable[tuple[int, Link]], step: int | None, is_quoted: Callable[[Place], bool]
-) -> Iterator[Link]:
-    """Yield the links that led to the roots, the cheapest first. An assignment in a line that `is_quoted` is free."""
-    calls, order = {call.log: call for call in run.calls}, count()
-    pending: list[tuple[int, int, int, Link]] = []
-    seen: set[Link | Evaluation] = set()
-
-    def add(cost: int, link: Link) -> None:
-        is_free = link.is_move or is_quoted((link.evaluation.site.file, link.evaluation.site.node.lineno))
-        own = TEST_COST if link.is_skip else 0 if is_free else ASSIGNMENT_COST
-        own = own // 2 if _log_of(link).step == step else own * 2 if _log_of(link).step == 0 else own
-        heapq.heappush(pending, (cost + own, -link.time, next(order), link))
-
-    for root in roots:
-        add(*root)
-    while pending and len(seen) < MAX_LINKS:
-        cost, *_, link = heapq.heappop(pending)
-        if link in seen:
-            continue
-        seen.add(link)
-        yield link
-        for earlier in link.inputs:
-            add(cost, earlier)
-        if not (link.is_move or link.is_skip or link.evaluation in seen):
-            seen.add(link.evaluation)
-            for cause in _list_controls(run, link.evaluation, calls.get(_log_of(link))):
-                add(cost if cause.is_skip else cost + ASSIGNMENT_COST, cause)
+def _list_callers(evaluation: Evaluation) -> tuple[SourceLine, ...]:
+    """Return the model's lines that called the function of an expression, the innermost first, and each once."""
+    return tuple(dict.fromkeys(map(_quote, _walk_callers(evaluation))))[:MAX_CHAIN_PARTS]
 
 
-def _list_controls(run: RunLog, evaluation: Evaluation, call: Call | None) -> Iterator[Link]:
-    """Yield what made an expression run at all: the tests on the way to it, and the packet that its call received."""
-    flow = run.flow
-    for test in find_controlling_tests(evaluation.probe.log, evaluation):
-        if test in flow.origins:
-            yield Link(test, flow.times[test], flow.origins[test], is_skip=True)
-    yield from find_header(run, call.input) if call else ()
+def _walk_callers(evaluation: Evaluation) -> Iterator[Evaluation]:
+    while evaluation.probe.caller is not None:
+        evaluation = evaluation.probe.caller
+        yield evaluation
 
 
-def _is_worth_quoting(link: Link) -> bool:
-    """Return False for a move, for `found = []`, and for a constant result, which repeats the tests before it."""
-    site = link.evaluation.site
-    is_constant_result = site.role == "result" and isinstance(site.node, ast.Constant)
-    is_empty_list = isinstance(site.target, ast.Name) and site.text == "[]"
-    return not (link.is_move or is_constant_result or is_empty_list)
-
-
-def _rank_within_line(link: Link) -> tuple[bool, bool, bool, int]:
-    """Of the links of one line in one call, prefer a header, then one with a value, a changed one, and the latest."""
-    is_header = isinstance(link.evaluation.value, Packet | Signal) and not link.evaluation.site.is_statement
-    return is_header, bool(link.value), not link.value.endswith(UNCHANGED), link.time
-
-
-def _log_of(link: Link) -> Log:
-    return link.evaluation.probe.log
-
-
-def _locate(evaluation: Evaluation) -> tuple[str, int, str]:
-    """Return the file, the first line and the text of the statement around an expression, without a block in it."""
+def _quote(evaluation: Evaluation) -> SourceLine:
+    """Return the first line and the text of the statement around an expression, without a block in it."""
     site, statement = evaluation.site, evaluation.site.statement
     if statement is None or (hasattr(statement, "body") and site.node.lineno != statement.lineno):
-        return site.file, site.node.lineno, shorten(site.text, MAX_TEXT_LENGTH)
+        return SourceLine(site.file, site.node.lineno, shorten(site.text, MAX_TEXT_LENGTH))
     is_one_line = hasattr(statement, "body") or statement.end_lineno == statement.lineno
     text = site.source.split("\n")[statement.lineno - 1].strip() if is_one_line else ast.unparse(statement)
-    return site.file, statement.lineno, shorten(text, MAX_TEXT_LENGTH)
+    return SourceLine(site.file, statement.lineno, shorten(text, MAX_TEXT_LENGTH))

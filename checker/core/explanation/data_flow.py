@@ -9,18 +9,21 @@ from __future__ import annotations
 import ast
 import builtins
 import re
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Iterable, Sequence, Set
 from functools import lru_cache
-from itertools import chain, count
+from itertools import chain, count, islice
+from types import GeneratorType
 from typing import Any
 
-from precede.models import Packet, Signal, Step
-from .assignments import UNCHANGED, Assignments, Link
+from precede.models import Model, Packet, Signal, Step
+from .assignments import UNCHANGED, Assignments, Link, StateRead
 from .causes import called_name
 from .condition_text import indexed_source
-from .evaluations import DECISIONS, Evaluation, Probe, format_object, show_value
-from .parts import WHOLE, has_fields, is_atom, normalise_key, parts_of
+from .evaluations import DECISIONS, Evaluation, Log, Probe, format_object, show_value
+from .last_writers import LastWriters, WrittenPart
+from .parts import SEQUENCES, WHOLE, has_fields, is_atom, normalise_key, parts_of
+from .probes import Site
 
 COPIERS = ("dict", "list", "tuple", "copy", "deepcopy", "replace", "_replace")
 ITERATORS = ("enumerate", "items", "iter", "keys", "list", "values", "zip")
@@ -41,6 +44,9 @@ class DataFlow:
         self.state_origins: Set[Link] = set()
         """The origins of the state in the next call of the model."""
         self._clock = count(1)
+        self._writers: dict[Log, LastWriters] = {}
+        self._writers_by_process: dict[int, LastWriters] = {}
+        """Those of the latest call at each process."""
         self._variables: defaultdict[Probe, dict[str, tuple[Any, set[Link]]]] = defaultdict(dict)
         self._results: defaultdict[Evaluation | None, set[Link]] = defaultdict(set)
         """What functions have returned or yielded to an expression that is still running."""
@@ -51,31 +57,32 @@ class DataFlow:
     def begin(self, probe: Probe, parameters: dict[str, Any]) -> None:
         """Give each parameter the origins of the arguments that are the same object."""
         if len(probe.log.calls) == 1:
-            self._results.clear()
-        arguments = [one for one in probe.caller.operands if one in self.origins] if probe.caller else []
-        for index, (name, value) in enumerate(parameters.items()):
+            self._begin_call(probe.log, next(islice(parameters.values(), 1, None), None))
+        arguments = [operand for operand in probe.caller.operands if operand in self.origins] if probe.caller else []
+        for name, value in parameters.items():
             # If there is none, a function such as `map` or `sorted` has taken the value out of one of its arguments.
-            origins = {self._link(one) for one in arguments if one.value is value} or self.read(arguments)
-            is_state = len(probe.log.calls) == 1 and index == 1
-            self._variables[probe][name] = value, {*self.state_origins} if is_state else origins
+            origins = {self._link(argument) for argument in arguments if argument.value is value}
+            if not (origins or isinstance(value, Packet | Model) or self._writers[probe.log].has(value)):
+                origins = self.read(arguments)
+            self._variables[probe][name] = value, origins
 
     def leave(self, evaluation: Evaluation) -> None:
         """Find the origins of a value, and record what its expression has assigned."""
         site, value, iterable = evaluation.site, evaluation.value, evaluation.iterable
         origins = self._results.pop(evaluation.parent if iterable else evaluation, set())
-        if iterable:
-            origins |= self.origins[iterable]
-        elif not _is_passed_on(evaluation):
+        if iterable:  # a packet is known by its header, wherever it was kept
+            origins |= set() if isinstance(value, Packet) else self._read_item(iterable, evaluation.index)
+        elif not (_is_passed_on(evaluation) or _is_generator_call(evaluation)):
             origins |= self._find_origins(evaluation)
-        if site.role in (*DECISIONS, "iterable") and not iterable:
-            origins |= self.assignments.read_contents(value)
+        if site.role in DECISIONS:
+            origins |= self.read_contents(evaluation, value)
         self.origins[evaluation], self.times[evaluation] = origins, next(self._clock)
         if site.role == "result":
             self._results[evaluation.parent].add(self._link(evaluation))
-        elif site.role == "test":
-            self._record_skips(evaluation)
-        if target := site.target if iterable else isinstance(site.node, ast.NamedExpr) and site.node.target:
-            self._assign(target, value, origins, evaluation)
+        if iterable and site.target:
+            self._assign(site.target, value, origins, evaluation)
+        elif isinstance(site.node, ast.NamedExpr):
+            self._assign(site.node.target, value, origins, evaluation)
         if not is_atom(value):
             self._old_parts[evaluation] = parts_of(value)
             is_argument = evaluation.parent and isinstance(evaluation.parent.site.node, ast.Call)
@@ -91,25 +98,107 @@ class DataFlow:
             if isinstance(target, ast.Name):
                 old, origins = self._look_up(value.probe, target.id)
             else:
-                container, key, origins = self._read_target(target, value.probe)
+                container, key, origins = self._find_target(target, value.probe)
                 old, updated = self._get_old_and_new(container, key)
-            is_in_place = old is updated and not is_atom(old)
-            contents = set() if is_in_place else self.assignments.read_contents(old)
+                if old is not UNKNOWN:
+                    origins |= self._read_part(container, container.value, key, self.origins[container], old)
+            is_in_place = old is updated and not is_atom(old)  # then the old contents are gone
+            contents = set() if is_in_place else self.read_contents(value, old)
             link = self._assign(target, updated, origins | contents | self.read([value]), value)
             if is_in_place:
+                link.is_store = True
                 self.assignments.assign(updated, WHOLE, link)
 
     def read(self, evaluations: Iterable[Evaluation]) -> set[Link]:
-        """Return the origins of values with all their parts."""
-        contents = self.assignments.read_contents
-        return {link for one in evaluations for link in (*self.origins.get(one, ()), *contents(one.value))}
+        """Return the origins of values with all their parts. Of a comprehension's iterable, only the items count."""
+        found = set[Link]()
+        for evaluation in evaluations:
+            is_iterable = evaluation.site.role == "iterable" and not evaluation.iterable
+            if not is_iterable or self._is_empty(evaluation):
+                found |= self.origins.get(evaluation, set()) | self.read_contents(evaluation, evaluation.value)
+        return found
+
+    def read_contents(self, reader: Evaluation, value: Any) -> set[Link]:
+        """Return the origins of all parts of a value. A packet in it is left out: each is read by itself."""
+        writers, found, pending, seen = self._writers[reader.probe.log], set[Link](), [value], set[int]()
+        while pending:
+            container = pending.pop()
+            if is_atom(container) or id(container) in seen:
+                continue
+            seen.add(id(container))
+            if writers.has(container):
+                found |= self._link_reads(reader, container, writers.read_whole(container))
+            else:
+                found.update(self.assignments.list_links(container))
+                pending += [part for part in parts_of(container).values() if not isinstance(part, Packet)]
+        return found
 
     def take_results(self) -> set[Link]:
         """Return the origins of what the last call of the model has returned or yielded."""
         return self._results.pop(None, set())
 
-    def _link(self, evaluation: Evaluation, value: str = "") -> Link:
-        return Link(evaluation, next(self._clock), self.origins[evaluation], value, _is_move(evaluation))
+    def find_writing_sites(self, log: Log, state: Any, origins: Set[Link]) -> set[Site]:
+        """Return the expressions with which a call has written the `state` that it returned, with these origins."""
+        writers = LastWriters(self.assignments, None, state, origins, self._writers[log]).list_writers_at_start()
+        return {link.evaluation.site for link in writers if link.log is log}
+
+    def _begin_call(self, log: Log, state: Any) -> None:
+        """Find the writers of the state that a method of the model gets."""
+        self._results.clear()
+        previous = self._writers_by_process.get(log.process)
+        self._writers[log] = LastWriters(self.assignments, log, state, self.state_origins, previous)
+        self._writers_by_process[log.process] = self._writers[log]
+
+    def _link(self, evaluation: Evaluation) -> Link:
+        inputs, is_move = self.origins[evaluation], _is_move(evaluation)
+        return Link(evaluation, next(self._clock), inputs, is_move=is_move, assigned=evaluation.value)
+
+    def _link_reads(self, reader: Evaluation, value: Any, parts: Iterable[WrittenPart]) -> set[Link]:
+        """Return a link for each of the parts of the state that make up a value."""
+        links = set[Link]()
+        for path, shown, writer in parts:
+            inputs = {writer} if writer and writer.log is reader.probe.log else set()
+            time = next(self._clock)
+            links.add(
+                StateRead(reader, time, inputs, is_move=True, assigned=value, path=path, shown=shown, writer=writer)
+            )
+        return links
+
+    def _read_part(
+        self, reader: Evaluation, container: Any, key: Any, origins: Set[Link], part: Any = UNKNOWN
+    ) -> set[Link]:
+        """Return the origins of `container[key]`, given those of the container. `part` is its value, if it is gone."""
+        writers = self._writers[reader.probe.log]
+        if part is UNKNOWN and key is not WHOLE:
+            part = parts_of(container).get(key, UNKNOWN)
+        if key is WHOLE or (part is UNKNOWN and writers.has(container)):
+            return {*origins, *self.read_contents(reader, container)}
+        if not writers.has(container):
+            return self.assignments.read_part(container, key, origins)
+        if is_atom(part):
+            return {*origins, *self._link_reads(reader, part, writers.read_part(container, key, part))}
+        writers.enter(container, key, part)  # its contents count only if they are used
+        return {*origins}
+
+    def _read_item(self, iterable: Evaluation, index: int) -> set[Link]:
+        """Return the origins of the item that a loop takes at a position. A counter only controls, and has none."""
+        value = iterable.value
+        if isinstance(value, range):
+            return set()
+        if called_name(iterable) in ITERATORS and not (iterable.callee or isinstance(value, SEQUENCES)):
+            sources = [operand for operand in iterable.operands if not isinstance(operand.value, int)]
+            return {link for source in sources for link in self._read_item(source, index)}
+        key = WHOLE
+        if isinstance(value, dict):
+            key = next(islice(dict.keys(value), index, None), WHOLE)
+        elif isinstance(value, SEQUENCES):
+            key = normalise_key(value, index)
+        return self._read_part(iterable, value, key, self.origins.get(iterable, set()))
+
+    def _is_empty(self, iterable: Evaluation) -> bool:
+        """Return whether an iterable is an empty collection, or a view of one."""
+        source = iterable.operands[0] if called_name(iterable) in ITERATORS and iterable.operands else iterable
+        return source.truth is False
 
     def _look_up(self, probe: Probe, name: str) -> tuple[Any, set[Link]]:
         """Return the value and the origins of a variable."""
@@ -120,15 +209,16 @@ class DataFlow:
         calls = chain([probe], (call for call in reversed(probe.log.calls) if call.sites is probe.sites))
         return next((self._variables[call] for call in calls if name in self._variables[call]), self._variables[probe])
 
-    def _read_target(self, node: ast.expr, probe: Probe) -> tuple[Evaluation, Any, set[Link]]:
-        """For `container[key]` or `container.key`, return the container, the key, and the origins of part and key."""
+    def _find_target(self, node: ast.expr, probe: Probe) -> tuple[Evaluation, Any, set[Link]]:
+        """For `container[key]` or `container.key`, return the container, the key, and the origins of the key."""
         assert isinstance(node, ast.Attribute | ast.Subscript)
         container = probe.latest[node.value]
-        index = probe.latest.get(node.slice) if isinstance(node, ast.Subscript) else None
-        key = node.attr if isinstance(node, ast.Attribute) else WHOLE
-        key = normalise_key(container.value, index.value) if index else key
-        origins = self.assignments.read_part(container.value, key, self.origins[container])
-        return container, key, origins | self.read([index] if index else [])
+        if isinstance(node, ast.Attribute):
+            return container, node.attr, set()
+        index = probe.latest.get(node.slice)
+        if index is None:  # it is a slice
+            return container, WHOLE, set()
+        return container, normalise_key(container.value, index.value), self.read([index])
 
     def _get_old_and_new(self, container: Evaluation, key: Any) -> tuple[Any, Any]:
         """Return a part as it was when its container was evaluated, and as it is now."""
@@ -137,126 +227,162 @@ class DataFlow:
         return self._old_parts.get(container, {}).get(key, UNKNOWN), parts_of(container.value).get(key, UNKNOWN)
 
     def _find_origins(self, evaluation: Evaluation) -> set[Link]:
-        node, operands = evaluation.site.node, [one for one in evaluation.operands if one in self.origins]
+        node = evaluation.site.node
+        operands = [operand for operand in evaluation.operands if operand in self.origins]
         match node:
             case ast.Name(name):  # if it has another value, `with`, `match` or a nested function has bound it
                 value, origins = self._look_up(evaluation.probe, name)
+                if is_atom(value) and self._is_state_parameter(evaluation.probe, name) and not origins:
+                    return self._link_reads(evaluation, value, self._writers[evaluation.probe.log].read_whole(value))
                 return origins if value is evaluation.value or value is UNKNOWN else set()
             case ast.Attribute(owner) | ast.Subscript(owner) if owner in evaluation.probe.latest:
-                bounds = self.read(operands[1:])  # of a slice
-                return self._read_target(node, evaluation.probe)[2] | bounds
+                container, key, _ = self._find_target(node, evaluation.probe)
+                origins = self._read_part(evaluation, container.value, key, self.origins[container])
+                return origins | self.read(operands[1:])  # the index, or the bounds of a slice
             case ast.NamedExpr() | ast.IfExp() | ast.BoolOp() if operands:
                 return self.read(operands[:-1]) | self.origins[operands[-1]]
             case ast.Call(ast.Attribute(_, method)) if method in KEYED_METHODS and len(operands) > 1:
                 if isinstance(operands[0].value, dict):
                     return self._call_keyed_method(evaluation, *operands)
+        if isinstance(node, ast.Call) and (changes := self._record_mutations(evaluation, operands)):
+            return {earlier for change in changes for earlier in change.inputs}  # the old contents are gone
         if isinstance(node, ast.Call | ast.Tuple | ast.List | ast.Dict) and self._is_new(evaluation):
-            origins = self._build(evaluation, operands)
-        else:
-            origins = self.read(operands)
-        if isinstance(node, ast.Call):
-            self._record_mutations(evaluation, operands)
-        return origins
+            return self._build(evaluation, operands)
+        return self.read(operands)
+
+    def _is_state_parameter(self, probe: Probe, name: str) -> bool:
+        return probe is probe.log.calls[0] and list(self._variables[probe])[1:2] == [name]
 
     def _is_new(self, evaluation: Evaluation) -> bool:
         """Return whether an expression has made its value, perhaps by a constructor with probes."""
         variables = self._variables[evaluation.callee].values() if evaluation.callee else []
         is_constructed = any(value is evaluation.value for value, _ in list(variables)[:1])
-        return is_constructed or not (is_atom(evaluation.value) or self.assignments.is_known(evaluation.value))
+        is_of_state = self._writers[evaluation.probe.log].has(evaluation.value)
+        is_known = is_of_state or self.assignments.is_known(evaluation.value)
+        return is_constructed or not (is_atom(evaluation.value) or is_known)
 
     def _build(self, evaluation: Evaluation, operands: Sequence[Evaluation]) -> set[Link]:
         """Record which operand gives each part of a new container, as in `State(clock, log=())`. Return its origins."""
         value, parts = evaluation.value, parts_of(evaluation.value)
         original, nodes = _match_parts(evaluation, operands)
         if original:
-            is_deep = called_name(evaluation) == "deepcopy"
-            self.assignments.copy(original.value, value, *([] if is_deep else [1]))
-        evaluated = {key: evaluation.probe.latest.get(node) for key, node in nodes.items() if key in parts}
-        given = {key: one for key, one in evaluated.items() if one and one in operands and one.value is parts[key]}
-        origins = self.read(one for one in operands if one is not original and one not in given.values())
+            self._copy(original.value, evaluation)
+        given = {}
+        for key, node in nodes.items():
+            operand = evaluation.probe.latest.get(node)
+            if operand and operand in operands and key in parts and operand.value is parts[key]:
+                given[key] = operand
+        origins = self.read(operand for operand in operands if operand not in (original, *given.values()))
         if isinstance(value, Packet | Signal):  # only its header is followed, and its line is always of interest
             inputs = self.origins[given["control"]] if "control" in given else origins
             inputs = inputs | self.assignments.read_part(value, "control", set())
-            link = Link(evaluation, next(self._clock), inputs, f"gives the header {show_value(value.control)}")
-            self.assignments.assign(value, "control", link)
+            gives = f"gives the header {show_value(value.control)}"
+            header = Link(evaluation, next(self._clock), inputs, gives, is_header=True)
+            self.assignments.assign(value, "control", header)
             return set()
         for key, operand in given.items():
             if not (evaluation.callee and self.assignments.last_of(value, key)):  # else its constructor has assigned it
-                link = self._link(operand, f"gives {key} = {show_value(operand.value)}" if has_fields(value) else "")
+                link = self._link(operand)
+                if has_fields(value):
+                    link.setting = f"{key} = {show_value(operand.value)}"
+                    link.value = f"gives {link.setting}"
                 self.assignments.assign(value, key, link)
         return origins | (self.origins[original] if original else set())
 
+    def _copy(self, original: Any, copy: Evaluation) -> None:
+        """Give a copy the history of its original. The copy of a part of the state reads what it does not share."""
+        writers, old_parts = self._writers[copy.probe.log], parts_of(original)
+        self.assignments.copy(original, copy.value, *([] if called_name(copy) == "deepcopy" else [1]))
+        if not writers.has(original):
+            return
+        for key, part in parts_of(copy.value).items():
+            if key in old_parts and not writers.has(part):
+                inputs = self._link_reads(copy, part, writers.read_part(original, key, old_parts[key]))
+                move = Link(copy, next(self._clock), inputs, is_move=True, assigned=part)
+                self.assignments.assign(copy.value, key, move)
+
     def _call_keyed_method(self, call: Evaluation, owner: Evaluation, *arguments: Evaluation) -> set[Link]:
         """Handle `get`, `pop` and `setdefault` of a dict, which concern only one part."""
-        key = arguments[0].value
-        origins = self.read(arguments) | self.assignments.read_part(owner.value, key, self.origins[owner])
-        if (key in self._old_parts[owner]) != (key in parts_of(owner.value)):
-            self.assignments.assign(owner.value, key, Link(call, next(self._clock), origins, _describe_whole(owner)))
+        key, old_parts = arguments[0].value, self._old_parts[owner]
+        origins, is_changed = self.read(arguments), (key in old_parts) != (key in parts_of(owner.value))
+        if key in old_parts or not is_changed:
+            origins |= self._read_part(call, owner.value, key, self.origins[owner], old_parts.get(key, UNKNOWN))
+        if is_changed:
+            link = Link(call, next(self._clock), origins, _describe_whole(owner), is_store=True)
+            self.assignments.assign(owner.value, key, link)
+            if key not in old_parts:
+                return self._read_part(call, owner.value, key, self.origins[owner])
         return origins
 
-    def _record_mutations(self, call: Evaluation, operands: Sequence[Evaluation]) -> None:
+    def _record_mutations(self, call: Evaluation, operands: Sequence[Evaluation]) -> list[Link]:
         """Record the arguments that a call without probes has changed, as `heappush(heap, x)` does."""
-        method = getattr(getattr(call.site.node, "func", None), "attr", "")
-        for operand in (one for one in operands if one in self._old_texts):
+        method, links = getattr(getattr(call.site.node, "func", None), "attr", ""), []
+        for operand in filter(self._old_texts.__contains__, operands):
             is_same = self._old_texts[operand] == format_object(operand.value)
-            is_mutator = operand is operands[0] and method in MUTATORS
+            is_mutator = operand is operands[0] and method in MUTATORS and not call.callee
             # If code with probes has assigned something meanwhile, the change is its own.
             if is_mutator or not (is_same or self._has_assigned_since(operand)):
-                others = [one for one in operands if one is not operand]
-                inputs = {link for one in others for link in (self.origins[one] if one.entry else self.read([one]))}
-                link = Link(call, next(self._clock), inputs, _describe_whole(operand) + UNCHANGED * is_same)
-                is_appended = method == "append" and isinstance(operand.value, list)
-                self.assignments.assign(operand.value, len(operand.value) - 1 if is_appended else WHOLE, link)
+                inputs = self.read(other for other in operands if other is not operand)
+                gives = _describe_whole(operand) + UNCHANGED * is_same
+                links.append(Link(call, next(self._clock), inputs, gives, is_store=True))
+                for key in _list_changed_keys(method, operand.value, operands[-1].value):
+                    self.assignments.assign(operand.value, key, links[-1])
+        return links
 
     def _has_assigned_since(self, operand: Evaluation) -> bool:
-        return any(link.time > self.times[operand] for link in self.assignments.read_contents(operand.value))
+        return any(link.time > self.times[operand] for _, link in self.assignments.walk(operand.value))
 
     def _assign(self, target: ast.expr, value: Any, origins: set[Link], evaluation: Evaluation) -> Link:
         """Record that a target gets a value, which is that of `evaluation` or a part of it."""
-        link = Link(evaluation, next(self._clock), origins)
+        link = Link(evaluation, next(self._clock), origins, assigned=value)
         if isinstance(target, ast.Name):
-            link.is_move = evaluation.site.role != "update" and _is_move(evaluation)
+            link.variable, link.is_move = target.id, evaluation.site.role != "update" and _is_move(evaluation)
             if value is not UNKNOWN and not evaluation.iterable:
-                link.value = _describe_value(target.id, value, evaluation)
+                _describe_assignment(link, target.id, value)
             is_local = target.id not in evaluation.site.nonlocals
             scope = self._variables[evaluation.probe] if is_local else self._find_scope(evaluation.probe, target.id)
             scope[target.id] = value, {link}
         elif isinstance(target, ast.Tuple | ast.List):
-            has_star = any(isinstance(part, ast.Starred) for part in target.elts)
-            is_exact = isinstance(value, tuple | list) and len(value) == len(target.elts) and not has_star
-            for position, part in enumerate(target.elts):
-                found = self.assignments.read_part(
-                    value, normalise_key(value, position) if is_exact else WHOLE, origins
-                )
-                part = part.value if isinstance(part, ast.Starred) else part
-                self._assign(part, value[position] if is_exact else UNKNOWN, found, evaluation)
+            self._unpack(target.elts, value, origins, evaluation)
         elif isinstance(target, ast.Attribute | ast.Subscript) and target.value in evaluation.probe.latest:
-            container, key, _ = self._read_target(target, evaluation.probe)
-            index = evaluation.probe.latest.get(target.slice) if isinstance(target, ast.Subscript) else None
-            link.inputs = origins | self.read([index] if index else [])
-            old, new = self._get_old_and_new(container, key)
-            if new is UNKNOWN or isinstance(target.ctx, ast.Del):
-                link.value, key = _describe_whole(container), key if isinstance(container.value, dict) else WHOLE
-            else:
-                is_in_place = old is new and not is_atom(old)  # then the old value is gone
-                is_same = old is not UNKNOWN and not is_in_place and format_object(old) == format_object(new)
-                name = indexed_source(container) + (f"[{index.shown}]" if index else f".{key}")
-                link.value = _describe_value(name, new, evaluation) + UNCHANGED * is_same
-            self.assignments.assign(container.value, key, link)
+            self._assign_part(target, link)
         return link
 
-    def _record_skips(self, test: Evaluation) -> None:
-        """Make a test an origin of all that the branch which it did not take would have assigned."""
-        link = Link(test, next(self._clock), self.origins[test], is_skip=True)
-        for name, *keys in _list_targets(test.site.branches[not test.truth].code):
-            value, origins = self._look_up(test.probe, name)
-            if not keys and name in self._variables[test.probe]:
-                others = {one for one in origins if not (one.is_skip and one.evaluation.site is test.site)}
-                self._variables[test.probe][name] = value, {*others, link}
-            while len(keys) > 1 and keys[0] is not WHOLE and keys[0] in parts_of(value):
-                value = parts_of(value)[keys.pop(0)]
-            if keys and value is not UNKNOWN:
-                self.assignments.assign(value, keys[0], link)
+    def _unpack(self, targets: Sequence[ast.expr], value: Any, origins: set[Link], evaluation: Evaluation) -> None:
+        has_star = any(isinstance(target, ast.Starred) for target in targets)
+        is_exact = isinstance(value, tuple | list) and len(value) == len(targets) and not has_star
+        for position, target in enumerate(targets):
+            key, part = (normalise_key(value, position), value[position]) if is_exact else (WHOLE, UNKNOWN)
+            inputs = self._read_part(evaluation, value, key, origins)
+            self._assign(target.value if isinstance(target, ast.Starred) else target, part, inputs, evaluation)
+
+    def _assign_part(self, target: ast.Attribute | ast.Subscript, link: Link) -> None:
+        probe = link.evaluation.probe
+        container, key, key_origins = self._find_target(target, probe)
+        link.inputs, link.is_store = {*link.inputs, *key_origins}, True
+        old, new = self._get_old_and_new(container, key)
+        if new is UNKNOWN or isinstance(target.ctx, ast.Del):
+            link.value, key = _describe_whole(container), key if isinstance(container.value, dict) else WHOLE
+        else:
+            suffix = f".{key}" if isinstance(target, ast.Attribute) else f"[{probe.latest[target.slice].shown}]"
+            _describe_assignment(link, indexed_source(container) + suffix, new)
+            is_in_place = old is new and not is_atom(old)  # then the old value is gone
+            if old is not UNKNOWN and not is_in_place and format_object(old) == format_object(new):
+                link.value += UNCHANGED
+        self.assignments.assign(container.value, key, link)
+
+
+def _list_changed_keys(method: str, container: Any, argument: Any) -> list[Any]:
+    """Return the keys that a method such as `append` has assigned; `WHOLE` if they are not known."""
+    if method == "append" and isinstance(container, list | deque):
+        return [len(container) - 1]
+    is_merge = method == "update" and isinstance(container, dict) and isinstance(argument, dict)
+    return list(argument) if is_merge and argument is not container else [WHOLE]
+
+
+def _is_generator_call(evaluation: Evaluation) -> bool:
+    """Return whether an expression calls a generator, which reads nothing until its items are taken."""
+    return isinstance(evaluation.site.node, ast.Call) and isinstance(evaluation.value, GeneratorType)
 
 
 def _is_passed_on(evaluation: Evaluation) -> bool:
@@ -307,33 +433,19 @@ def _match_parts(new: Evaluation, operands: Sequence[Evaluation]) -> tuple[Evalu
 
 
 def _describe_whole(container: Evaluation) -> str:
-    return _describe_value(indexed_source(container), container.value, container)
+    return _describe_value(indexed_source(container), show_value(container.value), container)
 
 
-def _describe_value(name: str, value: Any, evaluation: Evaluation) -> str:
+def _describe_assignment(link: Link, name: str, value: Any) -> None:
+    shown = show_value(value)
+    link.setting, link.value = f"{name} = {shown}", _describe_value(name, shown, link.evaluation)
+
+
+def _describe_value(name: str, shown: str, evaluation: Evaluation) -> str:
     """Say what an assignment gave. The name is left out if its statement begins with it, and assigns nothing else."""
     statement = _unparse(evaluation.site.statement) if evaluation.site.statement else ""
     is_obvious = re.match(rf"{re.escape(name)}( \S?= |\.\w+\()", statement)
-    return f"gives {'' if is_obvious else f'{name} = '}{show_value(value)}"
+    return f"gives {shown}" if is_obvious else f"gives {name} = {shown}"
 
 
 _unparse = lru_cache(maxsize=1024)(ast.unparse)
-
-
-@lru_cache(maxsize=1024)
-def _list_targets(code: tuple[ast.stmt, ...]) -> list[tuple[Any, ...]]:
-    """Return what statements may assign, each as a variable's name and the keys below it. A computed key is `WHOLE`."""
-    targets = []
-    for node in (node for statement in code for node in ast.walk(statement)):
-        match node:
-            case ast.Call(ast.Attribute(owner, method)) if method in MUTATORS:
-                target, keys = owner, list[Any]([WHOLE])
-            case ast.Name() | ast.Attribute() | ast.Subscript() if not isinstance(node.ctx, ast.Load):
-                target, keys = node, []
-            case _:
-                continue
-        while isinstance(target, ast.Attribute | ast.Subscript):
-            key = target.attr if isinstance(target, ast.Attribute) else getattr(target.slice, "value", WHOLE)
-            target, keys = target.value, [key if isinstance(key, str) else WHOLE, *keys]
-        targets += [(target.id, *keys)] if isinstance(target, ast.Name) else []
-    return targets

@@ -1,11 +1,11 @@
 """Finds by experiment the step at which a run that violates causal order lost the dependency.
 
-`twins` defines the terms. The bug is usually not at the receiver, but further up the chain. Experiments on copies of
+`twins` defines the terms. The bug is usually not at the receiver, but further up the path. Experiments on copies of
 the run look for it, and none reads the model's source:
 
 - The step after which a process no longer protects the overtaken message is named.
-- If a process never protected it, the run is compared with its twins. The first link that is the same in a twin cannot
-  hold the dependency. If they all differ, the receiver ignores it.
+- If a process never protected it, the run is compared with its twins. The first point that is the same in a twin cannot
+  hold the dependency.
 - Some algorithms put no dependency on their packets, and rely on the order of a channel or on signals. For these, the
   run is repeated with a copy of the overtaken message that nobody forwarded, or without a signal.
 """
@@ -24,7 +24,7 @@ from ..trace.values import encode, holds_message
 from .twins import (
     MAX_EXTRA_STEPS,
     FaultyRun,
-    Link,
+    Point,
     Twin,
     choose_send,
     differing_fields,
@@ -39,14 +39,14 @@ _HEADER = "The header that {process} transmits in step {step}"
 
 
 class Finding(NamedTuple):
-    """The link that lacks the dependency, or the packet on which it is ignored. `kind` is as in `LostDependency`.
+    """The point that lacks the dependency. `kind` is as in `LostDependency`.
 
-    `observation` says what the experiment showed, and no more. Its placeholders are the link's {step} and {process},
+    `observation` says what the experiment showed, and no more. Its placeholders are the point's {step} and {process},
     the {receiver}, and the messages {early} and {first}. The old values of `fields` would have kept the dependency.
     """
 
     kind: str
-    link: Link
+    point: Point
     observation: str
     fields: tuple[str, ...] = ()
 
@@ -56,27 +56,27 @@ def find_loss(real: FaultyRun) -> Finding | None:
 
     They call the model in states that no search has checked, so they raise whatever `Run` raises.
     """
-    chain = real.find_chain()
-    if not chain:
+    path = real.find_path()
+    if not path:
         return None
-    if finding := _find_missing_copy(real, chain[-1]) or _find_reordering(real, chain) or _follow_signal(real, chain):
+    if finding := _find_missing_copy(real, path[-1]) or _find_reordering(real, path) or _follow_signal(real, path):
         return finding
-    unprotected = len(chain)  # from this link on, nothing protects the overtaken message
-    for index in reversed(range(len(chain))):
-        if chain[index].packet is not None:
+    unprotected = len(path)  # from this point on, nothing protects the overtaken message
+    for index in reversed(range(len(path))):
+        if path[index].packet is not None:
             continue
-        is_protected = protects(real, chain[index])
+        is_protected = protects(real, path[index])
         if is_protected is None:
             break
         if is_protected and unprotected == index + 1:  # the very next state has lost the protection
-            return _confirm_forgetting(real, chain[unprotected])
+            return _confirm_forgetting(real, path[unprotected])
         if is_protected:  # a packet comes next, so the loss lies in it or after it
-            return _compare_with_twins(real, chain[index + 1 :], real.omit_record(chain))
+            return _compare_with_twins(real, path[index + 1 :], real.omit_record(path))
         unprotected = index
-    return _compare_with_twins(real, chain, without_record=None)
+    return _compare_with_twins(real, path, without_record=None)
 
 
-def _find_missing_copy(real: FaultyRun, last: Link) -> Finding | None:
+def _find_missing_copy(real: FaultyRun, last: Point) -> Finding | None:
     """Test whether the process that transmitted the `last` packet should have forwarded the overtaken message first.
 
     The experiment adds that copy in the step where the process got the message. The step is to blame if the early
@@ -100,169 +100,170 @@ def _find_missing_copy(real: FaultyRun, last: Link) -> Finding | None:
             if not events:
                 is_cured = has_waited and real.is_early_delivered(run)
                 seen = "If {process} also transmits {first} to {receiver} in step {step}, {early} is delivered after it"
-                return Finding("unforwarded", Link(step, process), seen) if is_cured else None
+                return Finding("unforwarded", Point(step, process), seen) if is_cured else None
             if run.take(events[0]).wrong:
                 break
     return None
 
 
-def _find_reordering(real: FaultyRun, chain: Sequence[Link]) -> Finding | None:
+def _find_reordering(real: FaultyRun, path: Sequence[Point]) -> Finding | None:
     """Return the step in which a relay or the receiver takes the early message first, although it holds the overtaken
     one, which has arrived before it with the same control information."""
-    hops = [link for link in chain if link.packet and link.packet.message == real.early]  # the first is its sender's
-    links = (*hops[1:], Link(len(real.steps), real.receiver))
-    if (link := next((link for link in links if _passes_held_message(real, link)), None)) is None:
+    hops = [point for point in path if point.packet and point.packet.message == real.early]  # the first is its sender's
+    points = (*hops[1:], Point(len(real.steps), real.receiver))
+    if (point := next((point for point in points if _passes_held_message(real, point)), None)) is None:
         return None
-    deed = f"In step {{step}}, {{process}} {'transmits' if link.packet else 'delivers'} {{early}} before {{first}}"
-    return Finding("reordered", link, f"{deed}, which arrived there earlier with the same header")
+    deed = f"In step {{step}}, {{process}} {'transmits' if point.packet else 'delivers'} {{early}} before {{first}}"
+    return Finding("reordered", point, f"{deed}, which arrived there earlier with the same header")
 
 
-def _passes_held_message(real: FaultyRun, link: Link) -> bool:
-    step, process, _ = link
+def _passes_held_message(real: FaultyRun, point: Point) -> bool:
+    step, process, _ = point
     arrived = [t for t in real.receipts.values() if t.copy in ((real.overtaken, process), (real.early, process))]
     if [transit.message for transit in arrived] != [real.overtaken, real.early]:
         return False
     first, second = (show(transit.packet.control) for transit in arrived)
-    earlier = (t for s in real.steps[:step] for t in s.transmitted if not link.packet or t.number < link.packet.number)
+    earlier = (
+        t for s in real.steps[:step] for t in s.transmitted if not point.packet or t.number < point.packet.number
+    )
     passed_on = [transit.message for transit in earlier if transit.packet.sender == process]
     is_held = holds_message(encode(real.runs[step - 1].states[process]), real.overtaken)
     return first == second and is_held and real.overtaken not in passed_on
 
 
-def _follow_signal(real: FaultyRun, chain: Sequence[Link]) -> Finding | None:
+def _follow_signal(real: FaultyRun, path: Sequence[Point]) -> Finding | None:
     """Examine the last signal from the overtaken message's sender without which the early one is not delivered.
 
-    If it shows the dependency, as a token may, the chain goes on from its receipt. If not, it has left too early.
+    If it shows the dependency, as a token may, the path goes on from its receipt. If not, it has left too early.
     """
-    signals = [(n, real.link_of(transit)) for n, transit in real.receipts.items() if transit.message is None]
-    if not signals or not (twin := real.omit_record(chain)) or not real.is_same(twin, chain[-1]):
+    signals = [(n, real.point_of(transit)) for n, transit in real.receipts.items() if transit.message is None]
+    if not signals or not (twin := real.omit_record(path)) or not real.is_same(twin, path[-1]):
         return None
-    for number, link in reversed(signals):
-        follows_overtaken = link.process == real.overtaken_sender and link.step > real.sends[real.overtaken]
-        if not follows_overtaken or real.is_same(twin, Link(link.step - 1, link.process)):
+    for number, point in reversed(signals):
+        follows_overtaken = point.process == real.overtaken_sender and point.step > real.sends[real.overtaken]
+        if not follows_overtaken or real.is_same(twin, Point(point.step - 1, point.process)):
             continue
         run = real.runs[number - 1].branch()
         signalled = run.in_transit.pop(real.receipts[number].number).packet.to
         if real.is_early_delivered(real.repeat_rest(number, run)[-1]):
             continue
-        if real.is_same(twin, link) or not find_packet(twin, link):
+        if real.is_same(twin, point) or not find_packet(twin, point):
             seen = "Without the signal that {process} transmits in step {step}, the same steps do not deliver {early}"
-            return Finding("released", link, seen)
-        return _compare_with_twins(real, [Link(number, signalled), *(x for x in chain if x.step > number)], twin)
+            return Finding("released", point, seen)
+        return _compare_with_twins(real, [Point(number, signalled), *(x for x in path if x.step > number)], twin)
     return None
 
 
-def _confirm_forgetting(real: FaultyRun, link: Link) -> Finding | None:
-    """Blame a link, with the fields of its state that bring the protection back if one gets its previous value.
+def _confirm_forgetting(real: FaultyRun, point: Point) -> Finding | None:
+    """Blame a point, with the fields of its state that bring the protection back if one gets its previous value.
 
     A process that cannot send now may have handed the dependency on, as with a token, and is not blamed.
     """
-    if (send := choose_send(real, link)) is None or not real.runs[link.step].ways_to_send(send.process, send.dests):
+    if (send := choose_send(real, point)) is None or not real.runs[point.step].ways_to_send(send.process, send.dests):
         return None
-    old, new = (real.runs[n].states[link.process] for n in (link.step - 1, link.step))
+    old, new = (real.runs[n].states[point.process] for n in (point.step - 1, point.step))
     if show(old) == show(new):
         return None
     before, restoring = fields_of(old), list[str]()
     for name in differing_fields(old, new):
         with suppress(Exception):  # the model may fail in a state that it never has
-            restoring += [name] if protects(real, link, with_field(new, name, before[name])) else []
+            restoring += [name] if protects(real, point, with_field(new, name, before[name])) else []
     seen = "An extra message from {process} to {receiver} waits for {first} if sent just before step {step}"
-    return Finding("forgotten", link, f"{seen}, but not if sent just after", tuple(restoring))
+    return Finding("forgotten", point, f"{seen}, but not if sent just after", tuple(restoring))
 
 
-def _compare_with_twins(real: FaultyRun, chain: Sequence[Link], without_record: Twin | None) -> Finding | None:
-    """Among the twins in which the early message's packet is unchanged, blame the first link that is unchanged too.
+def _compare_with_twins(real: FaultyRun, path: Sequence[Point], without_record: Twin | None) -> Finding | None:
+    """Among the twins in which the early message's packet is unchanged, blame the first point that is unchanged too.
 
-    The `without_record` twin is given if `chain` is only the end of the whole chain.
+    The `without_record` twin is given if `path` is only the end of the whole path.
     """
-    twins = [twin for twin in (without_record, *real.build_twins(chain)) if twin and find_packet(twin, chain[-1])]
-    if chain[-1].packet and show(chain[-1].packet.packet.control) in (show(None), show(())):  # it has no header
-        return _find_hasty_packet(real, chain, twins[-1]) if twins else None
-    found = [  # for each such twin, with the index of its first link that is the same
-        (next(index for index, link in enumerate(chain) if real.is_same(twin, link)), twin)
+    twins = [twin for twin in (without_record, *real.build_twins(path)) if twin and find_packet(twin, path[-1])]
+    if path[-1].packet and show(path[-1].packet.packet.control) in (show(None), show(())):  # it has no header
+        return _find_hasty_packet(real, path, twins[-1]) if twins else None
+    found = [  # for each such twin, with the index of its first point that is the same
+        (next(index for index, point in enumerate(path) if real.is_same(twin, point)), twin)
         for twin in twins
-        if real.is_same(twin, chain[-1])
+        if real.is_same(twin, path[-1])
     ]
     if not found:
-        return _blame_test_or_counter(real, chain, twins[-1]) if twins else None
+        return _blame_counter(real, path, twins[-1]) if twins else None
     index, twin = min(found, key=lambda pair: pair[0])
-    if index and chain[index].packet is None and _may_await_signal(real, chain, index):
+    if index and path[index].packet is None and _may_await_signal(real, path, index):
         index, twin = found[0]
         if twin is not without_record:
             return None
-    return _blame_link(real, chain, index, twin, lacks_record=twin is without_record)
+    return _blame_point(real, path, index, twin, lacks_record=twin is without_record)
 
 
-def _blame_link(real: FaultyRun, chain: Sequence[Link], index: int, twin: Twin, lacks_record: bool) -> Finding | None:
-    """Classify `chain[index]`, the first link that is the same in `twin`. `lacks_record` describes that twin."""
-    link, follows_state = chain[index], index > 0 and chain[index - 1].packet is None
-    copies = [transit.copy for transit in real.steps[link.step - 1].transmitted]
-    if link.step == real.sends[real.overtaken] and (real.overtaken, real.receiver) not in copies:
+def _blame_point(real: FaultyRun, path: Sequence[Point], index: int, twin: Twin, lacks_record: bool) -> Finding | None:
+    """Classify `path[index]`, the first point that is the same in `twin`. `lacks_record` describes that twin."""
+    point, follows_state = path[index], index > 0 and path[index - 1].packet is None
+    copies = [transit.copy for transit in real.steps[point.step - 1].transmitted]
+    if point.step == real.sends[real.overtaken] and (real.overtaken, real.receiver) not in copies:
         return None  # it goes through a relay, which may be the one to keep the record
-    if holds_message(encode(real.value_of(link)), real.overtaken) and "{first}" in twin.change:
+    if holds_message(encode(real.value_of(point)), real.overtaken) and "{first}" in twin.change:
         return None  # the message in it has other destinations in the twin, which `show` does not tell
-    if link.packet is None:
-        is_unchanged = len({show(real.runs[n].states[link.process]) for n in (link.step - 1, link.step)}) == 1
+    if point.packet is None:
+        is_unchanged = len({show(real.runs[n].states[point.process]) for n in (point.step - 1, point.step)}) == 1
         seen = f"After step {{step}}, {{process}} has the same state as in a run in which {twin.change}"
         seen = "Step {step} does not change the state of {process}" if is_unchanged else seen
-        return Finding("forgotten" if follows_state else "unrecorded", link, seen)
-    if follows_state and link.process != real.overtaken_sender and not lacks_record:
+        return Finding("forgotten" if follows_state else "unrecorded", point, seen)
+    if follows_state and point.process != real.overtaken_sender and not lacks_record:
         # The state differs from the twin's, but perhaps only by a count of deliveries, which is no record. So blame the
         # packet only if its send updates one of the fields that differ.
-        old, new = (real.runs[n].states[link.process] for n in (link.step - 1, link.step))
-        known = differing_fields(old, twin[link.step - 1].states[link.process])
+        old, new = (real.runs[n].states[point.process] for n in (point.step - 1, point.step))
+        known = differing_fields(old, twin[point.step - 1].states[point.process])
         is_one_field = not any(isinstance(name, str) for name in fields_of(old))  # such as a bare vector clock
         if show(old) == show(new) or (not is_one_field and set(known).isdisjoint(differing_fields(old, new))):
             return None
-    return Finding("unsent", link, f"{_HEADER} is the same in a run in which {twin.change}")
+    if twin.undone:
+        return Finding("unsent", point, f"{_HEADER} ignores {twin.undone}")
+    return Finding("unsent", point, f"{_HEADER} is the same in a run in which {twin.change}")
 
 
-def _may_await_signal(real: FaultyRun, chain: Sequence[Link], index: int) -> bool:
+def _may_await_signal(real: FaultyRun, path: Sequence[Point], index: int) -> bool:
     """Return whether a state may be the same in a twin only because it waits for a signal, whoever the receiver is.
 
-    That is ruled out if it is also the first link that is the same when the overtaken message leaves no record.
+    That is ruled out if it is also the first point that is the same when the overtaken message leaves no record.
     """
     if all(transit.message for step in real.steps for transit in step.transmitted):
         return False
-    twin = real.undo(Link(real.sends[real.overtaken], real.overtaken_sender))
-    return index != next((n for n, link in enumerate(chain) if real.is_same(twin, link)), None)
+    twin = real.undo(Point(real.sends[real.overtaken], real.overtaken_sender))
+    return index != next((n for n, point in enumerate(path) if real.is_same(twin, point)), None)
 
 
-def _find_hasty_packet(real: FaultyRun, chain: Sequence[Link], twin: Twin) -> Finding | None:
-    """Return the first packet of a chain without control information, if its sender should have held it back.
+def _find_hasty_packet(real: FaultyRun, path: Sequence[Point], twin: Twin) -> Finding | None:
+    """Return the first packet of a path without control information, if its sender should have held it back.
 
     Such a model may also rely on relays or on the channels, and need no record. So the finding is certain only if
-    the sender of the overtaken message has a record of it, or had one when the chain begins.
+    the sender of the overtaken message has a record of it, or had one when the path begins.
     """
-    index = next(index for index, link in enumerate(chain) if link.packet)
-    has_record = index == 0 or not real.is_same(twin, chain[index - 1])
-    is_own = chain[index].process == real.overtaken_sender
-    return Finding("unsent", chain[index], f"{_HEADER} is empty") if has_record and is_own else None
+    index = next(index for index, point in enumerate(path) if point.packet)
+    has_record = index == 0 or not real.is_same(twin, path[index - 1])
+    is_own = path[index].process == real.overtaken_sender
+    return Finding("unsent", path[index], f"{_HEADER} is empty") if has_record and is_own else None
 
 
-def _blame_test_or_counter(real: FaultyRun, chain: Sequence[Link], twin: Twin) -> Finding | None:
-    """Decide why the receiver delivers a packet that differs from the twin's, and so seems to show the dependency.
+def _blame_counter(real: FaultyRun, path: Sequence[Point], twin: Twin) -> Finding | None:
+    """Return the first send if it has left a counter at 0, although the header differs from the twin's.
 
-    Replace each 0 in the differing parts by 1. If the receiver still delivers, its test ignores them. If not, the
-    sender may have left a counter at 0. It is blamed if sending the overtaken message again does not change its state.
+    Replace each 0 in the differing parts by 1. If the receiver still delivers, nothing is concluded. If not,
+    the sender is blamed if sending the overtaken message again does not change its state.
     """
-    last, other = chain[-1], find_packet(twin, chain[-1])
+    last, other = path[-1], find_packet(twin, path[-1])
     assert last.packet is not None and other is not None
     run, packet = real.runs[last.step].branch(), last.packet.packet
     with suppress(Exception):  # the model may fail on a packet that it never makes
         changed = packet._replace(control=_zeros_to_ones(packet.control, other.packet.control))
         run.in_transit[last.packet.number] = last.packet._replace(packet=changed)
         if real.is_early_delivered(real.repeat_rest(last.step, run)[-1]):
-            is_different = show(packet.control) != show(other.packet.control)
-            return (
-                Finding("ignored", last, f"{_HEADER} differs in a run in which {twin.change}") if is_different else None
-            )
-        (step, process, _), send = chain[0], real.sends[real.overtaken]
+            return None
+        (step, process, _), send = path[0], real.sends[real.overtaken]
         again = real.runs[send].branch()
         again.take(real.steps[send - 1].event)
         if step == send and show(again.states[process]) == show(real.runs[send].states[process]):
             return Finding(
-                "unrecorded", chain[0], "A second send like step {step} leaves the state of {process} as it is"
+                "unrecorded", path[0], "A second send like step {step} leaves the state of {process} as it is"
             )
     return None
 

@@ -61,7 +61,7 @@ def list_assigned(run: RunLog, call: Call) -> list[tuple[Path, Link]]:
         computed = _skip_moves(link)
         is_changed = format_part(call.before, path) != format_part(call.after, path)
         # A move that carries a part over into a new immutable state does not assign it.
-        if computed or (is_changed and (path or not run.flow.assignments.read_contents(call.after))):
+        if computed or (is_changed and (path or not any(run.flow.assignments.walk(call.after)))):
             found.append((path, computed or link))
     return sorted(found, key=lambda pair: pair[1].time)
 
@@ -70,14 +70,13 @@ def _walk(run: RunLog, value: Any, origins: Set[Link], log: Log) -> Iterator[tup
     """Yield the links of one call for a value and its parts."""
     parts = run.flow.assignments.walk(value)
     links = (*(((), link) for link in origins), *parts)
-    return ((path, link) for path, link in links if link.evaluation.probe.log is log and not link.is_skip)
+    return ((path, link) for path, link in links if link.log is log)
 
 
 def _skip_moves(link: Link) -> Link | None:
     """Return the link of the same call that computed the value of a move; None if an earlier call did."""
-    log = link.evaluation.probe.log
     while link.is_move:
-        inputs = [one for one in link.inputs if not one.is_skip and one.evaluation.probe.log is log]
+        inputs = [earlier for earlier in link.inputs if earlier.log is link.log]
         if not inputs:
             return None
         link = max(inputs, key=lambda one: one.time)

@@ -69,7 +69,7 @@ def find_lost_dependency(trace: Trace, start: Run, steps: Sequence[StepTaken]) -
 
 
 def _describe(trace: Trace, finding: Finding, real: FaultyRun) -> LostDependency:
-    kind, (step, process, _), names = finding.kind, finding.link, trace.names
+    kind, (step, process, _), names = finding.kind, finding.point, trace.names
     old, new = trace.state_before(step - 1, process), trace.state_before(step, process)
     if kind == "forgotten" and not any(
         map(_has_lost, *(_select_fields(state, finding.fields) for state in (old, new)))
@@ -79,14 +79,12 @@ def _describe(trace: Trace, finding: Finding, real: FaultyRun) -> LostDependency
     messages = {"early": names.message(real.early), "first": names.message(real.overtaken)}
     rows = [shorten(row, MAX_ROW_LENGTH) for row in _list_values(trace, finding, old, new)[:MAX_LOSS_ROWS]]
     observation = finding.observation.format(step=step, **processes, **messages)
-    if kind == "ignored":  # the step of interest is the receiver's
-        step, process = trace.violated_after, real.receiver
     return LostDependency(kind, step, process, tuple(rows), (), observation)
 
 
 def _list_values(trace: Trace, finding: Finding, old: Value, new: Value) -> list[str]:
     """Return rows that show the packet of a finding, or how its step changed the state from `old` to `new`."""
-    step, _, transit = finding.link
+    step, _, transit = finding.point
     if trace.steps[step - 1].kind == "restart":
         return ["it restarts after a crash"]
     if finding.kind == "unforwarded":  # the changes of the state are beside the point

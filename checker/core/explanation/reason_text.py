@@ -2,8 +2,9 @@
 
 Why 1.2 waits at 3: in the final state, receive refuses it here:
   model.py:14: `stamp[k] > clock[k]` is true: stamp[2] = 2, clock[2] = 0
-These lines led to the wait, the latest first:
-  step 2 at 1, model.py:9: `clock[me] += 1` gives clock[1] = 2
+The test read these parts of the state:
+  clock[2] = 0, last written at the start:
+    model.py:6: `return [0] * processes`
 
 Each sentence states what the run or an experiment showed. None says which line is wrong, or what it should do.
 """
@@ -13,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import groupby
 from typing import NamedTuple
 
 from precede.checker.support.errors import PrecedeError
@@ -21,9 +23,12 @@ from ..causal_past import MessageId
 from ..trace.data import MAX_REASONS, ChainLine, Condition, Delivery, LostDependency, Reason, SourceLine, Trace
 from ..trace.lifetimes import find_stuck_messages, is_in_no_field
 from ..trace.values import CLASS, format_fields, holds_message, printable, shorten
+from .assignments import UNCHANGED
 
 MAX_FIELD_LENGTH = 400
 MAX_CHANGES = 3
+MAX_SECTION_LINES = 10
+"""Of a longer section of the chain, the terminal shows only the latest lines."""
 NO_SOURCE_OF_PROGRAM = "precede does not see the source of a program, so it cannot name the test."
 NO_SOURCE_OF_MODEL = "This trace does not record a test of it."
 
@@ -100,8 +105,8 @@ def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose
         lines += _condition_lines(one.conditions)
         if one is not explanations[0] and not verbose:
             continue
-        for title, chain in one.chain:
-            lines += [title, *(f"  {_format_chain_line(trace, line)}" for line in chain)]
+        for section in one.chain:
+            lines += _section_lines(trace, section, verbose)
         lines += one.remarks
         if one.process not in listed and (verbose or not one.conditions):
             who = trace.names.process(one.process)
@@ -117,6 +122,8 @@ def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose
 def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -> list[Explanation]:
     """Give the receiver's tests, the chain that led to them, and what the experiments showed."""
     loss, (message, process) = trace.lost_dependency, delivery
+    if loss and loss.kind == "ignored":  # only in an older trace; it said nothing about the cause
+        loss = None
     if loss and not loss.observation:  # an older trace, whose kind of loss was partly a guess
         sentence = f"Experiments singled out step {loss.step}, at {trace.names.process(loss.process)}:"
         old = [Explanation(message, process, sentence, step=loss.step, values=loss.values, lines=loss.lines)]
@@ -130,7 +137,7 @@ def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -
     found = Explanation(
         message, process, sentence, reason.conditions, (*remarks, *_list_notation_remarks(trace, reason))
     )
-    return [found._replace(step=loss.step if loss else None, tested=reason.step, chain=_list_sections(reason))]
+    return [found._replace(step=loss.step if loss else None, tested=reason.step, chain=_list_sections(trace, reason))]
 
 
 def _describe_loss(loss: LostDependency) -> str:
@@ -138,22 +145,54 @@ def _describe_loss(loss: LostDependency) -> str:
     return f"{loss.observation}." + (f" In that step, {'; '.join(loss.values[:MAX_CHANGES])}" if is_of_state else "")
 
 
-def _list_sections(reason: Reason, is_gone: bool = False) -> tuple[ChainSection, ...]:
+def _list_sections(trace: Trace, reason: Reason) -> tuple[ChainSection, ...]:
+    """Divide the chain by the roles of its lines. The later changes follow the writers of what the tests read."""
     sections = []
+    for (role, step, process), lines in groupby(reason.chain, _identify_section):
+        if role == "test":
+            title = f"{_name_tests(reason).capitalize()} read these parts of the state:"
+        elif role == "computation":
+            title = f"In step {step}, {trace.names.process(process)} computed the header, the latest line first:"
+        elif role == "header":
+            title = "Those lines read these parts of its state:"
+        else:  # a trace of 0.10
+            title = "These lines led to that, the latest first:"
+        sections.append(ChainSection(title, tuple(lines)))
     if reason.changes:
         retest = "" if reason.is_retested else ", which has not run since"
-        sections.append(
-            ChainSection(f"The state changed after this test of step {reason.step}{retest}:", reason.changes)
-        )
-    if reason.chain:
-        subject = "the delivery" if reason.kind == "admitted" else "that" if is_gone else "the wait"
-        sections.append(ChainSection(f"These lines led to {subject}, the latest first:", reason.chain))
+        title = f"The state changed after this test of step {reason.step}{retest}:"
+        position = 1 if reason.chain and reason.chain[0].role == "test" else 0
+        sections.insert(position, ChainSection(title if reason.conditions else "The state changed:", reason.changes))
     return tuple(sections)
 
 
-def _format_chain_line(trace: Trace, one: ChainLine) -> str:
-    when = "end" if one.is_final else f"step {one.step}" if one.step else "start"
-    return f"{when} at {trace.names.place(one.process)}, {one.file}:{one.line}: `{one.text}` {one.value}".rstrip()
+def _identify_section(line: ChainLine) -> tuple[str, int, int]:
+    return (line.role, line.step, line.process) if line.role == "computation" else (line.role, 0, 0)
+
+
+def _section_lines(trace: Trace, section: ChainSection, verbose: bool) -> list[str]:
+    shown = section.lines if verbose else section.lines[:MAX_SECTION_LINES]
+    lines = [section.title]
+    for line in shown:
+        source = f"{line.file}:{line.line}: `{line.text}`"
+        if line.parts:
+            when = f"in step {line.step}" if line.step else "at the start"
+            unchanged = ", without a change" if line.value.endswith(UNCHANGED) else ""
+            lines += [f"  {', '.join(line.parts)}, last written {when}{unchanged}:", f"    {source}"]
+            lines += [f"    called from {file}:{number}: `{text}`" for file, number, text in line.callers]
+        elif line.role:
+            lines.append(f"  {source} {line.value}".rstrip())
+        else:
+            lines.append(f"  {_name_moment(line)} at {trace.names.place(line.process)}, {source} {line.value}".rstrip())
+    if len(shown) < len(section.lines):
+        lines.append(f"  and {len(section.lines) - len(shown)} more, which --verbose lists")
+    return lines
+
+
+def _name_moment(line: ChainLine) -> str:
+    if line.is_final:
+        return "end"
+    return f"step {line.step}" if line.step else "start"
 
 
 def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason | None) -> Explanation:
@@ -178,7 +217,7 @@ def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason
     if reason is None:
         return found
     found = found._replace(conditions=reason.conditions, remarks=(*remarks, *_list_notation_remarks(trace, reason)))
-    return found._replace(tested=reason.step, chain=_list_sections(reason, is_gone))
+    return found._replace(tested=reason.step, chain=_list_sections(trace, reason))
 
 
 def _describe_wait(trace: Trace, reason: Reason | None, is_refused: bool, is_buffered: bool) -> str:
@@ -203,6 +242,7 @@ def _name_tests(reason: Reason) -> str:
 def _list_notation_remarks(trace: Trace, reason: Reason) -> list[str]:
     """Return warnings for where the model's values count differently from the rest of the trace."""
     rows = [*(row for one in reason.conditions for row in one.values), *(one.value for one in reason.chain)]
+    rows += [part for line in reason.chain for part in line.parts]
     has_index = any("[" in row.partition(" = ")[0] or "] = " in row for row in rows)
     remarks = ["Indices beside the source are Python's, from 0."] if has_index and trace.first_index else []
     for number, step in enumerate(trace.steps, 1):

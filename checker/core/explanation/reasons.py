@@ -15,8 +15,7 @@ from ..semantics import Run, StepTaken
 from ..trace.data import MAX_LOSS_ROWS, MAX_REASONS, ChainLine, Delivery, Reason, SourceLine, Trace
 from ..trace.lifetimes import find_stuck_messages
 from ..trace.values import encode, format_fields, holds_message, shorten
-from .assignments import Link
-from .chain import ASSIGNMENT_COST, TEST_COST, describe_link, find_chain, find_header
+from .chain import describe_link, find_chain, slice_tests
 from .condition_text import describe_conditions, list_tested
 from .deciding_tests import find_admission, find_last_test, find_passing_over, find_refusal, find_skipped_scan
 from .evaluations import DECISIONS, Evaluation
@@ -25,8 +24,6 @@ from .lost_dependency import find_lost_dependency
 from .parts import Path, format_part, name_part, parts_of
 from .run_log import Call, RunLog, has_internal_steps
 
-MAX_LINES, MIN_CHAIN_LINES = 9, 5
-"""How many lines of source an explanation quotes, and how many of them the chain gets however many tests there are."""
 MAX_CHANGES, MAX_CHANGE_LENGTH = 2, 60
 
 
@@ -37,24 +34,24 @@ def add_explanations(trace: Trace, start: Run, steps: Sequence[StepTaken]) -> Tr
     """
     run = RunLog(start, steps[: trace.violated_after])
     loss = find_lost_dependency(trace, start, run.steps)
-    finder = _ReasonFinder(run, trace.first_index, loss.step if loss else None)
+    finder = _ReasonFinder(run)
     if (delivery := trace.wrong_delivery) is not None:
         found = [finder.explain_delivery(*delivery)]
     else:
         found = [finder.explain_wait(*stuck) for stuck in find_stuck_messages(trace)[:MAX_REASONS]]
     reasons = tuple(reason for reason in found if reason is not None)
     if loss and reasons:
-        lines = [SourceLine(one.file, one.line, one.text) for one in reasons[0].chain if one.step == loss.step]
+        lines = [SourceLine(line.file, line.line, line.text) for line in reasons[0].chain if line.step == loss.step]
         loss = loss._replace(lines=tuple(reversed(lines[:MAX_LOSS_ROWS])))
     whole = run if len(run.steps) == len(steps) else RunLog(start, steps)
     return replace(trace, reasons=reasons, lost_dependency=loss, listing=build_listing(whole, trace.first_index))
 
 
 class _ReasonFinder:
-    """Explains the messages of one run, which ends at the violation. Experiments have singled out `step`."""
+    """Explains the messages of one run, which ends at the violation."""
 
-    def __init__(self, run: RunLog, first_index: int, step: int | None) -> None:
-        self.run, self.first_index, self.step = run, first_index, step
+    def __init__(self, run: RunLog) -> None:
+        self.run = run
 
     def explain_delivery(self, message: MessageId, process: int) -> Reason | None:
         """Return the tests that let a message through in the last step."""
@@ -62,8 +59,7 @@ class _ReasonFinder:
         if call is None or call.log.step != len(self.run.steps):
             return None
         tests = find_admission(call.log, own_id, is_received=_message_of(call) == own_id)
-        roots = [(TEST_COST, link) for link in call.delivery]
-        return self._build_reason("admitted", message, call, tests, roots)
+        return self._build_reason("admitted", message, call, tests)
 
     def explain_wait(self, message: MessageId, process: int) -> Reason | None:
         """Return the test that refuses a message in the last state, or after which it last stayed in a buffer."""
@@ -73,7 +69,7 @@ class _ReasonFinder:
         # A buffered message that is never tested may wait for a control message, such as a token.
         offered = copies or [transit for transit in refused if transit.message is None]
         if offered and (reason is None or reason.kind == "untested") and (call := self.run.offer(process, offered[0])):
-            return self._build_reason("refused", message, call, find_refusal(call.log), [])
+            return self._build_reason("refused", message, call, find_refusal(call.log))
         return reason
 
     def _explain_buffering(self, message: MessageId, process: int) -> Reason | None:
@@ -92,68 +88,49 @@ class _ReasonFinder:
 
     def _build_wait(self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation]) -> Reason:
         """Return the reason for a buffered message, with what its process has done since the tests."""
-        own_id, calls = self._id_in_model(message), self.run.calls_at(call.log.process)
-        # Besides the tests, two things kept it from being delivered: the tests that skipped a delivery in the last
-        # call, and the line that took it out of the state or, for want of tests, put it in.
-        roots = [(0, link) for link in calls[0].delivery if link.is_skip]
-        moving = next((one for one in calls if _holds(one.before, (), own_id) != _holds(one.after, (), own_id)), None)
-        if moving and not (tests and _holds(moving.after, (), own_id)):
-            states, assigned = (moving.before, moving.after), list_assigned(self.run, moving)
-            roots += [(0, link) for path, link in assigned if any(_holds(state, path, own_id) for state in states)]
-        reason = self._build_reason(kind, message, call, tests, roots)
-        if not tests or call.after is None:
+        reason = self._build_reason(kind, message, call, tests)
+        if call.after is None:
             return reason
-        test, flow = tests[0], self.run.flow
-        later = [one for one in reversed(self.run.calls) if one.log.process == reason.process]
-        later = later[: [one.log for one in later].index(call.log) + 1]
-        evaluations = (one for each in later for one in each.log.evaluations)
-        repeats = (one for one in evaluations if one.site is test.site and one is not test and not one.iterable)
-        is_retested = any(flow.times.get(one, 0) > flow.times.get(test, 0) for one in repeats)
-        changes = self._find_changes(later, test, own_id)
-        return reason._replace(since=self._delivered_since(call, test), changes=changes, is_retested=is_retested)
+        calls = [later for later in self.run.calls if later.log.process == reason.process]
+        calls = calls[[later.log for later in calls].index(call.log) :]
+        reason = reason._replace(changes=self._find_changes(calls, tests, self._id_in_model(message)))
+        if not tests:
+            return reason
+        test, times = tests[0], self.run.flow.times
+        evaluations = (evaluation for later in calls for evaluation in later.log.evaluations)
+        repeats = (repeat for repeat in evaluations if repeat.site is test.site and not repeat.iterable)
+        is_retested = any(times.get(repeat, 0) > times.get(test, 0) for repeat in repeats)
+        return reason._replace(since=self._delivered_since(call, test), is_retested=is_retested)
 
-    def _build_reason(
-        self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation], roots: list[tuple[int, Link]]
-    ) -> Reason:
-        """Describe the tests, and add the chain that leads to them, to the message's packet, and to further `roots`."""
-        conditions, own_id = describe_conditions(tests), self._id_in_model(message)
-        roots = roots + [(0, link) for test in list_tested(tests) for link in self.run.flow.origins.get(test, ())]
-        arrivals = (one for one in self.run.calls_at(call.log.process) if _message_of(one) == own_id)
+    def _build_reason(self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation]) -> Reason:
+        """Describe the tests, and add their chain."""
+        own_id = self._id_in_model(message)
+        arrivals = (earlier for earlier in self.run.calls_at(call.log.process) if _message_of(earlier) == own_id)
         arrival = call if call.refused else next(arrivals, call)
-        roots += [(-ASSIGNMENT_COST, link) for link in find_header(self.run, arrival.input)]
-        quoted = {(condition.file, condition.line) for condition in conditions}
-        room = MAX_LINES - len(conditions) - (0 if kind in ("admitted", "refused") else MAX_CHANGES)
-        chain = find_chain(self.run, roots, quoted, max(room, MIN_CHAIN_LINES), self.step)
+        chain = find_chain(self.run, slice_tests(self.run, call, list_tested(tests)), arrival.input)
+        conditions = describe_conditions(tests)
         return Reason(kind, message, call.log.process, call.log.step, call.method, conditions, chain=chain)
 
-    def _find_changes(self, calls: Sequence[Call], test: Evaluation, message: MessageId) -> tuple[ChainLine, ...]:
-        """Return the lines in `calls`, the last one first, that changed the state after a test, except for the buffer.
-
-        If the test has read some of the changed fields, only these are listed.
-        """
-        flow, read = self.run.flow, self._list_fields_read(calls[-1], test)
+    def _find_changes(
+        self, calls: Sequence[Call], tests: Sequence[Evaluation], message: MessageId
+    ) -> tuple[ChainLine, ...]:
+        """Return the lines that changed what the tests of the first call had read, or took the message out of the
+        state. Each part has only its last change, and the latest comes first."""
+        read = slice_tests(self.run, calls[0], list_tested(tests)).paths
+        tested = self.run.flow.times.get(tests[0], 0) if tests else 0
         changes: dict[Path, ChainLine] = {}
-        for call in calls:
+        for call in reversed(calls):
+            after = call.before if call.after is None else call.after
             for path, link in reversed(list_assigned(self.run, call)):
-                old, new = (format_part(state, path) for state in (call.before, call.after))
-                is_buffer = any(_holds(state, path[:1], message) for state in (call.before, call.after))
-                if link.time > flow.times.get(test, 0) and old != new and not is_buffer:
-                    name = name_part(call.after, path, self.first_index) or "state"
+                old, new = format_part(call.before, path), format_part(after, path)
+                is_read = any(path[: len(part)] == part[: len(path)] for part in read)
+                is_buffer = _holds(call.before, path[:1], message) or _holds(after, path[:1], message)
+                is_removal = _holds(call.before, path, message) and not _holds(after, (), message)
+                if link.time > tested and old != new and (is_removal or (is_read and not is_buffer)):
+                    name = name_part(after, path, first_index=0) or "state"
                     change = " to ".join(shorten(text, MAX_CHANGE_LENGTH) for text in (old, new))
                     changes.setdefault(path, describe_link(link)._replace(value=f"changed {name} from {change}"))
-        relevant = [line for path, line in changes.items() if path[:1] in read]
-        return tuple(relevant or changes.values())[:MAX_CHANGES]
-
-    def _list_fields_read(self, call: Call, test: Evaluation) -> set[Path]:
-        """Return the top-level parts of the state from which the values of a test in this call came."""
-        flow, reached = self.run.flow, set[Link]()
-        pending = [link for one in list_tested([test]) for link in flow.origins.get(one, ())]
-        while pending:
-            if (link := pending.pop()) not in reached and not link.is_skip:
-                reached.add(link)
-                pending += link.inputs if link.evaluation.probe.log is call.log else ()
-        known = (pair for state in (call.before, call.after) for pair in flow.assignments.walk(state, False))
-        return {path[:1] for path, link in known if link in reached}
+        return tuple(changes.values())[:MAX_CHANGES]
 
     def _id_in_model(self, message: MessageId) -> MessageId:
         """Return the id that a message has for the model, whose numbers begin anew after a restart."""

@@ -31,8 +31,8 @@ LAST_STEPS = 10
 class Call(NamedTuple):
     """A repeated call. `before` and `after` are the states around it, and `input` is its message or packet.
 
-    `origins` are those of the new state, and `delivery` those of the delivered messages. `packets` has what it has
-    transmitted, by number. If it gave no step, `after` is None, and `refused` the number of its packet.
+    `origins` are those of the new state. `packets` has what it has transmitted, by number.
+    If it gave no step, `after` is None, and `refused` the number of its packet.
     """
 
     log: Log
@@ -41,7 +41,6 @@ class Call(NamedTuple):
     input: Any
     after: State = None
     origins: Set[Link] = frozenset()
-    delivery: Set[Link] = frozenset()
     packets: tuple[tuple[int, Packet | Signal], ...] = ()
     refused: int | None = None
 
@@ -171,12 +170,12 @@ class RunLog:
                 self.listed_calls += [Call(log, method, before, None, after)] if is_found else []
             self.is_listed &= is_found
             return
-        result, (origins, delivery) = as_step(outcomes[-1].result), self._find_origins(outcomes[-1], method)
+        result, origins = as_step(outcomes[-1].result), self._find_origins(outcomes[-1], method)
         packets = tuple(_match_packets(result, sent))
         self._states[process] = result.state, origins
         self._packets |= packets
         argument = arguments[-1] if len(arguments) == 2 and method != "start" else None
-        self.calls.append(Call(log, method, before, argument, result.state, origins, delivery, packets))
+        self.calls.append(Call(log, method, before, argument, result.state, origins, packets))
 
     def _has_real_deliveries(self, result: Step, number: int, process: int) -> bool:
         """Return whether a repeated step delivers what the real one did. A send may deliver its own message."""
@@ -188,13 +187,12 @@ class RunLog:
         ids = [[m.sender if self._restarted[m.sender] else id_of(m) for m in each] for each in (real, result.delivered)]
         return Counter(ids[0]) == Counter(ids[1]) if step.is_atomic else ids[0] == ids[1]
 
-    def _find_origins(self, outcome: Outcome, method: str) -> tuple[Set[Link], Set[Link]]:
-        """Return the origins of the new state, and those of the delivered messages."""
-        step, origins, known = outcome.original, self.flow.take_results(), self.flow.assignments
+    def _find_origins(self, outcome: Outcome, method: str) -> Set[Link]:
+        """Return the origins of the new state."""
+        origins = self.flow.take_results()
         if method in STATE_METHODS:
-            return origins, set()
-        delivery = known.read_part(step, "delivered", set()) | known.read_contents(step.delivered)
-        return known.read_part(step, "state", origins), delivery
+            return origins
+        return self.flow.assignments.read_part(outcome.original, "state", origins)
 
 
 def _match_packets(step: Step, sent: Sequence[Transit]) -> Iterator[tuple[int, Packet | Signal]]:

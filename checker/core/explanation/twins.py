@@ -3,8 +3,8 @@
 The terms of both modules:
 
 - The *receiver* delivers the *early* message before the *overtaken* one, which causally precedes it.
-- The *chain* is the causal path that should have carried this dependency. Each *link* of it is a state or a packet, and
-  the last is the early message's packet.
+- The *path* is the causal path that should have carried this dependency. Each *point* of it is a state or a packet,
+  and the last is the early message's packet.
 - A *twin* is a counterfactual run: the same steps with one change, after which there is no such dependency.
 - The *record* of the dependency is whatever a state keeps of it.
 - A process *protects* the overtaken message if a further message from it to the receiver has to wait for that one.
@@ -32,7 +32,7 @@ MAX_EXTRA_STEPS = 200
 """A model may transmit for ever, so an experiment that takes more steps has no result."""
 
 
-class Link(NamedTuple):
+class Point(NamedTuple):
     """What holds the dependency after `step`: the state of `process`, or the `packet` that it has transmitted."""
 
     step: int
@@ -41,9 +41,12 @@ class Link(NamedTuple):
 
 
 class Twin(list[Run]):
-    """The global states of a twin. Its `change` follows "a run in which"; {first} is the overtaken message."""
+    """The global states of a twin. In its texts, {first} is the overtaken message."""
 
     change = ""
+    """The words that follow "a run in which"."""
+    undone = ""
+    """The send or the delivery whose effect on the state is missing here, if that is the change."""
 
 
 class FaultyRun:
@@ -65,21 +68,21 @@ class FaultyRun:
         self.receipts = {n: s.taken for n, s in enumerate(steps, 1) if s.taken and type(s.event) is ReceiveEvent}
         """The packet that each receiving step takes, by the step's number."""
 
-    def find_chain(self) -> list[Link]:
+    def find_path(self) -> list[Point]:
         """Return the states and packets that lead from the overtaken message to the early one's arrival.
 
         The list is empty if a message came another way than in packets of its own, such as inside a batch.
         """
-        chain: list[Link] = []
+        path: list[Point] = []
         message, to, end = self.early, self.receiver, len(self.steps)
         while message != self.overtaken:
             sender, sent = message[0], self.sends[message]
-            if not (packets := self._find_path(message, to, end)):
+            if not (packets := self._find_packets(message, to, end)):
                 return []
-            aware = [n for n in range(1, sent) if self._has_overtaken_in_past(Link(n, sender))]
+            aware = [n for n in range(1, sent) if self._has_overtaken_in_past(Point(n, sender))]
             if not aware:
                 return []
-            chain = [*(Link(n, sender) for n in aware), *packets, *chain]
+            path = [*(Point(n, sender) for n in aware), *packets, *path]
             to, end = sender, aware[0]
             if end == self.sends[self.overtaken]:
                 break
@@ -87,35 +90,35 @@ class FaultyRun:
             pasts = {s.id: {s.id, *s.must_precede()} for s in self.runs[end].pasts[sender].sent}
             delivered = (id_of(m) for m, at in self.steps[end - 1].deliveries if at == sender)
             message = next(m for m in delivered if self.overtaken in pasts[m])
-        return chain
+        return path
 
-    def _has_overtaken_in_past(self, link: Link) -> bool:
-        """Return whether the link's process acts in its step, and then has the overtaken message in its causal past."""
-        acts = dict(self.steps[link.step - 1].states).get(link.process) is not None
-        return acts and any(sent.id == self.overtaken for sent in self.runs[link.step].pasts[link.process].sent)
+    def _has_overtaken_in_past(self, point: Point) -> bool:
+        """Return whether the point's process acts in its step, and then has the overtaken message in its past."""
+        acts = dict(self.steps[point.step - 1].states).get(point.process) is not None
+        return acts and any(sent.id == self.overtaken for sent in self.runs[point.step].pasts[point.process].sent)
 
-    def _find_path(self, message: MessageId, to: int, end: int) -> list[Link]:
+    def _find_packets(self, message: MessageId, to: int, end: int) -> list[Point]:
         """Return the packets that have brought a message from its sender to a process by step `end`, through relays."""
         transit = next((t for n, t in self.receipts.items() if n <= end and t.copy == (message, to)), None)
         if transit is None:
             return []
-        link = self.link_of(transit)
-        if link.process == message[0]:
-            return [link]
-        earlier = self._find_path(message, link.process, link.step)
-        return [*earlier, link] if earlier else []
+        point = self.point_of(transit)
+        if point.process == message[0]:
+            return [point]
+        earlier = self._find_packets(message, point.process, point.step)
+        return [*earlier, point] if earlier else []
 
     def is_early_delivered(self, run: Run) -> bool:
         """Return whether the receiver has delivered the early message in this state."""
         return self.early in run.pasts[self.receiver].delivered_at(self.receiver)
 
-    def link_of(self, transit: Transit) -> Link:
-        """Return the link for the step that has transmitted a packet."""
+    def point_of(self, transit: Transit) -> Point:
+        """Return the point for the step that has transmitted a packet."""
         step = next(n for n, run in enumerate(self.runs) if transit.number in run.in_transit)
-        return Link(step, transit.packet.sender, transit)
+        return Point(step, transit.packet.sender, transit)
 
-    def build_twins(self, chain: Sequence[Link]) -> Iterator[Twin]:
-        """Yield runs in which the overtaken message goes elsewhere, or the chain's first state is as it was before."""
+    def build_twins(self, path: Sequence[Point]) -> Iterator[Twin]:
+        """Yield runs in which the overtaken message goes elsewhere, or the path's first state is as it was before."""
         number = self.sends[self.overtaken]
         send = self.steps[number - 1].event
         assert isinstance(send, SendEvent)
@@ -127,21 +130,27 @@ class FaultyRun:
                 for process in sorted(dests - send.dests):  # so that later messages to it do not wait
                     with suppress(ImpossibleStep):
                         run.take(ReceiveEvent(process, self.overtaken))
-                yield self.repeat_rest(number, run, f"{{first}} goes to {','.join(map(str, sorted(dests)))}")
-        if first := next((link for link in chain if link.packet is None), None):
+                only = "only " if dests < send.dests else ""
+                yield self.repeat_rest(number, run, f"{{first}} goes {only}to {','.join(map(str, sorted(dests)))}")
+        if first := next((point for point in path if point.packet is None), None):
             yield self.undo(first)
 
-    def omit_record(self, chain: Sequence[Link]) -> Twin | None:
-        """Return the twin in which the send of the overtaken message leaves no record, if the chain begins there."""
-        return self.undo(chain[0]) if chain[0].step == self.sends[self.overtaken] else None
+    def omit_record(self, path: Sequence[Point]) -> Twin | None:
+        """Return the twin in which the send of the overtaken message leaves no record, if the path begins there."""
+        return self.undo(path[0]) if path[0].step == self.sends[self.overtaken] else None
 
-    def undo(self, link: Link) -> Twin:
+    def undo(self, point: Point) -> Twin:
         """Return the twin in which a step leaves the state of its process as it was."""
-        run, old = self.runs[link.step].branch(), self.runs[link.step - 1].states[link.process]
-        run.locals[link.process] = run.locals[link.process]._replace(state=old)
-        return self.repeat_rest(
-            link.step, run, f"step {link.step} leaves the state of process {link.process} as it was"
-        )
+        run, old = self.runs[point.step].branch(), self.runs[point.step - 1].states[point.process]
+        run.locals[point.process] = run.locals[point.process]._replace(state=old)
+        change = f"step {point.step} leaves the state of process {point.process} as it was"
+        twin = self.repeat_rest(point.step, run, change)
+        delivered = [id_of(message) for message, _ in self.steps[point.step - 1].deliveries]
+        if point.step == self.sends[self.overtaken]:
+            twin.undone = f"the send of {{first}} in step {point.step}"
+        elif self.overtaken in delivered:
+            twin.undone = f"the delivery of {{first}} in step {point.step}"
+        return twin
 
     def repeat_rest(self, number: int, run: Run, change: str = "") -> Twin:
         """Return a twin that has the state `run` after step `number`, and then takes the real steps that it can."""
@@ -156,25 +165,25 @@ class FaultyRun:
                 runs[-1].take(event)
         return runs
 
-    def value_of(self, link: Link) -> object:
-        """Return the header or the state that a link stands for."""
-        return link.packet.packet.control if link.packet else self.runs[link.step].states[link.process]
+    def value_of(self, point: Point) -> object:
+        """Return the header or the state that a point stands for."""
+        return point.packet.packet.control if point.packet else self.runs[point.step].states[point.process]
 
-    def is_same(self, twin: Sequence[Run], link: Link) -> bool:
-        """Return whether a link is the same in a twin; False before the runs diverge, where that says nothing."""
-        run, real = twin[link.step], self.runs[link.step]
+    def is_same(self, twin: Sequence[Run], point: Point) -> bool:
+        """Return whether a point is the same in a twin; False before the runs diverge, where that says nothing."""
+        run, real = twin[point.step], self.runs[point.step]
         if run is real:
             return False
-        if link.packet is None:
-            return show(run.states[link.process]) == show(real.states[link.process])
-        other = find_packet(twin, link)
-        return other is not None and show(other.packet.control) == show(link.packet.packet.control)
+        if point.packet is None:
+            return show(run.states[point.process]) == show(real.states[point.process])
+        other = find_packet(twin, point)
+        return other is not None and show(other.packet.control) == show(point.packet.packet.control)
 
 
-def find_packet(twin: Sequence[Run], link: Link) -> Transit | None:
-    """Return the packet that a twin transmits in place of the link's, if any."""
-    new = (t for number, t in twin[link.step].in_transit.items() if number not in twin[link.step - 1].in_transit)
-    return next((transit for transit in new if link.packet and transit.copy == link.packet.copy), None)
+def find_packet(twin: Sequence[Run], point: Point) -> Transit | None:
+    """Return the packet that a twin transmits in place of the point's, if any."""
+    new = (t for number, t in twin[point.step].in_transit.items() if number not in twin[point.step - 1].in_transit)
+    return next((transit for transit in new if point.packet and transit.copy == point.packet.copy), None)
 
 
 def show(value: object) -> str:
@@ -205,20 +214,20 @@ def with_field(state: State, name: str, value: object) -> State:
     return changed
 
 
-def protects(real: FaultyRun, link: Link, state: State = None) -> bool | None:
-    """Let the link's process send one more message to the receiver; return whether that waits for the overtaken one.
+def protects(real: FaultyRun, point: Point, state: State = None) -> bool | None:
+    """Let the point's process send one more message to the receiver; return whether that waits for the overtaken one.
 
     Return None if it is never delivered, and so waits for another reason. `state` replaces that of the process.
     """
-    start = _run_others_after(real, link)
+    start = _run_others_after(real, point)
     if state is not None:
-        start.locals[link.process] = start.locals[link.process]._replace(state=state)
-    if (send := choose_send(real, link)) is None:
+        start.locals[point.process] = start.locals[point.process]._replace(state=state)
+    if (send := choose_send(real, point)) is None:
         return None
-    extra = link.process, start.locals[link.process].sent + 1
+    extra = point.process, start.locals[point.process].sent + 1
     # While the process waits to transmit, it could receive a message, and so take the very step that is to blame. So
     # first try without the messages on their way to it.
-    to_others = {n: t for n, t in start.in_transit.items() if t.message is None or t.packet.to != link.process}
+    to_others = {n: t for n, t in start.in_transit.items() if t.message is None or t.packet.to != point.process}
     for in_transit in (to_others, start.in_transit):
         # A wrong test may pass before the other packets have arrived, or only after them.
         fast, slow = start.branch(), start.branch()
@@ -230,20 +239,20 @@ def protects(real: FaultyRun, link: Link, state: State = None) -> bool | None:
     return None
 
 
-def choose_send(real: FaultyRun, link: Link) -> SendEvent | None:
+def choose_send(real: FaultyRun, point: Point) -> SendEvent | None:
     """Return a send to the receiver: if possible the process's next real one, as headers depend on destinations."""
-    later = (s.event for s in real.steps[link.step :] if type(s.event) is SendEvent)
-    next_dests = [event.dests for event in later if event.process == link.process][:1]
-    allowed = (*next_dests, *real.runs[0].candidate_dests(link.process))
-    return next((SendEvent(link.process, dests) for dests in allowed if real.receiver in dests), None)
+    later = (s.event for s in real.steps[point.step :] if type(s.event) is SendEvent)
+    next_dests = [event.dests for event in later if event.process == point.process][:1]
+    allowed = (*next_dests, *real.runs[0].candidate_dests(point.process))
+    return next((SendEvent(point.process, dests) for dests in allowed if real.receiver in dests), None)
 
 
-def _run_others_after(real: FaultyRun, link: Link) -> Run:
-    """Return the state after all steps of the run that do not follow from a later step of the link's process."""
-    run, at_link = real.runs[-1].branch(), real.runs[link.step]
-    run.locals, run.in_transit = dict(at_link.locals), dict(at_link.in_transit)
-    stopped = {link.process}
-    for number in range(link.step + 1, len(real.steps)):
+def _run_others_after(real: FaultyRun, point: Point) -> Run:
+    """Return the state after all steps of the run that do not follow from a later step of the point's process."""
+    run, at_point = real.runs[-1].branch(), real.runs[point.step]
+    run.locals, run.in_transit = dict(at_point.locals), dict(at_point.in_transit)
+    stopped = {point.process}
+    for number in range(point.step + 1, len(real.steps)):
         step, before, after = real.steps[number - 1], real.runs[number - 1], real.runs[number]
         acting, gone = dict(step.states).keys(), before.in_transit.keys() - after.in_transit.keys()
         if acting & stopped or (step.taken and step.taken.number not in run.in_transit):

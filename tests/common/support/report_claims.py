@@ -7,7 +7,8 @@ that ran, with the values that they left, from Python's own tracing of the uncha
 import ast
 import re
 import sys
-from collections import defaultdict
+import traceback
+from collections import defaultdict, namedtuple
 from contextlib import suppress
 from pathlib import Path
 
@@ -21,6 +22,9 @@ from precede.checker.core.trace.values import format_fields, format_value
 ID = r"(\d+\.\d+)"
 BARE = r"\s*(try:|def |nonlocal |global |import |from )"
 """Statements that evaluate no expression."""
+METHODS = ("start", "send", "receive", "signal", "internal")
+Statement = namedtuple("Statement", "line callers parts")
+"""A line that has just run, the lines that called it, and the parts of the call's state after it."""
 
 
 class RecordedRun:
@@ -31,7 +35,10 @@ class RecordedRun:
         self.steps = dict(enumerate(self.document["steps"], 1))
         self.source = Path(self.file).read_text()
         self.lines, self.values = defaultdict(set), defaultdict(set)
-        self.targets = defaultdict(list)
+        self.targets, self.calls = defaultdict(list), defaultdict(list)
+        """`calls` has for each step the calls of the model, each as its `Statement`s."""
+        texts = [part for reason in trace.reasons for line in reason.chain for part in line.parts]
+        self.names = {text.partition(" = ")[0] for text in texts}
         self.firsts = {node.lineno for node in ast.walk(ast.parse(self.source)) if isinstance(node, ast.stmt)}
         for node in ast.walk(ast.parse(self.source)):
             if isinstance(node, ast.Assign | ast.AugAssign):
@@ -46,11 +53,18 @@ class RecordedRun:
         self.watch("end", lambda: (run.waiting_packets(), run.forced_internals()))
 
     def watch(self, step, action):
-        running = {}
+        running, states = {}, []
 
         def see(frame, event, _):
             if frame.f_code.co_filename != self.file:
                 return None
+            callers = [outer for outer, _ in traceback.walk_stack(frame) if outer.f_code.co_filename == self.file][1:]
+            if event == "call" and not callers and frame.f_code.co_name in METHODS:
+                states.append(frame.f_locals[frame.f_code.co_varnames[1]])
+                self.calls[step].append([Statement(None, [], self.look_up(states[-1]))])
+            elif running.get(frame) and states:
+                lines = [running.get(outer) for outer in callers]
+                self.calls[step][-1].append(Statement(running[frame], lines, self.look_up(states[-1])))
             for target in self.targets[running.get(frame)]:
                 if "(" not in (text := ast.unparse(target)):
                     with suppress(Exception):
@@ -66,6 +80,42 @@ class RecordedRun:
             action()
         finally:
             sys.settrace(previous)
+
+    def look_up(self, state):
+        """Return the parts of a state that the report names, as text."""
+        found = {}
+        for name in self.names:
+            with suppress(LookupError, AttributeError, TypeError, ValueError, SyntaxError):
+                value = state
+                for field, key in re.findall(r"\.?(\w+)|\[(.*?)\]", re.sub(r"^state\b", "", name)):
+                    if field and not isinstance(value, dict):
+                        value = getattr(value, field)
+                    else:  # looking into a `defaultdict` must not change it
+                        value = (dict(value) if isinstance(value, dict) else value)[field or ast.literal_eval(key)]
+                found[name] = show_value(value)
+        return found
+
+    def is_last_writer(self, name, value, written, line, process, read):
+        """Return whether a part has had a value from a line of the step `written` up to some line of the step `read`.
+
+        Whatever changed it last is then this line or an earlier one. Of a state that is not changed in place, only the
+        values between the steps are seen.
+        """
+        last = len(self.steps) + 1 if read == "end" else read
+        between = [n for n in range(written + 1, last) if self.steps[n]["process"] == process]
+        firsts = [self.calls[n][0] for n in [*between, read] if self.calls[n]]
+        if read == "end":  # the packets of all processes are offered
+            firsts[-1] = next((call for call in self.calls[read] if call[0].parts.get(name) == value), firsts[-1])
+        if written != read:
+            seen = [statement for call in firsts[:-1] for statement in call] + [firsts[-1][0]]
+            if any(statement.parts.get(name, value) != value for statement in seen):
+                return False
+        values = [statement.parts.get(name) for statement in self.calls[written][0]]
+        if written == 0 or len(set(values)) == 1:
+            return True
+        lines = [statement.line for statement in self.calls[written][0]]
+        ends = [index for index, number in enumerate(lines) if number == line and values[index] == value]
+        return bool(ends) and (written == read or set(values[ends[-1] :]) == {value})
 
     def delivered(self, process, first=1):
         """Return (step, message) for the deliveries at a process, in order."""
@@ -180,9 +230,48 @@ class ClaimReader:
         self.first_test = self.first_test or int(self.line)
         return text == "None" or self.run.has_run(self.tested, self.line, text)
 
-    @reads(r"These lines led to .*:|  (?:buffer|final state) of process \d+:")
+    @reads(r"The state changed:|  (?:buffer|final state) of process \d+:|  and \d+ more, which .*")
     def read_title(self):
         return True
+
+    @reads(r"(?:This test|These tests) read these parts of the state:")
+    def read_title_of_tested_parts(self):
+        self.reader = int(self.process), self.tested
+        return True
+
+    @reads(r"In step (\d+), process (\d+) computed the header, the latest line first:")
+    def read_title_of_header(self, step, process):
+        self.reader, self.written = (int(process), int(step)), None
+        return self.run.steps[int(step)]["process"] == int(process) and bool(self.run.steps[int(step)]["packets"])
+
+    @reads(r"Those lines read these parts of its state:")
+    def read_title_of_header_parts(self):
+        return True
+
+    @reads(r"  (.*), last written (?:in step (\d+)|at the start)(?:, without a change)?:")
+    def read_parts(self, parts, step):
+        self.parts, self.written = re.split(r", (?=\w[^ ]* = )", re.sub(r", and \d+ more$", "", parts)), int(step or 0)
+        return self.written == 0 or self.run.steps[self.written]["process"] == self.reader[0]
+
+    @reads(r"    \w+\.py:(\d+): `(.*)`")
+    def read_writer(self, line, text):
+        ran = [statement for call in self.run.calls[self.written] for statement in call if statement.line == int(line)]
+        self.callers = {number for statement in ran for number in statement.callers}
+        named = [part.split(" = ", 1) for part in self.parts]
+        return self.run.has_run(self.written, line, text) and all(
+            self.run.is_last_writer(name, value, self.written, int(line), *self.reader) for name, value in named
+        )
+
+    @reads(r"    called from \w+\.py:(\d+): `(.*)`")
+    def read_caller(self, line, text):
+        return int(line) in self.callers and self.run.has_run(self.written, line, text)
+
+    @reads(r"  \w+\.py:(\d+): `(.*)`(?: (gives .*))?")
+    def read_computation(self, line, text, value):
+        step = self.reader[1]
+        given = re.fullmatch(r"gives (?!the header|.* = )(.*?)( \(unchanged\))?", value or "")
+        seen = self.run.values[step, int(line)]
+        return self.run.has_run(step, line, text) and not (given and seen and given[1] not in seen)
 
     @reads(r"    ([\w.]+) = (.*)")
     def read_field(self, name, value):
@@ -202,15 +291,6 @@ class ClaimReader:
             set(re.findall(r"\d+", v)) <= set(re.findall(r"\d+", s[field])) for v, s in ((old, before), (new, after))
         )
         return int(step) >= self.tested and old != new and shows_both and self.run.has_run(int(step), line, text)
-
-    @reads(r"  (?:step )?(\d+|start|end) at (\d+), \w+\.py:(\d+): `(.*)` ?(.*)")
-    def read_chain_line(self, step, process, line, text, value):
-        step = step if step == "end" else 0 if step == "start" else int(step)
-        if step not in (0, "end") and self.run.steps[step]["process"] != int(process):
-            return False
-        given = re.fullmatch(r"gives (?!the header|.* = )(.*?)( \(unchanged\))?", value)
-        seen = self.run.values[step, int(line)]
-        return self.run.has_run(step, line, text) and not (given and seen and given[1] not in seen)
 
     @reads(r"After that test, process (\d+) delivered (.*)\.")
     def read_deliveries_since(self, process, messages):
@@ -233,6 +313,10 @@ class ClaimReader:
         )
         facts += [any(one["message"] is None for one in step["packets"])] if "the signal" in sentence else []
         facts += [step["packets"]] if "The header" in sentence else []
+        if ignored := re.search(rf"ignores the (send|delivery) of {ID} in step (\d+)", sentence):
+            kind, message, earlier = ignored[1], ignored[2], self.run.steps[int(ignored[3])]
+            delivered = [delivery["message"] for delivery in earlier["delivered"]]
+            facts.append(message in delivered if kind == "delivery" else message == earlier["message"])
         for change in changes.split("; ") if changes else ():
             name, _, text = change.partition(": ")
             field = name.partition("[")[0]

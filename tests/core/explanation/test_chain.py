@@ -3,12 +3,14 @@ source of each model and its run."""
 
 import json
 import re
+import shutil
 from functools import cache
 from pathlib import Path
 
 import pytest
 
 from precede import check, read_trace
+from precede.checker.cli import run
 from precede.checker.core.explanation.reason_text import add_listing
 from precede.checker.core.trace import write_trace
 from precede.checker.papers.counterexample_files import FOLDER
@@ -29,23 +31,84 @@ def steps_and_lines(lines):
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_report_is_true_and_has_at_most_twelve_lines_below_its_headline(name):
+def test_a_report_is_true(name):
     assert find_false_claims(f"{MODELS}/{name}_bug.py:{NAMES[name]}", trace_of(name)) == []
-    assert len(report_lines(trace_of(name))[1:]) <= 12
 
 
 def test_an_assignment_that_changes_nothing_is_in_the_chain():
     assert report_lines(trace_of("barrier"))[1:] == [
         "Why 1.2 is delivered at 2: in step 3, receive let it through after this test:",
         '  barrier_bug.py:17: `all(s["delivered"][k] >= n for k, n in packet.control)` is true: packet.control = {}',
-        "These lines led to the delivery, the latest first:",
-        "  step 2 at 1, barrier_bug.py:14: `return Step(s, [Packet(message.sender, d, message, header) "
+        "In step 2, process 1 computed the header, the latest line first:",
+        "  barrier_bug.py:14: `return Step(s, [Packet(message.sender, d, message, header) "
         "for d in message.dests])` gives the header {}",
-        '  step 2 at 1, barrier_bug.py:11: `header = frozenset(s["barrier"])` gives {}',
-        '  step 1 at 1, barrier_bug.py:13: `s["barrier"] = set()` gives {} (unchanged)',
-        "The header that process 1 transmits in step 2 is the same in a run in which step 1 leaves the state of "
-        "process 1 as it was.",
+        '  barrier_bug.py:11: `header = frozenset(s["barrier"])` gives {}',
+        "Those lines read these parts of its state:",
+        "  barrier = {}, last written in step 1, without a change:",
+        '    barrier_bug.py:13: `s["barrier"] = set()`',
+        "The header that process 1 transmits in step 2 ignores the send of 1.1 in step 1.",
     ]
+
+
+@cache
+def default_trace(name):
+    return check(f"{MODELS}/{name}.py").trace
+
+
+def list_writers(trace, role):
+    lines = (line for line in trace.reasons[0].chain if line.role == role)
+    return [(line.parts, line.step, line.line, [caller.line for caller in line.callers]) for line in lines]
+
+
+@pytest.mark.parametrize(
+    ("name", "role", "writers"),
+    [
+        ("outer_packet", "test",
+         [(("local_clock[2] = 2",), 8, 39, []), (("local_clock[0] = 0", "local_clock[1] = 0"), 0, 6, [24])]),
+        ("wrong_name", "test",
+         [(("clock.values[2] = 2",), 8, 9, [47]), (("clock.values[0] = 0", "clock.values[1] = 0"), 0, 29, [])]),
+        ("shared_rows", "test", [(("M[1][2] = 0",), 0, 7, [27]), (("me = 2",), 0, 6, [27])]),
+        ("fifo_seq", "header", [(("lsn = 1",), 1, 19, [])]),
+    ],
+)  # fmt: skip
+def test_each_part_that_was_read_has_its_last_writer_and_the_callers(name, role, writers):
+    assert list_writers(default_trace(name), role) == writers
+
+
+@pytest.mark.parametrize(
+    ("name", "lines"), [("outer_packet", [28, 27]), ("shared_rows", [32, 31]), ("fifo_seq", [20, 18])]
+)
+def test_a_header_has_the_lines_that_computed_it(name, lines):
+    assert [line.line for line in default_trace(name).reasons[0].chain if line.role == "computation"] == lines
+
+
+def test_no_line_is_quoted_that_only_controls_or_ran_after_the_test():
+    assert {line.line for line in default_trace("wrong_name").reasons[0].chain} == {9, 29, 33}
+
+
+def test_a_value_of_a_later_iteration_is_not_quoted():
+    trace = check(f"{MODELS}/kept_in_buffer.py", sends=2, property="Integrity").trace
+    assert {line.line for line in trace.reasons[0].chain} == {8, 11, 12, 21}
+
+
+def test_a_header_that_differs_in_an_experiment_gets_no_sentence():
+    trace = default_trace("no_merge")
+    assert trace.lost_dependency is None and not any("in a run in which" in line for line in report_lines(trace))
+
+
+def test_fewer_destinations_are_named_as_such():
+    last = report_lines(check("rst", reading="RST-1b", sends=2).trace)[-2]
+    assert last.startswith("After step 2, process 2 has the same state as in a run in which 1.1 goes only to 2.")
+
+
+def test_the_report_ends_with_commands_that_list_the_deciding_step(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    shutil.copy(MODELS / "barrier_bug.py", tmp_path)
+    assert run(["check", "barrier_bug.py", "--sends", "2"]) == 12
+    title, writing, listing = capsys.readouterr().out.splitlines()[-3:]
+    assert (title, listing) == ("to list step 3 line by line:", "  precede trace show run.json --step 3")
+    assert (run(writing.split()[1:]), capsys.readouterr().out.splitlines()[-2:]) == (12, [title, listing])
+    assert run(listing.split()[1:]) == 0 and 's["delivered"][packet.sender] += 1' in capsys.readouterr().out
 
 
 def test_the_chain_leads_to_the_line_that_ordered_a_list_in_the_packet():
@@ -60,10 +123,14 @@ def test_a_filter_over_the_keys_of_a_buffer_is_the_test_and_nothing_is_said_to_b
 
 
 def test_a_message_that_waits_at_its_sender_has_its_test_and_the_later_change():
-    assert report_lines(trace_of("outbox"))[1:6] == [
+    assert report_lines(trace_of("outbox"))[1:] == [
         "Why 3.2 waits at 3: in step 3, send held it back after this test:",
         '  outbox_bug.py:23: `s["busy"] or not s["outbox"]` is true',
         '    `s["busy"]` is true',
+        "This test read these parts of the state:",
+        "  busy = True, last written in step 1:",
+        '    outbox_bug.py:25: `s["busy"] = True`',
+        "    called from outbox_bug.py:13: `return Step(s, self._flush(s))`",
         "The state changed after this test of step 3, which has not run since:",
         '  step 4 at 3, outbox_bug.py:19: `s["busy"] = False` changed busy from True to False',
     ]
@@ -93,17 +160,18 @@ def unusual(name, property, **options):
 
 def test_of_two_alternatives_with_one_state_the_one_that_was_taken_is_described():
     trace = unusual("EitherOrder", "CausalOrder", processes=2)
-    (given,) = [one.value for one in trace.reasons[0].chain if one.line == 25]
-    assert given == "gives [{}.{}, {}.{}]".format(*(n for message, _ in trace.steps[-1].delivered for n in message))
+    *_, given = [moment.notes for moment in trace.listing.calls[-1].moments if moment.line == 25]
+    assert given[-1] == "out = [{}.{}, {}.{}]".format(*(n for message, _ in trace.steps[-1].delivered for n in message))
 
 
 def test_a_test_after_the_yield_of_the_step_is_no_reason():
     trace = unusual("MayPostpone", "Delivery", sends=1)
-    assert trace.reasons[0].conditions == () and 31 in [one.line for one in trace.reasons[0].chain]
+    assert trace.reasons[0].conditions == ()
 
 
 def test_a_nested_function_assigns_a_nonlocal_variable():
-    assert 43 in [one.line for one in unusual("CountsGaps", "CausalOrder").reasons[0].chain]
+    ((parts, *_),) = list_writers(unusual("CountsGaps", "CausalOrder"), "test")
+    assert parts == ("seen[0] = 0", "seen[1] = 0", "seen[2] = 0")
 
 
 def test_a_state_with_names_and_numbers_as_keys_is_listed():
@@ -161,7 +229,6 @@ class M(Model):
         ('s["c"].n, s["b"][1] = 4, 4', 's["c"]', 15),
         ('s = {**s, "b": {}}', 's["b"]', 15),
         ('s = copy.deepcopy(s); s["b"][1] |= 2', 's["b"]', 15),
-        ('if message.number > 5: s["c"].n = 1', 's["c"].n', 15),
     ],
 )
 def test_each_way_to_change_a_state_is_followed_into_the_next_step(tmp_path, statement, read, line):

@@ -49,9 +49,8 @@ def forgetful_merge():
     [
         ("Overwrites", 2, 3, ("forgotten", 3, 2), "clock: [0,1] -> [1,0]", 39),
         ("StampsOwnEntry", 3, 2, ("unsent", 3, 1), "packet to 3: [0,0,0]", 45),
-        ("TestsOneEntry", 3, 2, ("ignored", 4, 3), "packet to 3: [0,1,0]", 50),
         ("RelayClearsStamp", 3, 2, ("unsent", 3, 2), "packet to 3: [0,0,0]", 61),
-        ("FreeAfterReceipt", 2, 3, ("forgotten", 3, 2), "busy: True -> False", 80),
+        ("FreeAfterReceipt", 2, 3, ("forgotten", 3, 2), "busy: True -> False", None),
         ("Sequencer", 3, 2, ("reordered", 5, 1), "packet to 3: -", 106),
     ],
 )
@@ -59,7 +58,8 @@ def test_the_step_is_found_with_buffers_relays_and_signals(model, processes, sen
     trace = check(f"{MODELS}:{model}", processes=processes, sends=sends, property="CausalOrder", engine="states").trace
     loss = trace.lost_dependency
     assert (loss[:3], loss.values[0]) == (where, value)
-    assert line in [one.line for one in (*loss.lines, *trace.reasons[0].conditions)]
+    quoted = [source.line for source in (*loss.lines, *trace.reasons[0].conditions)]
+    assert line in quoted if line else quoted == []  # no test reads `busy` at the receiver, and there is no header
     assert all(one.text in MODELS.read_text().splitlines()[one.line - 1].strip() for one in loss.lines)
 
 
@@ -127,7 +127,7 @@ def test_a_stored_trace_and_its_page_have_the_step_without_the_model(tmp_path):
     trace = read_trace(tmp_path / "t.json")
     (why,) = build_document(trace)["violation"]["why"]
     assert trace.lost_dependency == forgetful_merge().lost_dependency
-    assert why["step"] == 4 and 69 in [line.line for line in explain_messages(trace)[0].chain[0].lines]
+    assert why["step"] == 4 and 69 in [line.line for line in trace.reasons[0].chain]
 
 
 @pytest.mark.parametrize(("field", "value"), [("kind", "x"), ("step", 7), ("process", 0), ("lines", [{}])])

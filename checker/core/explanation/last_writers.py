@@ -1,0 +1,174 @@
+"""Knows the line that last wrote each part of a process's state, while one call of the model reads and changes it.
+
+A part is written by an assignment to it or to a part around it, even of its old value. It is not written when it is
+only carried over into a new immutable state, as `clock` is by `State(state.clock, log)`.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Mapping, Set
+from typing import Any, NamedTuple
+
+from precede.models import Packet, Signal
+from .assignments import Assignments, Link, latest
+from .evaluations import Log
+from .parts import Path, is_atom, parts_of
+from .value_text import format_object, show_value
+
+MAX_DEPTH = 20
+
+
+class WrittenPart(NamedTuple):
+    """A part of a state, its value as text, and the link that last wrote it; None if that is unknown."""
+
+    path: Path
+    shown: str
+    writer: Link | None
+
+
+class _Location(NamedTuple):
+    """Where a value is in the state. `link` is the assignment in this call that has put it there, if any.
+
+    If that link `may_keep` the value, it counts as the writer only if the value has changed.
+    """
+
+    path: Path
+    link: Link | None = None
+    may_keep: bool = False
+
+
+class _Known(NamedTuple):
+    """The writer of a part when the call began, and a summary of its value by which a change is noticed."""
+
+    writer: Link | None
+    summary: str
+
+
+class LastWriters:
+    """The writers of `state`, which is given to the call that `log` records.
+
+    `previous` is that of the process's last call, and `origins` are those of the state which that call returned.
+    """
+
+    def __init__(
+        self, assignments: Assignments, log: Log | None, state: Any, origins: Set[Link], previous: LastWriters | None
+    ) -> None:
+        self._assignments, self._log = assignments, log
+        self._known: dict[Path, _Known] = {}
+        self._locations: dict[int, tuple[Any, _Location]] = {}
+        """The containers of the state, by address. They are kept alive, so that no address is used twice."""
+        root = _Location(())
+        if previous and origins:  # a state without origins comes from a call that was not recorded
+            own = [link for link in origins if previous._is_own(link)]
+            root = previous._cover(root, min(own, key=lambda link: link.time, default=None))
+        self._inherit(previous if origins else None, root, state)
+
+    def has(self, value: Any) -> bool:
+        """Return whether a value is a container of the state, or was one earlier in this call."""
+        return id(value) in self._locations
+
+    def enter(self, container: Any, key: Any, part: Any) -> None:
+        """Note that the model has reached a part through a container of the state, and so under that name."""
+        self._locate(part, self._descend(self._locations[id(container)][1], container, key))
+
+    def read_part(self, container: Any, key: Any, part: Any) -> list[WrittenPart]:
+        """Return the writers of a part of a container of the state, which has the value `part`."""
+        return self._list_writers(self._descend(self._locations[id(container)][1], container, key), part)
+
+    def read_whole(self, value: Any) -> list[WrittenPart]:
+        """Return the writers of a container of the state, or of a whole state that is an atom."""
+        return self._list_writers(self._locations[id(value)][1] if self.has(value) else _Location(()), value)
+
+    def list_writers_at_start(self) -> list[Link]:
+        """Return the links that had last written some part when the call began."""
+        return [known.writer for known in self._known.values() if known.writer]
+
+    def _inherit(self, previous: LastWriters | None, location: _Location, value: Any) -> None:
+        """Take over the writers of a value and its parts from the previous call, in which it has this `location`."""
+        writer = previous._find_writer(location, value) if previous else None
+        self._known[location.path] = _Known(writer, _summarize(value))
+        self._locate(value, _Location(location.path))
+        for key, part in _list_parts(location, value).items():
+            inner = previous._descend(location, value, key) if previous else _Location((*location.path, key))
+            self._inherit(previous, inner, part)
+
+    def _locate(self, value: Any, location: _Location) -> None:
+        if not (is_atom(value) or isinstance(value, Packet | Signal)):
+            self._locations[id(value)] = value, location
+
+    def _is_own(self, link: Link | None) -> bool:
+        return link is not None and link.log is self._log
+
+    def _descend(self, outer: _Location, container: Any, key: Any) -> _Location:
+        """Return the location of a part, given that of its container."""
+        location = outer._replace(path=(*outer.path, key))
+        own = self._assignments.last_of(container, key)
+        # In `self.entry = (stamp, message)`, the statement is the writer, and not the operand that gave the part.
+        if own and self._is_own(own) and (own.is_store or not (outer.link and outer.link.is_store)):
+            location = self._cover(location, own)
+        update = self._assignments.last_update(container)
+        if self._is_own(update) and latest(update, location.link) is update:
+            # `update` on a dict leaves the other keys alone, but `pop(0)` or `sort` gives every index an item.
+            location = _Location(location.path, update, may_keep=isinstance(container, dict))
+        return location
+
+    def _cover(self, location: _Location, link: Link | None) -> _Location:
+        """Return a location after `link` has assigned it."""
+        if link is None:
+            return location
+        if link.is_store:
+            return _Location(location.path, link)
+        if self.has(link.assigned) and self._locations[id(link.assigned)][1].path == location.path:
+            return self._locations[id(link.assigned)][1]
+        computed = find_computation(link)
+        return _Location(location.path, computed or link, may_keep=computed is None)
+
+    def _find_writer(self, location: _Location, value: Any) -> Link | None:
+        known = self._known.get(location.path)
+        is_unchanged = known is not None and known.summary == _summarize(value)
+        if location.link and not (location.may_keep and is_unchanged):
+            return location.link
+        if known is None:  # no line has added it: it is the default of a `defaultdict`
+            outer = (location.path[:length] for length in reversed(range(len(location.path))))
+            return next((self._known[path].writer for path in outer if path in self._known), None)
+        return known.writer if is_unchanged or not is_atom(value) else None
+
+    def _list_writers(self, location: _Location, value: Any) -> list[WrittenPart]:
+        """Return a value with its writer or, if its parts have different writers, these parts."""
+        inner = [
+            written
+            for key, part in _list_parts(location, value).items()
+            for written in self._list_writers(self._descend(location, value, key), part)
+        ]
+        writers = {written.writer for written in inner} or {self._find_writer(location, value)}
+        change = latest(self._assignments.last_update(value), self._assignments.last_removal(value))
+        if change and latest(change, *writers) is change and _is_of_process(change, self._log):
+            writers = {change}
+        return inner if len(writers) > 1 else [WrittenPart(location.path, show_value(value), writers.pop())]
+
+
+def find_computation(link: Link) -> Link | None:
+    """Return the link of the same call that computed what `link` assigns; None if the call only passes it on."""
+    while link.is_move or (isinstance(link.evaluation.site.node, ast.Subscript) and not link.is_store):
+        same = [earlier for earlier in link.inputs if earlier.log is link.log and earlier.assigned is link.assigned]
+        earlier = latest(*same)
+        if earlier is None:
+            return None if link.is_move else link
+        link = earlier
+    return link
+
+
+def _is_of_process(link: Link, log: Log | None) -> bool:
+    """Return False for a change that the sender of a header made, before the receiver took it into its state."""
+    return log is not None and link.log.process == log.process
+
+
+def _list_parts(location: _Location, value: Any) -> Mapping[Any, Any]:
+    """Return the parts of a value of the state. A packet has none here: its sender has written its contents."""
+    return {} if isinstance(value, Packet | Signal) or len(location.path) >= MAX_DEPTH else parts_of(value)
+
+
+def _summarize(value: Any) -> str:
+    parts = {} if isinstance(value, Packet | Signal) else parts_of(value)
+    return f"{len(parts)} parts" if parts else format_object(value)
