@@ -176,23 +176,24 @@ def _section_lines(trace: Trace, section: ChainSection, verbose: bool) -> list[s
     for line in shown:
         source = f"{line.file}:{line.line}: `{line.text}`"
         if line.parts:
-            when = f"in step {line.step}" if line.step else "at the start"
             unchanged = ", without a change" if line.value.endswith(UNCHANGED) else ""
-            lines += [f"  {', '.join(line.parts)}, last written {when}{unchanged}:", f"    {source}"]
+            lines += [f"  {', '.join(line.parts)}, last written {_name_time(line)}{unchanged}:", f"    {source}"]
             lines += [f"    called from {file}:{number}: `{text}`" for file, number, text in line.callers]
         elif line.role:
             lines.append(f"  {source} {line.value}".rstrip())
         else:
-            lines.append(f"  {_name_moment(line)} at {trace.names.place(line.process)}, {source} {line.value}".rstrip())
+            when = f"step {line.step}" if line.step else "start"
+            when = "end" if line.is_final else when
+            lines.append(f"  {when} at {trace.names.place(line.process)}, {source} {line.value}".rstrip())
     if len(shown) < len(section.lines):
         lines.append(f"  and {len(section.lines) - len(shown)} more, which --verbose lists")
     return lines
 
 
-def _name_moment(line: ChainLine) -> str:
-    if line.is_final:
-        return "end"
-    return f"step {line.step}" if line.step else "start"
+def _name_time(line: ChainLine) -> str:
+    if line.is_final:  # the call gives no step, so its changes are dropped
+        return "earlier in this call"
+    return f"in step {line.step}" if line.step else "at the start"
 
 
 def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason | None) -> Explanation:

@@ -101,6 +101,9 @@ class RecordedRun:
         Whatever changed it last is then this line or an earlier one. Of a state that is not changed in place, only the
         values between the steps are seen.
         """
+        if written == "end":
+            ran = (statement for call in self.calls["end"] for statement in call)
+            return any((statement.line, statement.parts.get(name)) == (line, value) for statement in ran)
         last = len(self.steps) + 1 if read == "end" else read
         between = [n for n in range(written + 1, last) if self.steps[n]["process"] == process]
         firsts = [self.calls[n][0] for n in [*between, read] if self.calls[n]]
@@ -248,9 +251,12 @@ class ClaimReader:
     def read_title_of_header_parts(self):
         return True
 
-    @reads(r"  (.*), last written (?:in step (\d+)|at the start)(?:, without a change)?:")
-    def read_parts(self, parts, step):
+    @reads(r"  (.*), last written (?:in step (\d+)|at the start|(earlier in this call))(?:, without a change)?:")
+    def read_parts(self, parts, step, is_final):
         self.parts, self.written = re.split(r", (?=\w[^ ]* = )", re.sub(r", and \d+ more$", "", parts)), int(step or 0)
+        if is_final:
+            self.written = "end"
+            return self.reader[1] == "end"
         return self.written == 0 or self.run.steps[self.written]["process"] == self.reader[0]
 
     @reads(r"    \w+\.py:(\d+): `(.*)`")

@@ -127,7 +127,7 @@ def test_a_stored_trace_and_its_page_have_the_step_without_the_model(tmp_path):
     trace = read_trace(tmp_path / "t.json")
     (why,) = build_document(trace)["violation"]["why"]
     assert trace.lost_dependency == forgetful_merge().lost_dependency
-    assert why["step"] == 4 and 69 in [line.line for line in trace.reasons[0].chain]
+    assert why["step"] == 4 and 69 in [call.line for line in trace.reasons[0].chain for call in line.callers]
 
 
 @pytest.mark.parametrize(("field", "value"), [("kind", "x"), ("step", 7), ("process", 0), ("lines", [{}])])
