@@ -63,6 +63,7 @@ VALUES = {
 
 OBSERVED = {
     "precede.checker.api.model_check:use_workers": lambda workers: workers,
+    "precede.checker.core.loading.model_frames:limit_calls": lambda seconds, find_frames: seconds,
     "precede.checker.core.limits:LimitMonitor.__init__": lambda self, limits, *_, **__: (
         limits.seconds is None,
         limits.seconds == 77,
@@ -96,6 +97,7 @@ BENCHMARKS = (
     "precede.checker.benchmarks.spark_audit:measure_audits",
     "precede.checker.benchmarks.runtime:measure_throughput",
 )
+DEBUGGER = ("precede.checker.core.trace.debugging:debug_step",)
 NO_DIAGRAM = {"--ascii": "this mode prints no diagram"}
 NO_THOUSANDS = {"--thousands": "no position of this log has grouped digits"}
 NO_SPARK = dict.fromkeys(("--master", "--memory"), "a mode of its own tries it")
@@ -221,7 +223,8 @@ SLOW_MODES = [
     Mode("trace draw tla-trace.json -o out.svg", {"--output": "other.svg"}),
     Mode("trace export tla-trace.json -o out.dot"),
     Mode("trace export null-trace.json -o out.py"),
-    Mode("trace replay null-trace.json"),
+    Mode("trace replay null-trace.json", stops_at=DEBUGGER),
+    Mode("trace replay null-trace.json --pdb", stops_at=DEBUGGER, only=("--step", "--json", "--expect-fixed")),
     Mode("trace shrink null-trace.json -o out.json", NO_SUCH_MODEL),
     Mode("trace shrink null-trace.json -o out.json --local", NO_SUCH_MODEL),
     Mode("trace scenario null-trace.json", NO_SUCH_MODEL),

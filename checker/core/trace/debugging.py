@@ -35,7 +35,10 @@ ENTRY_HOOK = "__precede_entered__"
 
 
 class _CallEnded(BaseException):
-    """The call in the debugger has returned, so the rest of its step is of no interest."""
+    """The call in the debugger has ended, perhaps with an `error`, so the rest of its step is of no interest."""
+
+    def __init__(self, error: ModelError | None = None) -> None:
+        self.error = error
 
 
 def debug_step(trace: Trace, model: str | None, number: int | None) -> str:
@@ -56,7 +59,9 @@ def debug_step(trace: Trace, model: str | None, number: int | None) -> str:
     calls.step = f"step {number} ({printable(labels[number])})"
     try:
         _run_to_call(trace, calls, events[:number])
-    except _CallEnded:
+    except _CallEnded as ended:
+        if ended.error:
+            raise ended.error from ended.error.__cause__
         return f"{calls.step}: the call has returned"
     except BdbQuit:
         return f"{calls.step}: you have left the debugger"
@@ -118,11 +123,12 @@ class _DebuggedCalls(ModelCalls):
         with _breakpoint_inserted(self.model, method), on_interrupt(_end_session):
             notify(self.step)
             try:
-                result = self._evaluate_with_prints(method, arguments)
+                validate(self._evaluate_with_prints(method, arguments), *arguments)
+            except ModelError as error:  # a run would ignore it in some calls, such as that of `recover`
+                raise _CallEnded(error) from None
             finally:
                 if isinstance(getattr(sys.gettrace(), "__self__", None), Bdb):  # pdb must not follow into the checker
                     sys.settrace(None)
-        validate(result, *arguments)
         raise _CallEnded
 
     @calls_model
