@@ -2,6 +2,7 @@
 
 import gc
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -17,6 +18,7 @@ from precede.checker.core.loading.model_frames import calls_model, limit_model_c
 from precede.checker.core.trace import read_trace
 from precede.checker.support.answer_limit import CallStopped
 from precede.checker.support.errors import ModelError, PropertyError
+from tests.common.support.forced_workers import force_workers
 
 CASES = Path(__file__).parents[1] / "cases" / "failures"
 MODEL = """\
@@ -99,7 +101,7 @@ def test_the_frames_leave_out_libraries_and_the_middle_of_a_recursion():
     assert [frame.function for frame in frames] == ["receive"]
     model = write_model(receive="self.down(30)", method="def down(self, n): return 1 // n + self.down(n - 1)")
     frames = expect_failure(model, sends=1).trace.failure.frames
-    assert [dict(frame.values).get("n") for frame in frames] == [None, *"30 29 28 27 4 3 2 1 0".split()]
+    assert [dict(frame.values).get("n") for frame in frames] == [None, *map(str, (30, 29, 28, 27, 4, 3, 2, 1, 0))]
     assert [frame.omitted for frame in frames] == [0] * 5 + [22] + [0] * 4
 
 
@@ -180,6 +182,15 @@ def test_a_loop_is_stopped_that_begins_late_or_catches_exceptions():
 def test_an_endless_call_that_no_run_makes_is_no_error():
     model = write_model(receive="while packet.message.number > state + 1: pass")
     assert check(model, processes=2, sends=2, channel="fifo", answer_limit=0.1).holds
+
+
+@pytest.mark.slow
+def test_a_worker_hands_an_endless_call_back(monkeypatch):
+    force_workers(monkeypatch)
+    in_worker = f"state == 2 and __import__('os').getpid() != {os.getpid()}"
+    model = write_model(receive=f"while {in_worker}: open('looped', 'w').close(); sum(range(9999))")
+    result = check(model, property="Delivery", engine="states", workers=2, answer_limit=0.2)
+    assert result.holds and Path("looped").exists()
 
 
 def spin(seconds):
