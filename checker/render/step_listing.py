@@ -69,11 +69,9 @@ def _list_call(moments: Sequence[Moment], sources: dict[str, list[str]]) -> list
     lines: list[Text] = []
     waiting: list[tuple[Moment, str]] = []  # lines whose notes are yet to come, each with their margin
     definitions: dict[int, int] = {}  # by depth, how far the running function is indented in its file
-    for moment in (*moments, None):
-        while waiting and (moment is None or waiting[-1][0].depth >= moment.depth):
+    for count, moment in enumerate(moments, 1):
+        while waiting and (count == len(moments) or waiting[-1][0].depth >= moment.depth):
             lines += _format_notes(*waiting.pop())
-        if moment is None:
-            break
         bars = "| " * min(moment.depth, MAX_INDENTED_CALLS)
         margin = f"{'':>{width}}  {bars}"
         statement = _read_statement(sources.get(moment.file, []), moment.line)
@@ -93,7 +91,7 @@ def _list_call(moments: Sequence[Moment], sources: dict[str, list[str]]) -> list
                 code = text[min(removed, _measure_indentation(text)) :]
                 lines.append(Text.assemble((f"{moment.line + offset:>{width}}  {bars}", "dim"), code))
             waiting.append((moment, f"{margin}{indentation}  "))
-    return lines
+    return lines + [line for moment, margin in waiting for line in _format_notes(moment, margin)]
 
 
 def _format_call(moment: Moment, margin: str) -> list[Text]:

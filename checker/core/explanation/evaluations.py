@@ -12,16 +12,13 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from types import FrameType
-from typing import Any, NamedTuple, Protocol, Self
+from typing import Any, NamedTuple, Protocol
 
-from precede.checker.support.answer_limit import CallStopped
 from precede.models import Message
 from ..causal_past import MessageId
-from . import line_notes
 from .buffer_entries import COLLECTIONS, SCALARS, find_entry, list_items
 from .line_record import Entry, LineRecord
 from .probes import Site
@@ -58,7 +55,7 @@ class Evaluation:
     """The evaluation that it is part of. That may be a call expression in the calling function."""
     guard: Evaluation | None
     """The innermost test in whose branch it lies."""
-    line: Entry
+    line: Entry = field(init=False)
     """The execution of a line that it belongs to."""
     operands: list[Evaluation] = field(default_factory=list)
     """The evaluations of its subexpressions."""
@@ -133,10 +130,6 @@ class Log:
         self.is_paused = False
         """True while a value is inspected, which may run probed code, such as a `__hash__`."""
 
-    def add_call(self, sites: Sequence[Site], python: FrameType, line: int, parameters: dict[str, Any]) -> Probe:
-        """Return the probe for a new call of a function."""
-        return Probe(self, sites, python, line, parameters)
-
     @contextmanager
     def pause(self) -> Iterator[None]:
         """Record nothing in this context."""
@@ -147,50 +140,18 @@ class Log:
             self.is_paused = was_paused
 
 
-class FunctionLog(NamedTuple):
-    """The object that the probed code of one function calls at its start."""
-
-    log: Log
-    sites: tuple[Site, ...]
-
-    def begin(self, line: int, parameters: dict[str, Any]) -> Probe | _IdleProbe:
-        """Return the probe for a new call of the function that is defined in `line`."""
-        if self.log.is_paused:
-            return _IdleProbe()
-        return self.log.add_call(self.sites, sys._getframe(1), line, parameters)
-
-
-class _IdleProbe:
-    """Stands in for a `Probe` while the log is paused, and records nothing."""
-
-    def __enter__(self) -> Self:
-        return self
-
-    def enter(self, *_: object) -> None:
-        return None
-
-    def leave(self, evaluation: None, value: Any = None) -> Any:
-        return value
-
-    __exit__ = begin_iteration = bind = catch = reach = repeat = enter
-    iterate = store = suspend = leave
-
-
 class Probe:
     """Records one call of a function. `sites` are its expressions, and `parameters` its arguments by name.
 
-    The function's body runs in its context. The function is defined in `line`, and `python` is its frame.
+    The probed code calls the subclass `LineProbe`, which also records the lines.
     """
 
-    def __init__(
-        self, log: Log, sites: Sequence[Site], python: FrameType, line: int, parameters: dict[str, Any]
-    ) -> None:
+    def __init__(self, log: Log, sites: Sequence[Site], parameters: dict[str, Any]) -> None:
         self.log, self.sites, self.parameters = log, sites, parameters
         self.caller = log.stack[-1] if log.stack else None
         """The evaluation during which the call began; None for the outermost call."""
         self.result: Evaluation | None = None
-        self.returned: Any = None
-        """What it has last returned or yielded: the evaluation, and its value."""
+        """What it has last returned or yielded."""
         self.has_raised = False
         self.decisions: list[Evaluation] = []
         """Its evaluations that chose a branch."""
@@ -209,48 +170,7 @@ class Probe:
                 if id(value) in arguments:
                     self.variables[name] = Variable(arguments[id(value)])
         with log.pause():
-            self.frame = log.lines.begin(python, line)
             log.observer.begin(self, parameters)
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        self.log.lines.is_stopped |= isinstance(error, TooManyEvaluations | CallStopped)
-        if isinstance(error, GeneratorExit) or self.log.lines.is_stopped or self.log.is_paused:
-            return
-        self.has_raised = error is not None
-        notes = (
-            line_notes.describe_result("returns", self.returned) if error is None else line_notes.describe_error(error)
-        )
-        with self.log.pause():
-            self.log.lines.end(self.frame, notes)
-
-    def suspend(self, value: Any) -> Any:
-        """Record that the function yields a value, and return that."""
-        with self.log.pause():
-            self.log.lines.suspend(self.frame, line_notes.describe_result("yields", value))
-        return value
-
-    def reach(self, line: int) -> None:
-        """Record that a statement begins."""
-        self.frame.iterations.pop(line, None)
-        self._begin_line(line)
-
-    def repeat(self, line: int) -> None:
-        """Record that a loop is about to test its condition, or to ask for an item."""
-        if self.frame.iterations[line]:
-            self._begin_line(line)
-
-    def begin_iteration(self, line: int) -> None:
-        """Record that the body of a loop begins."""
-        self.frame.iterations[line] += 1
-        self.frame.latest.iteration = self.frame.iterations[line]
-
-    def bind(self, *names: str) -> None:
-        """Record that `for`, `with` or `case` has assigned variables."""
-        targets = [ast.Name(name, ast.Store()) for name in names]
-        self._note(line_notes.describe_targets(targets, self.frame.python, self.latest))
 
     def enter(self, index: int) -> Evaluation:
         """Begin to evaluate a site."""
@@ -271,27 +191,20 @@ class Probe:
             evaluation.variable = self._look_up(site.node.id)
         self.latest[site.node] = evaluation
         self._inspect(evaluation, value)
-        self._note(line_notes.describe_evaluation(evaluation))
         if site.role != "iterable":
             self._assign(site.target, evaluation)
         if site.role in DECISIONS:
             self._decide(evaluation)
         elif site.role == "result":
-            self.result, self.returned = evaluation, value
+            self.result = evaluation
         elif site.role == "raise":
             self.log.raised = evaluation
         return evaluation.truth if site.role == "test" else value
 
-    def iterate(self, evaluation: Evaluation, iterable: Iterable[Any]) -> Iterator[Any]:
-        """Record an iterable, and return an iterator that records each item."""
-        return self._record_items(evaluation.site, evaluation, iter(self.leave(evaluation, iterable)))
-
     def store(self, index: int, updated: Any = None) -> None:
         """Report that the value of a site has been assigned to its targets."""
-        site = self.sites[index]
-        self._note(line_notes.describe_targets(site.targets, self.frame.python, self.latest))
         with self.log.pause():
-            self.log.observer.store(self.latest[site.node], updated)
+            self.log.observer.store(self.latest[self.sites[index].node], updated)
 
     def catch(self, index: int) -> None:
         """Record that a handler has caught an exception. Its operand is the `raise`, or the expression that failed."""
@@ -302,35 +215,11 @@ class Probe:
         evaluation.operands += [failed] if failed else []
         self.leave(evaluation, type(error).__name__)
 
-    def _begin_line(self, line: int) -> None:
-        with self.log.pause():
-            self.log.lines.reach(self.frame, line)
-
-    def _record_items(self, site: Site, iterable: Evaluation | None, items: Iterator[Any]) -> Iterator[Any]:
-        is_empty = True
-        loop = site.statement if site.is_statement else None  # else it is a comprehension
-        for index, value in enumerate(items):
-            is_empty = False
-            if iterable:
-                self._add_item(iterable, index, value)
-            yield value
-            if loop:
-                self.repeat(loop.lineno)
-        if is_empty and iterable:
-            self._note([line_notes.describe_empty(iterable)])
-        elif loop:
-            self._note(["the loop ends"])
-
     def _add_item(self, iterable: Evaluation, index: int, value: Any) -> None:
         item = self._add(iterable.site)
         item.iterable, item.index = iterable, index
         self._inspect(item, value)
         self._assign(iterable.site.target, item)
-
-    def _note(self, notes: Iterable[str]) -> None:
-        with self.log.pause():
-            if texts := list(notes):
-                self.log.lines.note(self.frame, texts)
 
     def _add(self, site: Site) -> Evaluation:
         """Append a new evaluation to the log, as an operand of the one that is running."""
@@ -339,7 +228,7 @@ class Probe:
             raise TooManyEvaluations
         parent = log.stack[-1] if log.stack else None
         guard = self.latest.get(site.guard.node) if site.guard else None
-        evaluation = Evaluation(site, self, len(log.evaluations) + 1, parent, guard, self.frame.latest)
+        evaluation = Evaluation(site, self, len(log.evaluations) + 1, parent, guard)
         log.evaluations.append(evaluation)
         if parent is not None and (parent.probe is self or site.role == "body"):
             parent.operands.append(evaluation)
@@ -375,7 +264,6 @@ class Probe:
         evaluation.value = value
         with self.log.pause():
             evaluation.shown = "" if evaluation.site.is_container else show_value(value)
-            evaluation.old_text = format_object(value) if line_notes.may_be_changed(evaluation) else None
             evaluation.entry = find_entry(value)
             if isinstance(value, dict):
                 parts = (part for entry in value.values() for part in (entry, *list_items(entry)))

@@ -16,8 +16,9 @@ from ..semantics import Run
 from ..semantics.event_text import describe
 from ..trace.data import Listing, Trace
 from .assignments import Assignments
+from .evaluations import MAX_EVALUATIONS
 from .listing import build_listing_of
-from .long_calls import record_lines
+from .long_calls import MAX_COUNTED_EVALUATIONS, record_lines
 from .probed_calls import ProbedModel
 from .run_log import Call
 
@@ -40,9 +41,12 @@ def list_failing_call(trace: Trace, start: Run) -> Listing | None:
         run.take(event)
         states |= {process: local.state for process, local in run.locals.items() if not local.down}
     model, returned = ProbedModel(run.calls.model, Assignments()), []
+    # Only the beginning of an endless call is listed, so counting its lines for long would tell nothing.
+    is_endless = trace.failure is not None and trace.failure.stopped_after is not None
+    max_counted = MAX_EVALUATIONS if is_endless else MAX_COUNTED_EVALUATIONS
     for event in _list_failing_events(trace, run):
         for process, method, arguments in _list_calls(run, states, event):
-            log, _ = record_lines(model, method, arguments, len(trace.steps) + 1, process)
+            log, _ = record_lines(model, method, arguments, len(trace.steps) + 1, process, max_counted=max_counted)
             if log.calls and (log.lines.is_stopped or log.calls[0].has_raised):
                 return build_listing_of([Call(log, method, None, None)])
             returned += [Call(log, method, None, None)] if log.calls else []

@@ -6,16 +6,14 @@ import ast
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from precede.models import Model, Packet, Signal, Step
 from ..loading.user_code import format_exception
 from ..model_calls.values import named_fields
 from .buffer_entries import SCALARS
+from .evaluations import Evaluation
 from .value_text import format_object, shorten_middle
-
-if TYPE_CHECKING:
-    from .evaluations import Evaluation
 
 PLACES = (ast.Name, ast.Attribute, ast.Subscript)
 QUANTIFIERS = ("all", "any")

@@ -7,18 +7,18 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from types import FrameType
-from typing import Any
+from typing import Any, Self
 
 from ..loading.model_frames import calls_model
 from . import line_notes
-from .evaluations import Evaluation, Log, Probe, TooManyEvaluations
+from .evaluations import Evaluation, Log, TooManyEvaluations
+from .line_probe import LineProbe
 from .line_record import MAX_MOMENTS, LineRecord
 from .probed_calls import ProbedModel
 from .probes import Site
 
 MAX_COUNTED_EVALUATIONS = 1_500_000
-"""A call that evaluates more expressions is stopped. Counting so many takes about a second."""
+"""A call that evaluates more expressions is stopped."""
 MAX_LINE_EVALUATIONS = 1000
 """Of one execution of a line, such as one with a long comprehension, so many expressions are recorded."""
 
@@ -31,17 +31,18 @@ def record_lines(
     step: int,
     process: int,
     is_wanted: Callable[[Any], bool] = lambda _: False,
+    max_counted: int = MAX_COUNTED_EVALUATIONS,
 ) -> tuple[Log, bool]:
     """Return the log of a call, and whether it has ended with a result that `is_wanted`. The call may raise.
 
-    Of a call that is stopped, also by the answer limit, the log has only the beginning.
+    It is stopped after `max_counted` evaluations, or by the answer limit. The log then has only its beginning.
     """
     half = MAX_MOMENTS // 2
-    log = _AbridgedLog(step, process, range(half, sys.maxsize))
-    outcomes = model.call(method, arguments, log, is_wanted)
+    log = _AbridgedLog(step, process, max_counted, range(half, sys.maxsize))
+    outcomes = model.call(method, arguments, log, is_wanted, _AbridgedProbe)
     if log.lines.count > half and not log.lines.is_stopped:
-        log = _AbridgedLog(step, process, range(half, log.lines.count - half))
-        outcomes = model.call(method, arguments, log, is_wanted)
+        log = _AbridgedLog(step, process, max_counted, range(half, log.lines.count - half))
+        outcomes = model.call(method, arguments, log, is_wanted, _AbridgedProbe)
     return log, bool(outcomes and is_wanted(outcomes[-1].result))
 
 
@@ -57,22 +58,22 @@ class _NoObserver:
 class _AbridgedLog(Log):
     """A log without the lines whose numbers are in `cut`."""
 
-    def __init__(self, step: int, process: int, cut: range) -> None:
+    def __init__(self, step: int, process: int, max_counted: int, cut: range) -> None:
         super().__init__(_NoObserver(), step, process)
         self.lines, self.counted = LineRecord(cut), 0
-        self.max_evaluations = MAX_COUNTED_EVALUATIONS + 1
-
-    def add_call(self, sites: Sequence[Site], python: FrameType, line: int, parameters: dict[str, Any]) -> Probe:
-        del self.calls[MAX_MOMENTS:]
-        return _AbridgedProbe(self, sites, python, line, parameters)
+        self.max_evaluations = max_counted
 
 
-class _AbridgedProbe(Probe):
+class _AbridgedProbe(LineProbe):
     """For an expression that it does not record, `enter` returns the site instead of an evaluation."""
 
     log: _AbridgedLog
     _in_line = 0
     """How many expressions of the present line have begun."""
+
+    def __enter__(self) -> Self:
+        del self.log.calls[MAX_MOMENTS:]  # else it would keep the frames of all calls
+        return self
 
     def enter(self, index: int) -> Any:
         if self._count():
@@ -114,7 +115,7 @@ class _AbridgedProbe(Probe):
     def _count(self) -> bool:
         """Count an expression, and return whether to record it."""
         self.log.counted += 1
-        if self.log.counted > MAX_COUNTED_EVALUATIONS:
+        if self.log.counted > self.log.max_evaluations:
             raise TooManyEvaluations
         if self.log.lines.is_cutting:
             return False

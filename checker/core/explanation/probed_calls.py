@@ -19,7 +19,8 @@ from ..loading.user_code import raise_if_stop
 from ..model_calls.hidden_state import isolate_caches
 from ..model_calls.snapshots import STATE_METHODS, PureModel, copy_each
 from .assignments import Assignments
-from .evaluations import FunctionLog, Log
+from .evaluations import Log
+from .line_probe import FunctionLog, LineProbe
 from .probes import ProbedCode, compile_with_probes, with_log
 
 MAX_FUNCTIONS = 200
@@ -46,7 +47,12 @@ class ProbedModel:
         """For each method, the functions that it may call, the nearest first."""
 
     def call(
-        self, method: str, arguments: Sequence[Any], log: Log, is_wanted: Callable[[Any], bool]
+        self,
+        method: str,
+        arguments: Sequence[Any],
+        log: Log,
+        is_wanted: Callable[[Any], bool],
+        probe_class: type[LineProbe] = LineProbe,
     ) -> list[Outcome] | None:
         """Record a call in `log`, and return its steps or its state; None if the method has no source, or fails.
 
@@ -65,7 +71,7 @@ class ProbedModel:
             with redirect_stdout_to_stderr(), redirect_stderr(io.StringIO()), isolate_caches(self._model):
                 copies = copy_each(self._pure.separate_arrival(method, tuple(arguments)))
                 self._assignments.copy(tuple(arguments), copies)
-                with self._probes_inserted(method, log):
+                with self._probes_inserted(method, log, probe_class):
                     result = getattr(self._model, method)(*copies)
                     with suppress(_Found):
                         if method in STATE_METHODS or isinstance(result, Joint):
@@ -92,7 +98,7 @@ class ProbedModel:
         return step
 
     @contextmanager
-    def _probes_inserted(self, method: str, log: Log) -> Iterator[None]:
+    def _probes_inserted(self, method: str, log: Log, probe_class: type[LineProbe]) -> Iterator[None]:
         key = method if method not in HANDLERS else ""  # the code of all handlers is found together
         if key not in self._code:
             functions = list(_CallableCode(self._model, method).functions)[:MAX_FUNCTIONS]
@@ -101,7 +107,7 @@ class ProbedModel:
         try:
             for function, probed in self._code[key].items():
                 if probed:
-                    function.__code__ = with_log(probed.code, FunctionLog(log, tuple(probed.sites)))
+                    function.__code__ = with_log(probed.code, FunctionLog(log, tuple(probed.sites), probe_class))
             yield
         finally:
             for function, code in originals.items():

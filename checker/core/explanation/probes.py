@@ -4,7 +4,7 @@
 
 and so on for the operands. `leave` returns the value that it is given, so each expression is still evaluated once, and
 in Python's order. The number is the index of a `Site`. An assignment or `del` is followed by `__probe__.store(7)`.
-A statement is preceded by `__probe__.reach(line)`. `evaluations` implements the probe.
+A statement is preceded by `__probe__.reach(line)`. `line_probe` implements the probe.
 """
 
 from __future__ import annotations

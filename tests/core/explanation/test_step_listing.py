@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from precede.checker.cli import run
-from precede.checker.core.explanation import long_calls
 from precede.checker.core.explanation.line_record import MAX_MOMENTS
 from precede.checker.core.trace import read_trace, write_trace
 from precede.checker.render import report
@@ -181,10 +180,11 @@ except KeyError:
     ]
 
 
-@pytest.mark.parametrize("rounds", [1000, pytest.param(20_000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("rounds", [600, pytest.param(6000, marks=pytest.mark.slow)])
 def test_a_long_step_is_cut_in_the_middle(show_body, rounds):
     """The longer one has too many evaluations to follow its values."""
-    methods = f"def add(self, total):\n    for n in range({rounds}):\n        total += n\n    return total"
+    head = f"def add(self, total):\n    for n in range({rounds}):"
+    methods = f"{head}\n        total += max(n, 0, 0, 0, 0, 0, 0, 0)\n    return total"
     lines = show_body('state["seen"][0] = self.add(0)\nreturn Step(state)', methods)
     assert f"| -- iteration {rounds} --" in lines and f"-> state['seen'][0] = {sum(range(rounds))}" in lines
     trace = read_trace("run.json")
@@ -192,6 +192,7 @@ def test_a_long_step_is_cut_in_the_middle(show_body, rounds):
     (cut,) = (moment for moment in moments if moment.kind == "cut")
     executed = len(trace_calls(trace, "m.py")[-1].lines) + 4  # with two calls and two returns
     assert len(moments) == MAX_MOMENTS + 1 and cut.notes == (f"{executed - MAX_MOMENTS:,} lines are left out",)
+    assert [part.part for part in trace.listing.calls[-1].assigned] == ["seen[0]" if rounds == 600 else ""]
     assert f"| ... {cut.notes[0]} ..." in lines
 
 
@@ -310,8 +311,7 @@ def test_the_failing_call_is_listed_up_to_its_exception(show, precede):
 
 
 @pytest.mark.slow
-def test_a_call_that_never_returns_is_listed_until_it_is_stopped(show_body, monkeypatch):
-    monkeypatch.setattr(long_calls, "MAX_COUNTED_EVALUATIONS", 20_000)
+def test_a_call_that_never_returns_is_listed_until_it_is_stopped(show_body):
     lines = show_body("while packet.control:\n    pass", options="--answer-limit 1")
     assert "-- iteration 100 --" in lines
     assert "... the rest is left out: the call was stopped before it returned ..." in lines
