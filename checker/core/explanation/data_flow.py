@@ -20,10 +20,11 @@ from precede.models import Model, Packet, Signal, Step
 from .assignments import UNCHANGED, Assignments, Link, StateRead
 from .causes import called_name
 from .condition_text import indexed_source
-from .evaluations import DECISIONS, Evaluation, Log, Probe, format_object, show_value
+from .evaluations import DECISIONS, Evaluation, Log, Probe
 from .last_writers import LastWriters, WrittenPart
 from .parts import SEQUENCES, WHOLE, has_fields, is_atom, normalise_key, parts_of
 from .probes import Site
+from .value_text import format_object, show_value
 
 COPIERS = ("dict", "list", "tuple", "copy", "deepcopy", "replace", "_replace")
 ITERATORS = ("enumerate", "items", "iter", "keys", "list", "values", "zip")

@@ -22,8 +22,7 @@ from ..causal_past import MessageId
 from .buffer_entries import COLLECTIONS, SCALARS, find_entry, list_items
 from .line_record import Entry, LineRecord
 from .probes import Site
-from .value_text import format_object as format_object
-from .value_text import show_value as show_value
+from .value_text import show_value
 
 MAX_EVALUATIONS = 50_000
 DECISIONS = ("test", "match", "except")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import sys
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from types import FrameType
@@ -37,7 +38,8 @@ def describe_evaluation(evaluation: Evaluation) -> Iterator[str]:
     elif isinstance(site.node, ast.NamedExpr):
         yield _describe_assignment(site.node.target.id, evaluation.value)
     if site.role == "except":
-        yield f"catches {evaluation.value}"
+        error = sys.exc_info()[1]
+        yield f"catches {shorten_middle(format_exception(error)) if error else evaluation.value}"
     elif site.role == "match":
         yield f"`{site.text}` is {evaluation.shown}"
     elif _is_test(evaluation):

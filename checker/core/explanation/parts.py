@@ -12,7 +12,7 @@ from precede.models import Message, Model
 from ..model_calls.values import named_fields
 from ..trace.values import encode, format_named, is_struct_dict
 from .buffer_entries import SCALARS
-from .evaluations import format_object
+from .value_text import format_object
 
 Path = tuple[Any, ...]
 """The keys that lead from a value to one of its parts, at any depth."""

@@ -36,6 +36,7 @@ class TracedLine:
     after: dict = field(default_factory=dict)
     next_line: int | None = None
     """The line that its function ran next."""
+    has_raised: bool = False
 
     @property
     def line(self):
@@ -106,6 +107,8 @@ class LineTracer:
             return None
         last = self.running.get(frame)
         statement = self.statements[frame.f_lineno] if event == "line" else None
+        if last and event == "exception":
+            last.has_raised = True
         if last and event in ("line", "return"):
             last.after = _copy_variables(frame)
         # Python reports a statement of several lines several times.

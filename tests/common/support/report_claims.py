@@ -12,8 +12,8 @@ from collections import defaultdict, namedtuple
 from contextlib import suppress
 from pathlib import Path
 
-from precede.checker.core.explanation.evaluations import show_value
 from precede.checker.core.explanation.reason_text import explain_messages, explanation_lines
+from precede.checker.core.explanation.value_text import show_value
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace.file import trace_to_json

@@ -66,8 +66,9 @@ class Comparison:
             assert variables.keys() == line.after.keys() - {"__class__"}, line.line
             for name, text in variables.items():
                 self.compare_value("variables", name, text, line)
-            self.compare_assignments(notes, line)
-            self.compare_test(notes, line)
+            if not line.has_raised:
+                self.compare_assignments(notes, line)
+                self.compare_test(notes, line)
 
     def compare_value(self, kind, expression, text, line):
         try:

@@ -176,7 +176,7 @@ except KeyError:
         *["11 match n:", "-> `n` is 5", "12 case int(number):", "-> number = 5", "13 pass"],
         "10 for n in self.count():",
         *["| count resumes, m.py:17", "18 | raise KeyError(1)", "| -> raises KeyError: 1"],
-        *["14 except KeyError:", "-> catches KeyError", "15 return Step(state)"],
+        *["14 except KeyError:", "-> catches KeyError: 1", "15 return Step(state)"],
     ]
 
 
