@@ -130,6 +130,7 @@ QUICK_MODES = [
     Mode("query explore --tables"),
     Mode("trace show null-trace.json", unseen=DIFFERENCES),
     Mode("trace show trace.json --verbose", only=("--differences",)),
+    Mode("trace show null-trace.json --step 0", only=("--verbose", "--differences", "--process", "--model")),
     Mode("trace export null-trace.json -o out.dot"),
     Mode("trace export tla-trace.json -o out.json"),
     Mode("trace inputs program-trace.json", {"--process": "1"}),

@@ -73,6 +73,8 @@ def show(
     trace, out = read_with_hints(file, hints), console_for(None)
     if step is None:
         reject_options("--step", "model")
+    elif verbose or differences:
+        raise UsageError("--step lists all lines of one step, and goes with neither --verbose nor --differences")
     if isinstance(trace, Trace):
         try:
             number = None if process is None else int(process)

@@ -1,7 +1,8 @@
 """Explanations: what a model's own source did in the run of a trace.
 
 - The record: `run_log` repeats the model's calls (`probed_calls`) with `probes`, which report their `evaluations`.
-  `listing` turns the record into the lines of each step.
+- The lines of each step: `line_probe` adds them to a `line_record`, with their `line_notes`, and `listing` stores them.
+  `long_calls` and `failing_call` cover what `run_log` cannot repeat, and `step_listing` finds one step of a trace.
 - Why a message is stuck or too early: `reasons` and `reason_text`. `deciding_tests` selects the tests that decided,
   `causes` says why they came out so, and `condition_text` describes both.
 - The lines that gave these tests their values: `data_flow` records the `assignments` to the `parts` of values,
