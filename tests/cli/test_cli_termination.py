@@ -79,7 +79,8 @@ def test_any_exception_of_a_model_is_a_one_line_error(ending, capsys, engine, wh
     finally:
         signal.signal(signal.SIGINT, before)
     out, err = capsys.readouterr()
-    assert out == "" if where == "start" else out.startswith("the model fails")  # the run that leads to the call
+    assert out.startswith(f"Mine.{where} raised ") and f", in {where}\n" in out
+    assert ("\nthe model fails" in out) == (where != "start")  # the run that leads to the call
     assert err.count("\n") == 1
     assert f"Mine.{where} raised {error.split('(')[0]}" in err
 
