@@ -48,7 +48,7 @@ from .work_limit import MAX_WORK
 
 Document = dict[str, Any]
 MAX_BRANCH_STATES = 40_000
-MAX_DATA_BYTES = 810_000
+MAX_DATA_BYTES = 790_000
 """The data size that keeps a page, with its script and style, below one megabyte."""
 
 

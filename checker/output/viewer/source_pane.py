@@ -49,16 +49,21 @@ class PaneMark(NamedTuple):
 def encode_pane(
     files: Iterable[tuple[str, str]], sections: Iterable[PaneSection], marks: Iterable[PaneMark] = ()
 ) -> dict[str, Any]:
-    """Return the field "pane" of a document. `files` has the name and the text of each. Sections are in run order."""
+    """Return the field "pane" of a document. `files` has the name and the text of each. Sections are in run order.
+
+    Loops and processes repeat many moments, so "moments" has each once, and a section has their indices.
+    """
+    indices: dict[Moment, int] = {}
+    encoded = [
+        section._asdict() | {"moments": [indices.setdefault(moment, len(indices)) for moment in section.moments]}
+        for section in sections
+    ]
     return {
         "files": [{"name": name, "lines": highlight_lines(name, _split_lines(text))} for name, text in files],
-        "sections": list(map(_encode_section, sections)),
+        "sections": encoded,
+        "moments": list(indices),
         "marks": [mark._asdict() for mark in marks],
     }
-
-
-def _encode_section(section: PaneSection) -> dict[str, Any]:
-    return section._asdict() | {"moments": [moment._asdict() for moment in section.moments]}
 
 
 def _split_lines(text: str) -> list[str]:

@@ -101,7 +101,14 @@ def test_a_part_leads_to_the_iteration_that_wrote_it_with_its_variables_and_call
 def test_the_page_opens_on_the_execution_of_the_test_that_admits_the_message(opened, rescan):
     browser = opened(rescan)
     assert position(browser) == (8, 45) and "message=3.3" in variables(browser)["held"]
-    assert "×" not in text(browser, ".code") and set(texts(browser, ".quote")) <= {f"◆ step {n}" for n in range(9)}
+    assert "×" not in text(browser, ".code")
+    assert all(re.fullmatch(r"◆ (start|step \d)", quote) for quote in texts(browser, ".quote"))
+
+
+def test_the_caller_of_a_writer_leads_to_the_iteration_whose_write_the_test_read(opened, rescan):
+    browser = opened(rescan)
+    click_button(browser, "wrong_name.py:47")
+    assert position(browser) == (8, 47) and variables(browser)["out"] == "[3.1, 1.1]"
 
 
 def test_a_very_long_call_can_be_stepped_across_its_cut(opened, tmp_path):

@@ -59,7 +59,7 @@ def test_outlooks_match_reachability_and_stay_sound_in_a_truncated_graph(rst_1b)
 
 
 def test_the_neighbourhood_stops_at_its_size(rst_1b):
-    assert 39_000 < len(embed_json(build_document(rst_1b, ahead=40_000, size=40_000))) < 42_000
+    assert 69_000 < len(embed_json(build_document(rst_1b, ahead=40_000, size=70_000))) < 72_000
 
 
 @pytest.mark.slow

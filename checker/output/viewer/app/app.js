@@ -9,6 +9,7 @@ import { build } from "./frame.js";
 import { listenToKeys } from "./keys.js";
 import { Layout, fittingColumn, usualColumn } from "./layout.js";
 import { legend } from "./legend.js";
+import { decodeMoments } from "./moments.js";
 import { differencePanel, heading, narration, nextPanel, propertyPanel, sentPanel, stepList, violationPanel } from "./panels.js";
 import { Player } from "./player.js";
 import { Run } from "./run.js";
@@ -30,6 +31,7 @@ let parts, sources, extension, player, view, run, other, drawn;
 //   onRun(run)         called before another run is shown           makeRun(source)  a run with its own panels and legend
 export function open(documents, extended = {}) {
   [sources, extension] = [documents, extended];
+  for (const { pane } of sources) if (pane) decodeMoments(pane);
   player = new Player(
     () => {
       show({ step: view.step + 1 });

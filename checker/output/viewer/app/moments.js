@@ -1,6 +1,12 @@
 // Stepping inside a step. A moment is one execution of one line (Moment in core/trace/data.py), and a section of the
 // pane has the moments of one call of the model, in order. Those of the kind "failure" are the frames of an error.
 
+// Give the sections of a pane their moments, in place of the indices that the document has (source_pane.py).
+export function decodeMoments(pane) {
+  const moments = pane.moments.map(([kind, depth, name, file, line, iteration, notes, variables]) => ({ kind, depth, name, file, line, iteration, notes, variables }));
+  for (const section of pane.sections) section.moments = section.moments.map((index) => moments[index]);
+}
+
 // The frames of the calls that are under way at a moment, the outermost first. Each has its function's `name`, the
 // `index` of its latest moment, its `variables`, and `lines`: the moments since its loops last began an iteration.
 export function framesAt(moments, index) {
@@ -11,7 +17,7 @@ export function framesAt(moments, index) {
       return;
     }
     frames.length = moment.kind === "call" ? moment.depth : moment.depth + 1;
-    const frame = (frames[moment.depth] ??= { name: moment.function, variables: new Map(), lines: [] });
+    const frame = (frames[moment.depth] ??= { name: moment.name, variables: new Map(), lines: [] });
     frame.index = i;
     for (const [name, text] of moment.variables) frame.variables.set(name, text);
     const repeated = moment.iteration ? frame.lines.findIndex(({ line }) => line === moment.line) : -1;

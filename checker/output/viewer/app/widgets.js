@@ -20,7 +20,7 @@ export function chip(kind, text) {
 
 // Code or a value, which may wrap after punctuation and so need not wrap inside a name.
 export function breakable(text) {
-  return text.split(/(?<=[(,[{=]|\.(?=\D)|\.$)/).map((piece) => [piece, /[(,[{=.]$/.test(piece) && html("wbr")]);
+  return text.split(/(?<=[(,[{=]|\.(?=\D))(?![)\]}=])/).map((piece) => [piece, /[(,[{=.]$/.test(piece) && html("wbr")]);
 }
 
 export function codeOf(text, kind) {
