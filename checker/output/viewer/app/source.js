@@ -4,7 +4,7 @@
 import { classes, html, replace } from "./dom.js";
 import { LineControls, atMoment, findMove, momentPanel, notesOf } from "./line_stepper.js";
 import { framesAt } from "./moments.js";
-import { breakable, codeOf, fill, link, note } from "./widgets.js";
+import { breakable, fill, link, note } from "./widgets.js";
 
 const [head, code, signs] = [html("div"), html("div", { class: "code", tabindex: "0", role: "group" }), html("p", { class: "muted small" })];
 const frame = html("div", { class: "frame", tabindex: "0", role: "group", "aria-label": "Callers and local variables" });
@@ -125,9 +125,10 @@ function annotate(moments, current) {
   }
 }
 
-// The parts of a note between backquotes are source.
+// The parts of a note between backquotes are source. It wraps between words, and inside one only if that cannot fit.
 function noteRow(text) {
-  return html("div", {}, text.split("`").map((part, i) => codeOf(part, i % 2 === 1 && "quoted-source")));
+  const words = (part) => part.split(/( +)/).map((word) => (word.trim() ? html("span", { class: "word" }, breakable(word)) : word));
+  return html("div", {}, text.split("`").map((part, i) => html("code", { class: i % 2 === 1 && "quoted-source" }, words(part))));
 }
 
 function keepInSight(row) {
