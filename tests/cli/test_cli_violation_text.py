@@ -31,7 +31,7 @@ def test_the_parts_of_a_violation_come_in_order_and_fit_80_columns(capsys):
     text = printed(f"{BROKEN} --processes 5", capsys)
     parts = ["violated: CausalOrder", "although", "SENT", "process 5\n", "✗", f"precede {BROKEN} --processes 5 --open"]
     places = [text.index(part) for part in parts]
-    assert places == sorted(places) and places[0] == 0 and text.endswith("--open\n")
+    assert places == sorted(places) and places[0] == 0 and text.endswith("precede trace show run.json --step 4\n")
     assert max(map(len, text.splitlines())) <= 80
 
 
@@ -97,7 +97,7 @@ def test_the_printed_command_opens_the_page(capsys, monkeypatch, tmp_path):
     monkeypatch.setattr(webbrowser, "open", lambda address: opened.append(address) or True)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     for command, code in ((BROKEN, 12), (f"{BROKEN} --trace '{tmp_path}/a run.json'", 0)):
-        offer = printed(command, capsys).partition("browser:\n  precede")[2]
+        offer = printed(command, capsys).partition("browser:\n  precede")[2].partition("to list")[0]
         assert "opened file:" in printed(offer.replace("\\\n", ""), capsys, code)
         assert '"property":"CausalOrder"' in Path(urlparse(opened.pop()).path).read_text("utf-8")
     assert "no counterexample" in printed("check rst --sends 2 --open", capsys, 0) and not opened

@@ -63,7 +63,11 @@ def test_the_command_for_the_page_keeps_paths_and_groups(trace: tuple[str, ...],
     Path(model := f"{AWKWARD}.py").write_text(CLOCKS)
     arguments = ["check", model, "--sends", "2", "--groups", "1,2;2,3", *trace]
     expected = ["trace", "html", trace[1], "--model", model] if trace else arguments
-    assert paste(printed(capsys, *arguments).partition("in the browser:\n")[2]) == [[*expected, "--open"]]
+    page, _, listing = printed(capsys, *arguments).partition("in the browser:\n")[2].partition("to list step ")
+    assert paste(page) == [[*expected, "--open"]]
+    step, _, commands = listing.partition(" line by line:\n")
+    writing = [] if trace else [[*arguments, "--trace", "run.json"]]
+    assert paste(commands) == [*writing, ["trace", "show", trace[1] if trace else "run.json", "--step", step]]
 
 
 def test_the_advice_on_a_specification_keeps_its_path(capsys) -> None:
