@@ -120,7 +120,8 @@ def test_a_very_long_call_can_be_stepped_across_its_cut(opened, tmp_path):
     browser = opened(trace, fragment=f"#step=2&moment={section}.{cut}")
     assert "lines are left out" in text(browser, ".frame") and not find(browser, ".variable, .did")
     press(browser, ".")
-    assert int(variables(browser)["last"]) > 800 and "packet" in variables(browser)
+    remaining = (len(call.moments) - cut) // 2  # iterations at most: each has two moments
+    assert int(variables(browser)["last"]) >= 999 - remaining and "packet" in variables(browser)
 
 
 def test_a_step_shows_no_values_of_another_step(opened, two_phase):
@@ -211,4 +212,4 @@ def test_the_page_of_a_stopped_call_opens_in_its_loop(opened, tmp_path):
     browser = opened(trace)
     step, line = position(browser)
     assert step == len(trace.steps) + 1 and 17 <= line <= 23
-    assert "is stopped" in text(browser, ".source-card h2") and variables(browser)
+    assert "is stopped" in text(browser, ".calls [aria-pressed=true]") and variables(browser)
