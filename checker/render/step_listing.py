@@ -68,7 +68,7 @@ def _list_call(moments: Sequence[Moment], sources: dict[str, list[str]]) -> list
     width = max((len(str(moment.line)) for moment in moments), default=1)
     lines: list[Text] = []
     waiting: list[tuple[Moment, str]] = []  # lines whose notes are yet to come, each with their margin
-    definitions: dict[int, int] = {}  # by depth, how far the running function is indented in its file
+    definitions: dict[str, int] = {}  # how far each function is indented in its file
     for count, moment in enumerate(moments, 1):
         while waiting and (count == len(moments) or waiting[-1][0].depth >= moment.depth):
             lines += _format_notes(*waiting.pop())
@@ -76,14 +76,15 @@ def _list_call(moments: Sequence[Moment], sources: dict[str, list[str]]) -> list
         margin = f"{'':>{width}}  {bars}"
         statement = _read_statement(sources.get(moment.file, []), moment.line)
         if moment.kind == "call":
-            definitions[moment.depth] = _measure_indentation(statement[0])
+            if not moment.notes:  # a generator resumes in the middle
+                definitions[moment.function] = _measure_indentation(statement[0])
             lines += _format_call(moment, margin)
         elif moment.kind == "cut":
             lines.append(Text(f"{margin}... {printable(' '.join(moment.notes))} ...", style="bold"))
         elif moment.kind == "return":
             lines += _format_notes(moment, margin)
         else:
-            removed = min(definitions.get(moment.depth, 0), _measure_indentation(statement[0]))
+            removed = min(definitions.get(moment.function, 0), _measure_indentation(statement[0]))
             indentation = " " * (_measure_indentation(statement[0]) - removed)
             if moment.iteration:
                 lines.append(Text(f"{margin}{indentation}-- iteration {moment.iteration} --", style="dim"))

@@ -108,12 +108,12 @@ def _find_writer_of_next_state(link: Link, writing_sites: Set[Site]) -> Link | N
 def _describe_writers(reads: Sequence[_Read], read_by: str) -> list[ChainLine]:
     """Return a line for each writer, the latest first. Executions of one line in one call count as one writer."""
     groups: dict[object, list[_Read]] = {}
-    for read in sorted(reads, key=lambda read: -read.writer.time):
+    for read in _drop_inner_parts(reads):
         evaluation = read.writer.evaluation
         groups.setdefault((read.writer.log, _quote(evaluation), _list_callers(evaluation)), []).append(read)
     lines = []
     for group in groups.values():
-        parts = _list_outermost({read.text for read in group})
+        parts = sorted({read.text for read in group})
         if len(parts) > MAX_CHAIN_PARTS:
             parts[MAX_CHAIN_PARTS - 1 :] = [f"and {len(parts) - MAX_CHAIN_PARTS + 1} more"]
         line = describe_link(group[0].writer)
@@ -123,10 +123,14 @@ def _describe_writers(reads: Sequence[_Read], read_by: str) -> list[ChainLine]:
     return lines
 
 
-def _list_outermost(parts: Set[str]) -> list[str]:
-    """Sort texts such as "clock[2] = 1", and leave out a part if one around it is there."""
-    inner_prefixes = tuple(text.partition(" = ")[0] + separator for text in parts for separator in "[.")
-    return sorted(text for text in parts if not text.startswith(inner_prefixes))
+def _drop_inner_parts(reads: Sequence[_Read]) -> Iterator[_Read]:
+    """Yield the reads, the latest writer first, but no part that lies in one whose writer is the same or later."""
+    inner_prefixes: tuple[str, ...] = ()
+    for read in sorted(set(reads), key=lambda read: (-read.writer.time, len(read.text.partition(" = ")[0]))):
+        if not read.text.startswith(inner_prefixes):
+            name = read.text.partition(" = ")[0]
+            inner_prefixes += f"{name}[", f"{name}."
+            yield read
 
 
 def _describe_computation(links: Iterable[Link]) -> list[ChainLine]:
@@ -139,9 +143,9 @@ def _describe_computation(links: Iterable[Link]) -> list[ChainLine]:
 
 
 def _is_computation(link: Link) -> bool:
-    """Return False for the item of a loop, for `found = []`, and for a move, unless it builds a variable's value."""
+    """Return False for the item of a loop, `found = []`, an implicit `return`, and a move that builds nothing."""
     site = link.evaluation.site
-    if link.evaluation.iterable or (link.variable and site.text == "[]"):
+    if link.evaluation.iterable or site.statement is None or (link.variable and site.text == "[]"):
         return False
     is_built = bool(link.variable) and not isinstance(site.node, ast.Name | ast.Attribute | ast.Subscript)
     return is_built or not link.is_move

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Sequence
+from types import ModuleType
 
 from precede.models import Model
 from ..trace.data import Condition
@@ -95,7 +96,7 @@ def describe_outcome(evaluation: Evaluation) -> str:
         return "fails"
     if evaluation.site.role == "result" and evaluation.shown == evaluation.site.text:
         return "is returned"
-    return f"is {evaluation.shown.lower() if isinstance(evaluation.value, bool) else evaluation.shown}"
+    return f"is {evaluation.shown.lower() if evaluation.shown in ('True', 'False') else evaluation.shown}"
 
 
 def _operand_values(test: Evaluation) -> list[str]:
@@ -111,7 +112,13 @@ def _values_in(evaluation: Evaluation) -> list[str]:
     if not _is_worth_showing(evaluation):
         return []
     is_composite = isinstance(node, ast.BinOp | ast.UnaryOp | ast.Tuple | ast.List | ast.Set | ast.NamedExpr)
-    if is_composite or isinstance(node, ast.Constant | ast.GeneratorExp) or called_name(evaluation) in ITERATORS:
+    is_elementwise = isinstance(node, ast.Compare) and not isinstance(evaluation.value, bool)  # of NumPy arrays
+    if (
+        is_composite
+        or is_elementwise
+        or isinstance(node, ast.Constant | ast.GeneratorExp)
+        or called_name(evaluation) in ITERATORS
+    ):
         return _operand_values(evaluation)
     label = indexed_source(evaluation)
     if not evaluation.shown or label.endswith(f".{evaluation.shown}"):  # the latter is a member of an enum
@@ -123,9 +130,10 @@ def _values_in(evaluation: Evaluation) -> list[str]:
 
 
 def _is_worth_showing(operand: Evaluation) -> bool:
-    """Return False for a loop's item, the model itself, a function, and a call or a test that gets its own line."""
+    """Return False for a loop's item, the model, a module, a function, and a call or a test with its own line."""
     has_own_line = operand.site.role == "test" or (operand.entry is not None and operand.callee is not None)
-    return not (operand.iterable or has_own_line or isinstance(operand.value, Model) or callable(operand.value))
+    is_code = isinstance(operand.value, Model | ModuleType) or callable(operand.value)
+    return not (operand.iterable or has_own_line or is_code)
 
 
 def _find_assigned_formula(variable: Variable | None) -> Evaluation | None:

@@ -6,7 +6,7 @@ import ast
 import sys
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
-from types import FrameType
+from types import FrameType, ModuleType
 from typing import Any
 
 from precede.models import Model, Packet, Signal, Step
@@ -34,7 +34,11 @@ def describe_evaluation(evaluation: Evaluation) -> Iterator[str]:
     """Yield what an expression has changed, and its outcome if it is a test."""
     site = evaluation.site
     if isinstance(site.node, ast.Call):
-        yield from _describe_mutations(evaluation)
+        changes = list(_describe_mutations(evaluation))
+        yield from changes
+        is_unused = isinstance(site.statement, ast.Expr) and site.is_statement and site.role == ""
+        if is_unused and evaluation.value is not None and not (changes or evaluation.callee):
+            yield f"gives {_format(evaluation.value)}, which is not used"
     elif isinstance(site.node, ast.NamedExpr):
         yield _describe_assignment(site.node.target.id, evaluation.value)
     if site.role == "except":
@@ -128,7 +132,7 @@ def _describe_part(target: ast.expr, owner: Evaluation, latest: Mapping[ast.AST,
 def _describe_mutations(call: Evaluation) -> Iterator[str]:
     """Yield the arguments that a call has changed, unless the lines of the called function show that."""
     passed = call.callee.parameters.values() if call.callee else ()
-    for operand in call.operands:
+    for operand in {id(operand.value): operand for operand in call.operands}.values():
         is_own = operand.old_text is not None and not any(value is operand.value for value in passed)
         if is_own and operand.old_text != format_object(operand.value):
             yield _describe_assignment(_name_place(operand), operand.value)
@@ -174,7 +178,7 @@ def _list_values(evaluation: Evaluation) -> Iterator[str]:
     """Yield `name = value` for a variable, a part or a call; for a formula, those of its operands."""
     if not isinstance(evaluation.site.node, (*PLACES, ast.Call)) or _name_function(evaluation) in LAZY_FUNCTIONS:
         yield from _list_operand_values(evaluation)
-    elif evaluation.shown and not (isinstance(evaluation.value, Model) or callable(evaluation.value)):
+    elif evaluation.shown and not (isinstance(evaluation.value, Model | ModuleType) or callable(evaluation.value)):
         yield f"{_name_place(evaluation)} = {evaluation.shown}"
 
 

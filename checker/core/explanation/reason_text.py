@@ -142,7 +142,8 @@ def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -
 
 def _describe_loss(loss: LostDependency) -> str:
     is_of_state = loss.kind in ("unrecorded", "forgotten", "unprotected") and loss.values
-    return f"{loss.observation}." + (f" In that step, {'; '.join(loss.values[:MAX_CHANGES])}" if is_of_state else "")
+    changes = f" In step {loss.step}, {'; '.join(loss.values[:MAX_CHANGES])}" if is_of_state else ""
+    return f"{loss.observation}.{changes}"
 
 
 def _list_sections(trace: Trace, reason: Reason) -> tuple[ChainSection, ...]:
@@ -181,6 +182,9 @@ def _section_lines(trace: Trace, section: ChainSection, verbose: bool) -> list[s
             lines += [f"    called from {file}:{number}: `{text}`" for file, number, text in line.callers]
         elif line.role:
             lines.append(f"  {source} {line.value}".rstrip())
+        elif line.value.startswith("changed "):  # other lines of the step may have had a share in that
+            who = trace.names.process(line.process)
+            lines += [f"  in step {line.step}, {who} {line.value}, last written here:", f"    {source}"]
         else:
             when = f"step {line.step}" if line.step else "start"
             when = "end" if line.is_final else when

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from types import FunctionType, MethodType
+from types import FunctionType, MethodType, ModuleType
 from typing import Any
 
 from precede.models import Model
@@ -49,7 +49,11 @@ def _format_anew(value: Any) -> str:
         return f"the function {value.__name__}"
     if type(value) in COLLECTIONS and len(value) > MAX_ITEMS:
         return f"a {type(value).__name__} of {len(value):,} items"
+    if isinstance(value, ModuleType):
+        return value.__name__
     try:
+        if hasattr(type(value), "__array_interface__"):  # of NumPy, whose own text takes several lines
+            value = value.tolist()
         is_literal = value is None or type(value) is str
         return repr(value) if is_literal else format_named(encode(value, depth=1, classes={"list", "deque"}))
     except Exception:  # a local variable may hold anything, such as a value that contains itself

@@ -254,7 +254,10 @@ def _format_tagged(value: Value, format: Callable[[Value], str] = format_value) 
         return f"{{{join_values(value['set'], format)}}}"
     if is_map(value):
         return f"{{{', '.join(f'{format(k)}: {format(v)}' for k, v in value['map'])}}}"
-    return printable(next(iter(value.values()))) if isinstance(value, dict) and _is_opaque(value) else None
+    if not (isinstance(value, dict) and _is_opaque(value)):
+        return None
+    lines = next(iter(value.values())).split("\n")  # the text of a NumPy array has several
+    return printable(" ".join(line.strip() for line in lines))
 
 
 def join_values(values: list[Value], format: Callable[[Value], str] = format_value) -> str:

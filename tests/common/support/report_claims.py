@@ -289,14 +289,15 @@ class ClaimReader:
         lines = [self.run.lines[n] for n in later]
         return int(step) == self.tested and (not is_last or all(self.first_test not in one for one in lines[1:]))
 
-    @reads(r"  step (\d+) at (\d+), \w+\.py:(\d+): `(.*)` changed (\w+)\S* from (.*) to (.*)")
-    def read_change(self, step, process, line, text, name, old, new):
+    @reads(r"  in step (\d+), process (\d+) changed (\w+)\S* from (.*) to (.*), last written here:")
+    def read_change(self, step, process, name, old, new):
+        self.parts, self.written = [], int(step)
         before, after = (self.run.state(process, n) for n in (int(step) - 1, int(step)))
         field = next(one for one in after if one.partition(".")[0] == name and before[one] != after[one])
         shows_both = all(
             set(re.findall(r"\d+", v)) <= set(re.findall(r"\d+", s[field])) for v, s in ((old, before), (new, after))
         )
-        return int(step) >= self.tested and old != new and shows_both and self.run.has_run(int(step), line, text)
+        return int(step) >= self.tested and old != new and shows_both
 
     @reads(r"After that test, process (\d+) delivered (.*)\.")
     def read_deliveries_since(self, process, messages):
@@ -306,7 +307,7 @@ class ClaimReader:
     def read_absence(self, process, message):
         return message not in re.findall(ID, " ".join(self.run.state(process, self.end).values()))
 
-    @reads(r"((?:An extra|A second|After step|Step|The header|Without the|If|In step) .*?)\.(?: In that step, (.*))?")
+    @reads(r"((?:An extra|A second|After step|Step|The header|Without the|If|In step) .*?)\.(?: In step \d+, (.*))?")
     def read_experiment(self, sentence, changes):
         step = self.run.steps[number := int(re.search(r"[Ss]tep (\d+)", sentence)[1])]
         before, after = (self.run.state(step["process"], n) for n in (number - 1, number))

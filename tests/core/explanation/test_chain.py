@@ -101,6 +101,25 @@ def test_fewer_destinations_are_named_as_such():
     assert last.startswith("After step 2, process 2 has the same state as in a run in which 1.1 goes only to 2.")
 
 
+def test_an_array_is_shown_on_one_line_and_its_module_not_at_all():
+    lines = report_lines(check(f"{MODELS}/wrong_axis.py", sends=2).trace)
+    assert lines[2].endswith("is true: needed = [0,0,0], s['got'] = [0,0,0]") and "\ufffd" not in "".join(lines)
+
+
+def test_the_end_of_a_constructor_is_no_line_of_the_chain():
+    assert "None" not in [line.text for line in default_trace("short_range").reasons[0].chain]
+
+
+def test_a_part_is_left_out_if_one_around_it_was_written_later():
+    parts = [part for parts, *_ in list_writers(default_trace("unused_replace"), "test") for part in parts]
+    assert [part.partition(" = ")[0] for part in parts] == ["pending", "clock[0]", "clock[1]", "clock[2]"]
+
+
+def test_the_listing_shows_a_result_that_is_not_used():
+    notes = [moment.notes for moment in default_trace("unused_replace").listing.calls[-1].moments if moment.line == 17]
+    assert notes[0][-1] == "gives (me=2, clock=(2,0,0), pending=(((0,0,0),3.1))), which is not used"
+
+
 def test_the_report_ends_with_commands_that_list_the_deciding_step(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     shutil.copy(MODELS / "barrier_bug.py", tmp_path)
@@ -132,7 +151,8 @@ def test_a_message_that_waits_at_its_sender_has_its_test_and_the_later_change():
         '    outbox_bug.py:25: `s["busy"] = True`',
         "    called from outbox_bug.py:13: `return Step(s, self._flush(s))`",
         "The state changed after this test of step 3, which has not run since:",
-        '  step 4 at 3, outbox_bug.py:19: `s["busy"] = False` changed busy from True to False',
+        "  in step 4, process 3 changed busy from True to False, last written here:",
+        '    outbox_bug.py:19: `s["busy"] = False`',
     ]
 
 

@@ -114,7 +114,7 @@ def test_the_answer_says_what_the_experiment_showed_and_lists_the_steps_only_on_
     assert explain_messages(forgetful_merge())[0].remarks == (
         "An extra message from process 1 to process 2 waits for 1.1 if sent just before step 4, "
         "but not if sent just after. "
-        "In that step, entries: [Entry(dest=2, time=[1,0,0])] -> [Entry(dest=3, time=[0,1,0])]",
+        "In step 4, entries: [Entry(dest=2, time=[1,0,0])] -> [Entry(dest=3, time=[0,1,0])]",
     )
     listed = [
         sum("packet to" in str(line) for line in counterexample_lines(forgetful_merge(), v)) for v in (False, True)
