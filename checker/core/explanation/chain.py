@@ -22,7 +22,6 @@ from .condition_text import MAX_TEXT_LENGTH
 from .evaluations import Evaluation
 from .last_writers import find_computation
 from .parts import Path, name_part
-from .probes import Site
 from .run_log import Call, RunLog
 
 
@@ -53,7 +52,7 @@ def find_chain(run: RunLog, tested: Slice, packet: object) -> tuple[ChainLine, .
         if header.log not in calls or len(lines) >= MAX_CHAIN_LINES:
             continue
         # The model may have changed the header after it made the packet, so its contents are read only now.
-        contents = run.flow.read_contents(header.evaluation, header.evaluation.value.control)
+        contents = run.flow.read_contents(header.evaluation, header.evaluation.value.control, header.inputs)
         computed = _slice_call(calls[header.log], [header, *contents])
         lines += [*_describe_computation(computed.links), *_describe_writers(computed.reads, "header")]
         headers += [earlier for earlier in computed.headers if earlier not in headers]
@@ -63,11 +62,11 @@ def find_chain(run: RunLog, tested: Slice, packet: object) -> tuple[ChainLine, .
 def slice_tests(run: RunLog, call: Call, tests: Iterable[Evaluation]) -> Slice:
     """Return what the tests of a call have read. The slice ends at the state, even where this call has written it."""
     roots = [link for test in tests for link in run.flow.origins.get(test, ())]
-    return _slice_call(call, roots, run.flow.find_writing_sites(call.log, call.after, call.origins))
+    return _slice_call(call, roots, run.flow.find_updates(call.log, call.after, call.origins))
 
 
-def _slice_call(call: Call, roots: Iterable[Link], writing_sites: Set[Site] | None = None) -> Slice:
-    """Follow links back through one call. With its `writing_sites`, stop at what it wrote; else go on through that."""
+def _slice_call(call: Call, roots: Iterable[Link], updates: Set[Link] | None = None) -> Slice:
+    """Follow links back through one call. Given its `updates` of the state, stop at these; else go through them."""
     found, reached, pending = Slice(), set[Link](), list(roots)
     while pending:
         link = pending.pop()
@@ -76,11 +75,11 @@ def _slice_call(call: Call, roots: Iterable[Link], writing_sites: Set[Site] | No
         reached.add(link)
         if link.log is not call.log:
             found.headers += [link] if link.is_header else []
-        elif isinstance(link, StateRead) and (writing_sites is not None or not link.inputs):
+        elif isinstance(link, StateRead) and (updates is not None or not link.inputs):
             found.paths.add(link.path)
             name = name_part(call.before, link.path, first_index=0) or "state"
             found.reads += [_Read(f"{name} = {link.shown}", link.writer)] if link.writer else []
-        elif writing_sites and (writer := _find_writer_of_next_state(link, writing_sites)):
+        elif updates and (writer := _find_writer_of_next_state(link, updates)):
             found.reads.append(_Read(link.setting, writer))
         else:
             found.links.append(link)
@@ -89,7 +88,7 @@ def _slice_call(call: Call, roots: Iterable[Link], writing_sites: Set[Site] | No
     return found
 
 
-def _find_writer_of_next_state(link: Link, writing_sites: Set[Site]) -> Link | None:
+def _find_writer_of_next_state(link: Link, updates: Set[Link]) -> Link | None:
     """Return the writer if a link updates a value that is to become part of the new state; else None.
 
     A model with an immutable state works on local variables, as in `clock = merge(clock, stamp)`.
@@ -102,7 +101,7 @@ def _find_writer_of_next_state(link: Link, writing_sites: Set[Site]) -> Link | N
         if link.variable not in names:
             return None
     writer = find_computation(link)
-    return writer if writer and writer.evaluation.site in writing_sites else None
+    return writer if writer in updates else None
 
 
 def _describe_writers(reads: Sequence[_Read], read_by: str) -> list[ChainLine]:

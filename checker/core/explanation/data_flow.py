@@ -21,9 +21,8 @@ from .assignments import UNCHANGED, Assignments, Link, StateRead
 from .causes import called_name
 from .condition_text import indexed_source
 from .evaluations import DECISIONS, Evaluation, Log, Probe
-from .last_writers import LastWriters, WrittenPart
+from .last_writers import LastWriters, Location, StateReference
 from .parts import SEQUENCES, WHOLE, has_fields, is_atom, normalise_key, parts_of
-from .probes import Site
 from .value_text import format_object, show_value
 
 COPIERS = ("dict", "list", "tuple", "copy", "deepcopy", "replace", "_replace")
@@ -76,7 +75,7 @@ class DataFlow:
         elif not (_is_passed_on(evaluation) or _is_generator_call(evaluation)):
             origins |= self._find_origins(evaluation)
         if site.role in DECISIONS:
-            origins |= self.read_contents(evaluation, value)
+            origins |= self.read_contents(evaluation, value, origins)
         self.origins[evaluation], self.times[evaluation] = origins, next(self._clock)
         if site.role == "result":
             self._results[evaluation.parent].add(self._link(evaluation))
@@ -104,7 +103,7 @@ class DataFlow:
                 if old is not UNKNOWN:
                     origins |= self._read_part(container, container.value, key, self.origins[container], old)
             is_in_place = old is updated and not is_atom(old)  # then the old contents are gone
-            contents = set() if is_in_place else self.read_contents(value, old)
+            contents = set() if is_in_place else self.read_contents(value, old, origins)
             link = self._assign(target, updated, origins | contents | self.read([value]), value)
             if is_in_place:
                 link.is_store = True
@@ -116,32 +115,42 @@ class DataFlow:
         for evaluation in evaluations:
             is_iterable = evaluation.site.role == "iterable" and not evaluation.iterable
             if not is_iterable or self._is_empty(evaluation):
-                found |= self.origins.get(evaluation, set()) | self.read_contents(evaluation, evaluation.value)
+                origins = self.origins.get(evaluation, set())
+                found |= origins | self.read_contents(evaluation, evaluation.value, origins)
         return found
 
-    def read_contents(self, reader: Evaluation, value: Any) -> set[Link]:
+    def read_contents(self, reader: Evaluation, value: Any, origins: Set[Link]) -> set[Link]:
         """Return the origins of all parts of a value. A packet in it is left out: each is read by itself."""
-        writers, found, pending, seen = self._writers[reader.probe.log], set[Link](), [value], set[int]()
+        writers, found, pending, seen = self._writers[reader.probe.log], set[Link](), [(value, origins)], set[int]()
         while pending:
-            container = pending.pop()
-            if is_atom(container) or id(container) in seen:
-                continue
-            seen.add(id(container))
-            if writers.has(container):
-                found |= self._link_reads(reader, container, writers.read_whole(container))
-            else:
+            container, origins = pending.pop()
+            if location := writers.find(container, origins):
+                found |= self._link_reads(reader, container, location)
+            elif not (is_atom(container) or id(container) in seen):
+                seen.add(id(container))
                 found.update(self.assignments.list_links(container))
-                pending += [part for part in parts_of(container).values() if not isinstance(part, Packet)]
+                parts = ((key, part) for key, part in parts_of(container).items() if not isinstance(part, Packet))
+                pending += [(part, self.assignments.read_part(container, key, set())) for key, part in parts]
         return found
 
     def take_results(self) -> set[Link]:
         """Return the origins of what the last call of the model has returned or yielded."""
         return self._results.pop(None, set())
 
-    def find_writing_sites(self, log: Log, state: Any, origins: Set[Link]) -> set[Site]:
-        """Return the expressions with which a call has written the `state` that it returned, with these origins."""
+    def find_updates(self, log: Log, state: Any, origins: Set[Link]) -> set[Link]:
+        """Return the links with which a call has written the `state` that it returned, with these origins.
+
+        Earlier executions of the same expressions count too, if the state was computed from them, as in a loop.
+        """
         writers = LastWriters(self.assignments, None, state, origins, self._writers[log]).list_writers_at_start()
-        return {link.evaluation.site for link in writers if link.log is log}
+        pending = [link for link in writers if link.log is log]
+        sites, reached = {link.evaluation.site for link in pending}, set[Link]()
+        while pending:
+            link = pending.pop()
+            if link.log is log and link not in reached:
+                reached.add(link)
+                pending += link.inputs
+        return {link for link in reached if link.evaluation.site in sites}
 
     def _begin_call(self, log: Log, state: Any) -> None:
         """Find the writers of the state that a method of the model gets."""
@@ -154,10 +163,16 @@ class DataFlow:
         inputs, is_move = self.origins[evaluation], _is_move(evaluation)
         return Link(evaluation, next(self._clock), inputs, is_move=is_move, assigned=evaluation.value)
 
-    def _link_reads(self, reader: Evaluation, value: Any, parts: Iterable[WrittenPart]) -> set[Link]:
+    def _link_access(self, reader: Evaluation, value: Any, location: Location) -> set[Link]:
+        """Return the origins of a value that is taken from the state. The contents of a container count only later."""
+        if is_atom(value):
+            return self._link_reads(reader, value, location)
+        return {StateReference(reader, next(self._clock), set(), is_move=True, assigned=value, location=location)}
+
+    def _link_reads(self, reader: Evaluation, value: Any, location: Location) -> set[Link]:
         """Return a link for each of the parts of the state that make up a value."""
         links = set[Link]()
-        for path, shown, writer in parts:
+        for path, shown, writer in self._writers[reader.probe.log].list_writers(location, value):
             inputs = {writer} if writer and writer.log is reader.probe.log else set()
             time = next(self._clock)
             links.add(
@@ -172,14 +187,12 @@ class DataFlow:
         writers = self._writers[reader.probe.log]
         if part is UNKNOWN and key is not WHOLE:
             part = parts_of(container).get(key, UNKNOWN)
-        if key is WHOLE or (part is UNKNOWN and writers.has(container)):
-            return {*origins, *self.read_contents(reader, container)}
-        if not writers.has(container):
+        outer = writers.find(container, origins)
+        if key is WHOLE or (outer and part is UNKNOWN):
+            return {*origins, *self.read_contents(reader, container, origins)}
+        if outer is None:
             return self.assignments.read_part(container, key, origins)
-        if is_atom(part):
-            return {*origins, *self._link_reads(reader, part, writers.read_part(container, key, part))}
-        writers.enter(container, key, part)  # its contents count only if they are used
-        return {*origins}
+        return {*origins, *self._link_access(reader, part, writers.enter(outer, container, key, part))}
 
     def _read_item(self, iterable: Evaluation, index: int) -> set[Link]:
         """Return the origins of the item that a loop takes at a position. A counter only controls, and has none."""
@@ -233,8 +246,8 @@ class DataFlow:
         match node:
             case ast.Name(name):  # if it has another value, `with`, `match` or a nested function has bound it
                 value, origins = self._look_up(evaluation.probe, name)
-                if is_atom(value) and self._is_state_parameter(evaluation.probe, name) and not origins:
-                    return self._link_reads(evaluation, value, self._writers[evaluation.probe.log].read_whole(value))
+                if self._is_state_parameter(evaluation.probe, name) and not origins:
+                    return self._link_access(evaluation, value, Location(()))
                 return origins if value is evaluation.value or value is UNKNOWN else set()
             case ast.Attribute(owner) | ast.Subscript(owner) if owner in evaluation.probe.latest:
                 container, key, _ = self._find_target(node, evaluation.probe)
@@ -267,7 +280,7 @@ class DataFlow:
         value, parts = evaluation.value, parts_of(evaluation.value)
         original, nodes = _match_parts(evaluation, operands)
         if original:
-            self._copy(original.value, evaluation)
+            self._copy(original, evaluation)
         given = {}
         for key, node in nodes.items():
             operand = evaluation.probe.latest.get(node)
@@ -290,15 +303,18 @@ class DataFlow:
                 self.assignments.assign(value, key, link)
         return origins | (self.origins[original] if original else set())
 
-    def _copy(self, original: Any, copy: Evaluation) -> None:
+    def _copy(self, original: Evaluation, copy: Evaluation) -> None:
         """Give a copy the history of its original. The copy of a part of the state reads what it does not share."""
-        writers, old_parts = self._writers[copy.probe.log], parts_of(original)
-        self.assignments.copy(original, copy.value, *([] if called_name(copy) == "deepcopy" else [1]))
-        if not writers.has(original):
+        writers, old_parts = self._writers[copy.probe.log], parts_of(original.value)
+        self.assignments.copy(original.value, copy.value, *([] if called_name(copy) == "deepcopy" else [1]))
+        outer = writers.find(original.value, self.origins[original])
+        if outer is None:
             return
         for key, part in parts_of(copy.value).items():
-            if key in old_parts and not writers.has(part):
-                inputs = self._link_reads(copy, part, writers.read_part(original, key, old_parts[key]))
+            if key in old_parts:
+                location = writers.enter(outer, original.value, key, old_parts[key])
+                find_inputs = self._link_access if writers.has(part) else self._link_reads
+                inputs = find_inputs(copy, part, location)
                 move = Link(copy, next(self._clock), inputs, is_move=True, assigned=part)
                 self.assignments.assign(copy.value, key, move)
 

@@ -7,7 +7,8 @@ only carried over into a new immutable state, as `clock` is by `State(state.cloc
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping, Set
+from collections.abc import Hashable, Mapping, Set
+from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from precede.models import Packet, Signal
@@ -27,7 +28,7 @@ class WrittenPart(NamedTuple):
     writer: Link | None
 
 
-class _Location(NamedTuple):
+class Location(NamedTuple):
     """Where a value is in the state. `link` is the assignment in this call that has put it there, if any.
 
     If that link `may_keep` the value, it counts as the writer only if the value has changed.
@@ -38,10 +39,18 @@ class _Location(NamedTuple):
     may_keep: bool = False
 
 
+@dataclass(eq=False, kw_only=True)
+class StateReference(Link):
+    """Gives a call a container of the state, whose contents it has not read yet."""
+
+    location: Location
+
+
 class _Known(NamedTuple):
-    """The writer of a part when the call began, and a summary of its value by which a change is noticed."""
+    """The writer of a part when the call began, its value, and a summary of that by which a change is noticed."""
 
     writer: Link | None
+    value: Any
     summary: str
 
 
@@ -56,9 +65,9 @@ class LastWriters:
     ) -> None:
         self._assignments, self._log = assignments, log
         self._known: dict[Path, _Known] = {}
-        self._locations: dict[int, tuple[Any, _Location]] = {}
+        self._locations: dict[int, tuple[Any, Location]] = {}
         """The containers of the state, by address. They are kept alive, so that no address is used twice."""
-        root = _Location(())
+        root = Location(())
         if previous and origins:  # a state without origins comes from a call that was not recorded
             own = [link for link in origins if previous._is_own(link)]
             root = previous._cover(root, min(own, key=lambda link: link.time, default=None))
@@ -68,39 +77,49 @@ class LastWriters:
         """Return whether a value is a container of the state, or was one earlier in this call."""
         return id(value) in self._locations
 
-    def enter(self, container: Any, key: Any, part: Any) -> None:
-        """Note that the model has reached a part through a container of the state, and so under that name."""
-        self._locate(part, self._descend(self._locations[id(container)][1], container, key))
+    def find(self, value: Any, origins: Set[Link]) -> Location | None:
+        """Return where a container with these origins is in the state; None if it is no part of it.
 
-    def read_part(self, container: Any, key: Any, part: Any) -> list[WrittenPart]:
-        """Return the writers of a part of a container of the state, which has the value `part`."""
-        return self._list_writers(self._descend(self._locations[id(container)][1], container, key), part)
+        One immutable value may lie in several parts, and in a header too. Only its origins tell which is meant.
+        """
+        if not self.has(value):
+            return None
+        is_mutable = not isinstance(value, Hashable) or type(value).__hash__ is object.__hash__
+        if is_mutable:
+            return self._locations[id(value)][1]
+        while link := latest(*(link for link in origins if link.assigned is value and self._is_own(link))):
+            if isinstance(link, StateReference):
+                return link.location
+            origins = link.inputs
+        return None
 
-    def read_whole(self, value: Any) -> list[WrittenPart]:
-        """Return the writers of a container of the state, or of a whole state that is an atom."""
-        return self._list_writers(self._locations[id(value)][1] if self.has(value) else _Location(()), value)
+    def enter(self, outer: Location, container: Any, key: Any, part: Any) -> Location:
+        """Return the location of a part. From now on, it has the name under which the model has reached it."""
+        location = self._descend(outer, container, key)
+        self._locate(part, location)
+        return location
 
     def list_writers_at_start(self) -> list[Link]:
         """Return the links that had last written some part when the call began."""
         return [known.writer for known in self._known.values() if known.writer]
 
-    def _inherit(self, previous: LastWriters | None, location: _Location, value: Any) -> None:
+    def _inherit(self, previous: LastWriters | None, location: Location, value: Any) -> None:
         """Take over the writers of a value and its parts from the previous call, in which it has this `location`."""
         writer = previous._find_writer(location, value) if previous else None
-        self._known[location.path] = _Known(writer, _summarize(value))
-        self._locate(value, _Location(location.path))
+        self._known[location.path] = _Known(writer, value, _summarize(value))
+        self._locate(value, Location(location.path))
         for key, part in _list_parts(location, value).items():
-            inner = previous._descend(location, value, key) if previous else _Location((*location.path, key))
+            inner = previous._descend(location, value, key) if previous else Location((*location.path, key))
             self._inherit(previous, inner, part)
 
-    def _locate(self, value: Any, location: _Location) -> None:
+    def _locate(self, value: Any, location: Location) -> None:
         if not (is_atom(value) or isinstance(value, Packet | Signal)):
             self._locations[id(value)] = value, location
 
     def _is_own(self, link: Link | None) -> bool:
         return link is not None and link.log is self._log
 
-    def _descend(self, outer: _Location, container: Any, key: Any) -> _Location:
+    def _descend(self, outer: Location, container: Any, key: Any) -> Location:
         """Return the location of a part, given that of its container."""
         location = outer._replace(path=(*outer.path, key))
         own = self._assignments.last_of(container, key)
@@ -110,21 +129,22 @@ class LastWriters:
         update = self._assignments.last_update(container)
         if self._is_own(update) and latest(update, location.link) is update:
             # `update` on a dict leaves the other keys alone, but `pop(0)` or `sort` gives every index an item.
-            location = _Location(location.path, update, may_keep=isinstance(container, dict))
+            location = Location(location.path, update, may_keep=isinstance(container, dict))
         return location
 
-    def _cover(self, location: _Location, link: Link | None) -> _Location:
+    def _cover(self, location: Location, link: Link | None) -> Location:
         """Return a location after `link` has assigned it."""
         if link is None:
             return location
         if link.is_store:
-            return _Location(location.path, link)
-        if self.has(link.assigned) and self._locations[id(link.assigned)][1].path == location.path:
-            return self._locations[id(link.assigned)][1]
+            return Location(location.path, link)
+        known = self._known.get(location.path)
+        if known and known.value is link.assigned and not is_atom(known.value):  # it is carried over
+            return Location(location.path)
         computed = find_computation(link)
-        return _Location(location.path, computed or link, may_keep=computed is None)
+        return Location(location.path, computed or link, may_keep=computed is None)
 
-    def _find_writer(self, location: _Location, value: Any) -> Link | None:
+    def _find_writer(self, location: Location, value: Any) -> Link | None:
         known = self._known.get(location.path)
         is_unchanged = known is not None and known.summary == _summarize(value)
         if location.link and not (location.may_keep and is_unchanged):
@@ -134,12 +154,12 @@ class LastWriters:
             return next((self._known[path].writer for path in outer if path in self._known), None)
         return known.writer if is_unchanged or not is_atom(value) else None
 
-    def _list_writers(self, location: _Location, value: Any) -> list[WrittenPart]:
+    def list_writers(self, location: Location, value: Any) -> list[WrittenPart]:
         """Return a value with its writer or, if its parts have different writers, these parts."""
         inner = [
             written
             for key, part in _list_parts(location, value).items()
-            for written in self._list_writers(self._descend(location, value, key), part)
+            for written in self.list_writers(self._descend(location, value, key), part)
         ]
         writers = {written.writer for written in inner} or {self._find_writer(location, value)}
         change = latest(self._assignments.last_update(value), self._assignments.last_removal(value))
@@ -164,7 +184,7 @@ def _is_of_process(link: Link, log: Log | None) -> bool:
     return log is not None and link.log.process == log.process
 
 
-def _list_parts(location: _Location, value: Any) -> Mapping[Any, Any]:
+def _list_parts(location: Location, value: Any) -> Mapping[Any, Any]:
     """Return the parts of a value of the state. A packet has none here: its sender has written its contents."""
     return {} if isinstance(value, Packet | Signal) or len(location.path) >= MAX_DEPTH else parts_of(value)
 
