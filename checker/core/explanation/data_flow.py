@@ -55,13 +55,14 @@ class DataFlow:
         """Both are kept for a container that a call or an assignment may be about to change."""
 
     def begin(self, probe: Probe, parameters: dict[str, Any]) -> None:
-        """Give each parameter the origins of the arguments that are the same object."""
+        """Give each parameter the origins of its argument."""
         if len(probe.log.calls) == 1:
             self._begin_call(probe.log, next(islice(parameters.values(), 1, None), None))
         arguments = [operand for operand in probe.caller.operands if operand in self.origins] if probe.caller else []
+        bound = _bind_arguments(parameters, arguments)
         for name, value in parameters.items():
             # If there is none, a function such as `map` or `sorted` has taken the value out of one of its arguments.
-            origins = {self._link(argument) for argument in arguments if argument.value is value}
+            origins = {self._link(bound[name])} if name in bound else set()
             if not (origins or isinstance(value, Packet | Model) or self._writers[probe.log].has(value)):
                 origins = self.read(arguments)
             self._variables[probe][name] = value, origins
@@ -387,6 +388,20 @@ class DataFlow:
             if old is not UNKNOWN and not is_in_place and format_object(old) == format_object(new):
                 link.value += UNCHANGED
         self.assignments.assign(container.value, key, link)
+
+
+def _bind_arguments(parameters: dict[str, Any], arguments: Sequence[Evaluation]) -> dict[str, Evaluation]:
+    """Return the argument of each parameter: the same object, under its keyword or else the next one by position."""
+    call = arguments[0].parent if arguments else None
+    keywords = {keyword.value: keyword.arg for keyword in getattr(call.site.node, "keywords", ())} if call else {}
+    bound: dict[str, Evaluation] = {}
+    for name, value in parameters.items():
+        same = [argument for argument in arguments if argument.value is value and argument not in bound.values()]
+        named = [argument for argument in same if keywords.get(argument.site.node) == name]
+        positional = [argument for argument in same if argument.site.node not in keywords]
+        if named or positional:
+            bound[name] = (named or positional)[0]
+    return bound
 
 
 def _list_changed_keys(method: str, container: Any, argument: Any) -> list[Any]:

@@ -33,6 +33,17 @@ class TwoFields(Model):
             return Step(s, delivered=[packet.message])
 
 
+def is_next(header, clock, stable):
+    return header == clock
+
+
+class TwoArguments(TwoFields):
+    def receive(self, s, packet):
+        if is_next(packet.control, s["clock"], s["stable"]):
+            s["clock"] = bump(s["clock"], packet.sender)
+            return Step(s, delivered=[packet.message])
+
+
 class LastOnly(Model):
     load = "broadcast"
 

@@ -82,7 +82,9 @@ def test_a_header_has_the_lines_that_computed_it(name, lines):
     assert [line.line for line in default_trace(name).reasons[0].chain if line.role == "computation"] == lines
 
 
-@pytest.mark.parametrize(("name", "field"), [("TwoFields", "clock"), ("LastOnly", "seen"), ("Scratch", "state")])
+@pytest.mark.parametrize(
+    ("name", "field"), [("TwoFields", "clock"), ("TwoArguments", "clock"), ("LastOnly", "seen"), ("Scratch", "state")]
+)
 def test_only_the_field_that_the_test_read_is_named(name, field):
     writers = list_writers(check(f"{MODELS}/shared_values.py:{name}", sends=3).trace, "test")
     assert {re.match(r"\w+", part)[0] for parts, *_ in writers for part in parts} == {field}
