@@ -22,7 +22,7 @@ from tests.common.support.manuals import (
     Command,
     create_inputs,
     extract_files,
-    parse_commands,
+    find_sessions,
     run_and_compare,
 )
 
@@ -41,26 +41,16 @@ PAGES = {
 }
 # The files of the tutorial change as it goes on, so test_tutorial.py runs its blocks.
 EXAMPLE_PAGES = {page: text for page, text in PAGES.items() if page != "docs/tutorial.md"}
-CONSOLE = {
-    page: [content for kind, content in BLOCK.findall(text) if kind == "console"]
-    for page, text in EXAMPLE_PAGES.items()
-}
-
-
-def first_command(block: str) -> str:
-    """The first command of a block, without its comment."""
-    return block.splitlines()[0].removeprefix("$ ").partition(" # ")[0].rstrip()
-
-
+CONSOLE = {page: find_sessions(text) for page, text in EXAMPLE_PAGES.items()}
 QUICK = [
-    pytest.param(page, place, False, id=f"{page}: {first_command(block)}")
+    pytest.param(page, place, False, id=f"{page}: {block[0].text}")
     for page, blocks in CONSOLE.items() for place, block in enumerate(blocks)
-    if not all(command.long for command in parse_commands(block))
+    if not all(command.long for command in block)
 ]  # fmt: skip
 LONG = [
-    pytest.param(page, place, True, id=f"{page}: {first_command(block)}, long", marks=pytest.mark.external)
+    pytest.param(page, place, True, id=f"{page}: {block[0].text}, long", marks=pytest.mark.external)
     for page, blocks in CONSOLE.items() for place, block in enumerate(blocks)
-    if any(command.long for command in parse_commands(block))
+    if any(command.long for command in block)
 ]  # fmt: skip
 
 
@@ -81,8 +71,8 @@ def test_commands_do_what_the_manuals_say(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str],
 ) -> None:  # fmt: skip
     monkeypatch.chdir(folders[page])
-    before: list[Command] = [command for block in CONSOLE[page][:place] for command in parse_commands(block)]
-    for command in parse_commands(CONSOLE[page][place]):
+    before: list[Command] = [command for block in CONSOLE[page][:place] for command in block]
+    for command in CONSOLE[page][place]:
         if command.long == long:
             create_inputs(command, before, capsys)
             run_and_compare(command, capsys)
@@ -96,7 +86,7 @@ def test_every_code_block_is_run_or_is_plain_text() -> None:
         used = {
             word.partition(":")[0]
             for block in CONSOLE[page]
-            for command in parse_commands(block)
+            for command in block
             for word in " ".join(command.words).split()
         }
         assert set(extract_files(text)) <= used, page
@@ -106,6 +96,11 @@ def test_every_code_block_is_run_or_is_plain_text() -> None:
         assert "```" not in outside and not re.search(
             r"^(    |\t)\s*(precede|java|python|\$)", outside, re.MULTILINE
         ), page
+
+
+def test_no_mark_of_these_tests_is_shown_to_the_reader() -> None:
+    shown = re.compile(r"^\$ .* # (long\b|exit code)|^\(exit code \d+\)$", re.MULTILINE)
+    assert [page for page, text in PAGES.items() if shown.search(text)] == []
 
 
 def options(command: click.Command) -> set[str]:
@@ -185,7 +180,7 @@ def test_the_picture_of_the_readme_is_the_one_that_the_guide_draws(
     folders: dict[str, Path], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(folders["docs/guides/traces.md"])
-    commands = [command for block in CONSOLE["docs/guides/traces.md"] for command in parse_commands(block)]
+    commands = [command for block in CONSOLE["docs/guides/traces.md"] for command in block]
     (drawing,) = [place for place, command in enumerate(commands) if "answer-first.svg" in command.outputs]
     create_inputs(commands[drawing], commands[:drawing], capsys)
     run_and_compare(commands[drawing], capsys)

@@ -16,6 +16,8 @@ import pytest
 from precede.checker.cli import run
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
+SESSION = re.compile(r"^((?:<!-- command [^\n]*\n)*)```console\n(.*?)^```$", re.DOTALL | re.MULTILINE)
+"""A console block, after its marks: comments such as `<!-- command 2: long, exit code 12 -->`, which are not shown."""
 FILE_HEADER = re.compile(r"(?:#|//|\\\*) ([\w.-]+\.[a-z]\w*)\n")
 r"""The first line of a block that is a file: `# a.py`, `// a.js` or `\* A.tla`. Readers copy it with the rest."""
 VOLATILE = re.compile(r"(?:\d[\d,]*(\.\d+)?|\.\.\.) (?:s|x|MiB|GiB)\b| +")
@@ -27,6 +29,8 @@ OUTPUT_OPTIONS = ("--write-spec", "--trace", "--out", "-o")
 class Command:
     """A console command with its expected output (`lines`, empty if not shown). `long` marks a slow one."""
 
+    text: str
+    """Its first line, without a comment."""
     words: tuple[str, ...]
     lines: tuple[str, ...]
     code: int
@@ -38,21 +42,23 @@ class Command:
         return {value for option, value in pairwise(self.words) if option in OUTPUT_OPTIONS}
 
 
-def parse_commands(block: str) -> Iterator[Command]:
-    """Yield the commands of a console block. Each begins with `$`; a comment may say `long` or an exit code."""
-    for part in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
+def find_sessions(text: str) -> list[list[Command]]:
+    """Return the commands of each console block of a page."""
+    return [list(_parse_commands(block, marks)) for marks, block in SESSION.findall(text)]
+
+
+def _parse_commands(block: str, marks: str) -> Iterator[Command]:
+    """Yield the commands of a console block. Each begins with `$`."""
+    marks_by_number = dict(re.findall(r"<!-- command (\d+): (.*) -->", marks))
+    for number, part in enumerate(re.split(r"^\$ ", block, flags=re.MULTILINE)[1:], 1):
         command, *lines = part.rstrip("\n").split("\n")
         while command.count('"') % 2:
             command += "\n" + lines.pop(0)
-        comment = command.rpartition(" # ")[2] if " # " in command else ""
-        exit_line = re.fullmatch(r"\(exit code (\d+)\)", lines[-1]) if lines else None
-        code = exit_line or re.search(r"exit code (\d+)", comment)
-        yield Command(
-            tuple(shlex.split(command, comments=True)),
-            tuple(lines[:-1] if exit_line else lines),
-            int(code[1]) if code else 0,
-            comment.startswith("long"),
-        )
+        own = re.fullmatch(r"(long)?(?:, )?(?:exit code (\d+))?", marks_by_number.pop(str(number), ""))
+        assert own, f"unknown marks for {command}"
+        text = command.splitlines()[0].partition(" # ")[0].rstrip()
+        yield Command(text, tuple(shlex.split(command, comments=True)), tuple(lines), int(own[2] or 0), bool(own[1]))
+    assert not marks_by_number, f"marks without a command: {marks}"
 
 
 def extract_files(text: str) -> dict[str, str]:
