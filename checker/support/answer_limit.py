@@ -8,13 +8,13 @@ and adds up the time between those looks that find one and the same call running
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from types import FrameType
 
 from .clock import paused_for
+from .portable import thread_seconds
 from .signals import every_cpu_seconds
 
 DEFAULT_ANSWER_LIMIT = 5.0
@@ -51,7 +51,7 @@ class _CallWatcher:
         """Raise `CallStopped` if the running call has used up its time."""
         if _innermost.get() is not self:
             return
-        now, frames = time.thread_time(), self._find_frames(frame)
+        now, frames = thread_seconds(), self._find_frames(frame)
         elapsed, self._last_look = now - self._last_look, now
         if not frames or paused_for():
             return

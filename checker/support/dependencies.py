@@ -6,6 +6,8 @@ large packages. If somebody then runs a command, they get this line instead of a
 
 from __future__ import annotations
 
+from .portable import IN_BROWSER, describe_browser_limit
+
 DISTRIBUTIONS = {
     name: name
     for name in (
@@ -23,4 +25,6 @@ def explain_missing_package(error: BaseException) -> str | None:
     package = DISTRIBUTIONS.get((error.name or "").partition(".")[0])
     if package is None:
         return None
+    if IN_BROWSER:
+        return describe_browser_limit(f"the package {package}")
     return f"this command needs the package {package}, which is not installed: install precede without --no-deps"

@@ -19,7 +19,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from .errors import EnvironmentProblem
-from .portable import user_cache
+from .portable import refuse_in_browser, user_cache
 
 JAR_VARIABLE = "TLA2TOOLS_JAR"
 PARALLEL_LIVENESS_SINCE = 2025
@@ -35,6 +35,7 @@ MAX_ENTRY_BYTES = 2**20
 
 def find_java() -> str:
     """Return the java command from JAVA_HOME, or else from the PATH. Raises EnvironmentProblem if there is none."""
+    refuse_in_browser("Java")
     home = os.environ.get("JAVA_HOME")
     java = (shutil.which("java", path=str(Path(home) / "bin")) if home else None) or shutil.which("java")
     if java is None:

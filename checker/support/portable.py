@@ -1,4 +1,4 @@
-"""Operating-system services (processors, memory, locks, pipes), with fallbacks for macOS and Windows."""
+"""Operating-system services (processors, memory, locks, pipes), with fallbacks for macOS, Windows and browsers."""
 
 from __future__ import annotations
 
@@ -14,11 +14,32 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache
+from importlib import import_module
 from pathlib import Path
+
+from .errors import EnvironmentProblem
+
+IN_BROWSER = sys.platform == "emscripten"
+"""Whether this is Pyodide, the playground's Python. It has no processes, threads, timers or compiler."""
+BROWSER_MEMORY = 2**31
+"""The bytes that precede may use there: Python has 32 bits, and NumPy's sizes are signed."""
+
+
+def refuse_in_browser(need: str) -> None:
+    """Raise EnvironmentProblem in a browser, because the command has this `need`, such as "Java"."""
+    if IN_BROWSER:
+        raise EnvironmentProblem(describe_browser_limit(need))
+
+
+def describe_browser_limit(need: str) -> str:
+    """Return the line for a command that cannot work in a browser."""
+    return f"this command needs {need}, which a browser does not have: install precede, and run it in a terminal"
 
 
 def cpu_count() -> int:
     """Return the number of processors that this process may use, given its affinity and its container's quota."""
+    if IN_BROWSER:
+        return 1
     count = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     return min(count, cpu_quota() or count)
 
@@ -74,7 +95,7 @@ def can_fork() -> bool:
 
     macOS has `fork`, but its system libraries start threads that Python does not see.
     """
-    return hasattr(os, "fork") and sys.platform != "darwin" and threading.active_count() == 1
+    return hasattr(os, "fork") and sys.platform not in ("darwin", "emscripten") and threading.active_count() == 1
 
 
 def hold_while_forking(lock: threading.RLock) -> None:
@@ -119,6 +140,8 @@ def peak_memory() -> int:
 
 def current_memory(process: int | None = None) -> int:
     """Return the resident size in bytes of the process with this id (default: this one); 0 if it has ended."""
+    if IN_BROWSER:
+        return int(import_module("pyodide_js")._module.HEAPU8.length)  # WebAssembly's memory, which never shrinks
     with suppress(OSError, ValueError, IndexError):
         _, resident_pages, *_ = Path(f"/proc/{process or 'self'}/statm").read_text().split()
         return int(resident_pages) * mmap.PAGESIZE
@@ -132,6 +155,8 @@ def current_memory(process: int | None = None) -> int:
 
 def processor_seconds() -> float:
     """Return the processor time of this process and all its descendants, such as workers and programs."""
+    if IN_BROWSER:
+        return thread_seconds()
     import psutil
 
     this, total = psutil.Process(), 0.0
@@ -140,6 +165,11 @@ def processor_seconds() -> float:
             times = process.cpu_times()
             total += times.user + times.system + times.children_user + times.children_system
     return total
+
+
+def thread_seconds() -> float:
+    """Return the processor time of this thread. A browser tells only the real time."""
+    return time.monotonic() if IN_BROWSER else time.thread_time()
 
 
 def release_memory() -> None:
@@ -184,6 +214,8 @@ def die_with_parent(parent: int) -> None:
 
 def free_memory(cgroup: Path = Path("/sys/fs/cgroup")) -> int:
     """Return the bytes that this process can still allocate without swapping or exceeding its container's limit."""
+    if IN_BROWSER:
+        return max(0, BROWSER_MEMORY - current_memory())
     import psutil
 
     free = int(psutil.virtual_memory().available)

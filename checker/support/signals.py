@@ -12,8 +12,8 @@ Each is a context manager. In this block, Ctrl-C calls `stop`, and so does the t
         search()
 
 Python runs handlers only in the main thread, so in other threads these contexts do nothing. The same holds for timers
-on Windows: a time limit takes effect there only where the code looks at the clock. A callback runs between any two
-instructions of the main thread, and what it raises is raised there.
+on Windows and in a browser: a time limit takes effect there only where the code looks at the clock. A callback runs
+between any two instructions of the main thread, and what it raises is raised there.
 
 A process that hangs in native code is beyond all of this; `cli/supervisor.py` ends it from outside.
 """
@@ -30,6 +30,7 @@ from types import FrameType
 from typing import Any
 
 from .errors import Interrupted
+from .portable import IN_BROWSER
 
 Callback = Callable[[FrameType | None], None]
 """Receives the frame that was running when the signal arrived."""
@@ -47,8 +48,8 @@ def available_signals(*names: str) -> tuple[signal.Signals, ...]:
     return tuple(getattr(signal, name) for name in names if hasattr(signal, name))
 
 
-def _is_main_thread() -> bool:
-    return threading.current_thread() is threading.main_thread()
+def _can_handle_signals() -> bool:
+    return not IN_BROWSER and threading.current_thread() is threading.main_thread()
 
 
 @contextmanager
@@ -57,7 +58,7 @@ def _restore_handlers(numbers: Iterable[signal.Signals]) -> Iterator[dict[int, A
 
     That excludes handlers of native code, such as a profiler's: Python could not put them back.
     """
-    present = {number: signal.getsignal(number) for number in numbers} if _is_main_thread() else {}
+    present = {number: signal.getsignal(number) for number in numbers} if _can_handle_signals() else {}
     handlers: dict[int, Any] = {number: handler for number, handler in present.items() if handler is not None}
     try:
         yield handlers
@@ -116,7 +117,7 @@ def forward_signals() -> Iterator[None]:
 
     The signal is raised again when the context ends, so child processes and temporary files are gone by then.
     """
-    if not _is_main_thread():
+    if not _can_handle_signals():
         yield
         return
     _forwarded.append([])
@@ -165,7 +166,7 @@ _deferred: list[DeferredSignals] = []
 @contextmanager
 def defer_interrupts() -> Iterator[None]:
     """Hold an interrupt back until `deliver_interrupts` or the end of the block. A second one is handled at once."""
-    if _deferred or not _is_main_thread():
+    if _deferred or not _can_handle_signals():
         yield
         return
     deferred = DeferredSignals({n: handler for n in INTERRUPTS if callable(handler := signal.getsignal(n))})
@@ -180,7 +181,7 @@ def defer_interrupts() -> Iterator[None]:
 
 def deliver_interrupts() -> None:
     """Handle the interrupt that `defer_interrupts` has held back, if there is one."""
-    if _deferred and _is_main_thread():
+    if _deferred and _can_handle_signals():
         _deferred[0].run_handlers()
 
 
@@ -265,6 +266,13 @@ def every_cpu_seconds(interval: float, callback: Callback) -> Iterator[None]:
             enclosing(number, frame)
         callback(frame)
 
+    if IN_BROWSER:  # there is no timer to set: the playground raises the signal a few times a second
+        signal.signal(numbers[0], handler)
+        try:
+            yield
+        finally:
+            signal.signal(numbers[0], enclosing)
+        return
     with _handle(numbers, handler) as replaced:
         if not replaced:
             yield
@@ -320,7 +328,7 @@ def cancel_on_signal(cancel: Callable[[], object]) -> Iterator[None]:
     The block makes a native call that releases the interpreter lock, and `cancel` makes that call return. The handler
     then runs as usual. If it raises nothing, the caller should repeat the call.
     """
-    if not _is_main_thread():
+    if not _can_handle_signals():
         yield
         return
     listener = _get_listener()

@@ -20,7 +20,7 @@ from contextlib import suppress
 from subprocess import DEVNULL, PIPE, CompletedProcess, TimeoutExpired
 from typing import Any, NamedTuple
 
-from .portable import current_memory, max_rss_to_bytes
+from .portable import current_memory, max_rss_to_bytes, refuse_in_browser
 
 __all__ = [
     "DEVNULL",
@@ -82,6 +82,7 @@ class ManagedProcess(subprocess.Popen[Any]):
     """
 
     def __init__(self, command: Sequence[str], **options: Any) -> None:
+        refuse_in_browser("other processes")
         options.setdefault("stdin", DEVNULL)
         if sys.platform == "win32":
             options["creationflags"] = subprocess.CREATE_NEW_PROCESS_GROUP

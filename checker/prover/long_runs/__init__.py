@@ -15,7 +15,6 @@ time is only a safety net, for what lines cannot measure: a call that never retu
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Collection, Sequence
 
 from precede.checker.core.limits import poll_stuck_calls
@@ -24,6 +23,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.code_analysis.single_calls import remove_patch
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.support.errors import ModelError, PropertyError
+from precede.checker.support.portable import thread_seconds
 from .counterexample import record_failure
 from .coverage import LineCoverage
 from .model_code import ModelCode
@@ -101,7 +101,7 @@ class _BudgetedRun:
     ) -> None:
         self._workload, self._calls, self._properties = workload, calls, properties
         self._meter, self._on_progress = meter, on_progress
-        self._started, self._expected_seconds = time.thread_time(), workload.budget / WORK_PER_SECOND
+        self._started, self._expected_seconds = thread_seconds(), workload.budget / WORK_PER_SECOND
         self._run = Simulator(calls, workload.processes, properties, self._poll, meter)
         self._stopped: str | None = None  # why the run is shorter than planned
 
@@ -158,7 +158,7 @@ class _BudgetedRun:
         self._on_progress(f"long run, {self._workload.name}: {self._measure()}")
         if self._meter.total > 3 * self._workload.budget:  # sends stop at the budget; the rest is for delivering them
             raise _OverBudget(OUT_OF_WORK)
-        if time.thread_time() - self._started > MAX_SLOWDOWN * self._expected_seconds + CALL_GRACE_SECONDS:
+        if thread_seconds() - self._started > MAX_SLOWDOWN * self._expected_seconds + CALL_GRACE_SECONDS:
             raise _OverBudget(OUT_OF_TIME)
 
     def _poll_call(self, seconds: float) -> None:

@@ -16,6 +16,7 @@ from typing import Any, cast
 from ..clock import pause_time_limit
 from ..errors import EnvironmentProblem, UsageError
 from ..hooks import notice_handlers, notify
+from ..portable import IN_BROWSER
 from .arrays import Parameters, Returned, TypedKernel
 from .disk_cache import KernelCache, list_cache_folders
 from .llvm_backend import LoadedKernel, start_llvm
@@ -38,7 +39,7 @@ __all__ = [
 BOUNDS_CHECKS = os.environ.get("PRECEDE_BOUNDS_CHECKS", "") not in ("", "0")
 """Whether kernels bypass our compiler, and run through `numba.njit` with bounds checks (`bounds_checks`)."""
 
-MODE = os.environ.get("PRECEDE_KERNELS") or "native"
+MODE = os.environ.get("PRECEDE_KERNELS") or ("python" if IN_BROWSER else "native")
 """How kernels run: "native" or "python"."""
 
 CACHE = KernelCache(list_cache_folders())

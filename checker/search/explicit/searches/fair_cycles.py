@@ -190,10 +190,26 @@ def find_components(states: Array, edges: Edges) -> ComponentGraph:
 
 def find_strong_components(nodes: int, sources: Array, targets: Array) -> Array:
     """Return the number of the strongly connected component of each node of a graph."""
-    from scipy.sparse import coo_array, csgraph  # few searches need it, and it takes longer to import than the engine
+    try:
+        from scipy.sparse import coo_array, csgraph  # few searches need it, and it is slower to import than the engine
+    except ModuleNotFoundError:  # as in a browser
+        return _find_components_without_scipy(nodes, sources, targets)
 
     graph = coo_array((np.ones(len(sources), bool), (sources, targets)), shape=(nodes, nodes))
     component: Array = csgraph.connected_components(graph, connection="strong")[1]
+    return component
+
+
+def _find_components_without_scipy(nodes: int, sources: Array, targets: Array) -> Array:
+    from networkx import DiGraph, strongly_connected_components
+
+    graph = DiGraph()
+    graph.add_nodes_from(range(nodes))
+    # SciPy follows a node's edge to the highest node first. In the same order, the components get the same numbers.
+    graph.add_edges_from(sorted(zip(sources.tolist(), targets.tolist(), strict=True), reverse=True))
+    component = np.zeros(nodes, np.int32)
+    for number, members in enumerate(strongly_connected_components(graph)):
+        component[list(members)] = number
     return component
 
 
