@@ -7,6 +7,7 @@ model it has a digest of the code, which earlier releases computed in another wa
 from __future__ import annotations
 
 import sys
+from collections.abc import Container
 from dataclasses import fields
 from difflib import get_close_matches
 from functools import cached_property, lru_cache
@@ -54,6 +55,17 @@ def load_model(spec: AnyModel) -> Model:
     if type(model).joint is not Model.joint:
         raise SetupError(f"{name} cannot run over a network: it has joint steps, which change all processes at once")
     return model
+
+
+def explain_end_of_total_order(model: Model) -> str | None:
+    """Return a warning if the model claims TotalOrder, which the hand-over at the end of an epoch does not keep."""
+    claims = type(model).claims  # `find_mistake` has not examined it
+    if not isinstance(claims, Container) or "TotalOrder" not in claims:
+        return None
+    return (
+        "the model claims TotalOrder, but total order ends when a member dies: the survivors may deliver the last "
+        "messages of that epoch in different orders. Their replicas then stay equal only if concurrent writes commute"
+    )
 
 
 def _find_by_name(spec: str) -> Any:

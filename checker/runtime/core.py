@@ -18,11 +18,11 @@ things happen, and after each `take_output`, whose changes it stores, and whose 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Container, Iterable, Mapping
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping
 from enum import Enum
 from typing import Any, NamedTuple
 
-from .algorithms import AnyModel, Identity, find_code, load_model
+from .algorithms import AnyModel, Identity, explain_end_of_total_order, find_code, load_model
 from .codec import Codec
 from .epoch import Epoch, Setup
 from .errors import AlgorithmError, SetupError, StateLost
@@ -406,11 +406,11 @@ class Core:
 
     def explain_no_handover(self) -> str | None:
         """Return why the survivors might differ if a member died now, such as a peer of an earlier release; or None."""
-        return self._epoch.explain_no_handover()
+        return self._epoch.explain_no_handover() or explain_end_of_total_order(self.model)
 
     @property
     def undeliverable(self) -> Collection[Undeliverable]:
-        """The messages that will never be delivered, oldest first. They are stored until `dismiss`."""
+        """The messages that will never be delivered, by epoch and in causal order. They are stored until `dismiss`."""
         return self._undeliverable.items.values()
 
     def dismiss(self, messages: Iterable[Undeliverable]) -> None:
@@ -509,6 +509,28 @@ class Core:
     def is_flushed(self) -> bool:
         """Whether the model has transmitted all messages of this node, and the peers have acknowledged every packet."""
         return not (self._outbox.items or self._epoch.has_unsent or self.unacknowledged())
+
+    def watch_flush(self) -> Callable[[], bool]:
+        """Return a function that tells the same as `is_flushed`, but disregards the messages that are sent from now on.
+
+        Call it after each `take_output`, until it returns True.
+        """
+        waits = self._wait_for_earlier_sends()
+        next(waits, None)  # this notes what has been sent so far
+        return lambda: next(waits, True)
+
+    def _wait_for_earlier_sends(self) -> Iterator[bool]:
+        """Yield False while a message is in the outbox, then while the model holds it, and then while it travels."""
+        if self._outbox.items:
+            index, last = next(reversed(self._outbox.items.items()))
+            while self._outbox.items.get(index) is last:
+                yield False
+        epoch, sends = self._epoch, self._epoch.scheduler.sends  # an epoch ends only when its survivors have everything
+        while epoch is self._epoch and epoch.has_unsent_up_to(sends):
+            yield False
+        packets = [(link, link.enqueued) for link in epoch.links.values()]
+        while epoch is self._epoch and not all(link.has_acknowledged(number) for link, number in packets):
+            yield False
 
     @property
     def statistics(self) -> Statistics:

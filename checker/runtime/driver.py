@@ -19,7 +19,7 @@ from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from typing import NamedTuple
 
-from .algorithms import AnyModel
+from .algorithms import AnyModel, explain_end_of_total_order
 from .blocked_sends import BlockedSends
 from .core import Core, Dependency
 from .endpoints import Detours, Endpoints
@@ -191,6 +191,8 @@ class Driver:
             )
         else:
             self._open_log(stored)
+        if warning := explain_end_of_total_order(self.core.model):
+            self._warn(warning)
         self.is_running = True
         self._watchdog = _Watchdog(self.core, self.network, settings.timeout / CHECKS_PER_TIMEOUT)
         self.flush()

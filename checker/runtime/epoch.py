@@ -111,7 +111,7 @@ class Epoch:
         self.failure: AlgorithmError | None = None
         """The failure of the model in a step that no call had asked for."""
         self.undeliverable: list[Content] = []
-        """After `finish`: the messages for this node that are here and will never be delivered."""
+        """After `finish`: the messages for this node that are here and will never be delivered, in causal order."""
 
     def find_link(self, peer: int) -> Link:
         """Return the link with a peer."""
@@ -232,6 +232,7 @@ class Epoch:
         if not self._has_old_survivor(change):
             deliverable, self.undeliverable = self._handover.divide(self.undeliverable)
             self.scheduler.deliver_handed(deliverable)
+        self.undeliverable = self._handover.sort_causally(self.undeliverable)
 
     def _has_old_survivor(self, change: Change) -> bool:
         return any(map(change.keeps, self.old_peers))
@@ -308,6 +309,10 @@ class Epoch:
     def has_unsent(self) -> bool:
         """Whether the model holds messages of this node that it has not transmitted."""
         return bool(self._contents.unsent)
+
+    def has_unsent_up_to(self, number: int) -> bool:
+        """Return whether one of those has this number or a lower one."""
+        return any(unsent <= number for _, unsent in self._contents.unsent)
 
     @property
     def has_too_many_unsent(self) -> bool:

@@ -57,3 +57,9 @@ class StorageError(NodeError):
 
 class NodeClosed(NodeError):
     """The node is not running."""
+
+
+REVISED_CHANGE_REMEDY = (
+    "If the change that adds this node was revised, start it with the revised list and a new file (path=). No peer has "
+    "got the messages that it has sent so far, so send them again"
+)

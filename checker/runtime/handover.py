@@ -7,6 +7,11 @@ model takes no part in that: its control information is made for one destination
 A message is delivered only if none for this process can be missing from its past. A *skip* `(last, number)` says that a
 sender sent nothing for this process after its message `last`, up to `number`. For each sender, the skips and the stamps
 of the messages at hand must join up without a gap.
+
+`PARTIAL`, the baselines and `is_upgraded` serve one purpose: a running group can be upgraded from 0.9 one node at a
+time, without a new epoch. Releases up to 0.9 stamped no messages and did not record what had arrived. Without these
+three, a hand-over in the epoch of the upgrade could deliver a message twice, or before a cause from the time of 0.9.
+`stamps.py` defines them. In an epoch that all members began with 0.10 or later, they have no effect.
 """
 
 from __future__ import annotations
@@ -95,7 +100,16 @@ class Handover:
             if not vector[PARTIAL] and all(is_settled(*cause) for cause in causes):
                 waiting[sender].popleft()
                 deliverable.append(at_hand.pop((sender, number)))
-        return deliverable, [at_hand[id] for id in sorted(at_hand)]
+        return deliverable, list(at_hand.values())
+
+    def sort_causally(self, contents: list[Content]) -> list[Content]:
+        """Return the messages with each after its causes. Those of an earlier release have no stamp, and come first."""
+
+        def count_past(content: Content) -> int:
+            stamp = read_stamp(content, self._processes)
+            return sum(self._clock.complete(stamp.vector)[1:]) if stamp else 0
+
+        return sorted(contents, key=lambda content: (count_past(content), content.message[:2]))
 
     def _find_arrived(self, sender: int) -> int:
         """Return up to which number the messages of a sender for this process have arrived without a hand-over.

@@ -117,6 +117,10 @@ class Link:
         """The number of the last packet for the peer."""
         return self._acknowledged + self.unacknowledged
 
+    def has_acknowledged(self, number: int) -> bool:
+        """Return whether the peer has acknowledged the packets up to this one."""
+        return self._acknowledged >= number
+
     @property
     def outgoing_weight(self) -> int:
         """The weight of the packets that are on their way to the peer, or wait there."""

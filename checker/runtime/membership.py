@@ -39,7 +39,7 @@ class Membership:
     @property
     def knows_a_peer(self) -> bool:
         """Whether the instance of any other process is known."""
-        return _split(self.instances).count(_UNKNOWN) < self._processes - 1
+        return count_known(self.instances) > 1
 
     def find_instance(self, member: int) -> bytes:
         """Return the instance of a member; zeros if it is not known."""
@@ -111,6 +111,11 @@ class Membership:
             )
         # No known numbers differ, so the larger of a pair is the known one.
         self.instances = b"".join(max(pair) for pair in pairs)
+
+
+def count_known(instances: bytes) -> int:
+    """Return how many members have a number in `Membership.instances`. A node always knows its own."""
+    return sum(instance != _UNKNOWN for instance in _split(instances))
 
 
 def _split(instances: bytes) -> list[bytes]:

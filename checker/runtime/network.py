@@ -29,7 +29,7 @@ from .connection import ANSWER, LIFE_BYTES, OTHER_SECRET, QUESTION, Connection, 
 from .core import Core
 from .dialling import open_stream
 from .endpoints import Address, Endpoints, read_members
-from .errors import FrameError, PeerRefused, SetupError, StateLost, log
+from .errors import REVISED_CHANGE_REMEDY, FrameError, PeerRefused, SetupError, StateLost, log
 from .frames import decode_envelope
 from .peers import Peer, Received
 from .tls import explain_certificate_alert
@@ -203,6 +203,8 @@ class Network:
             oldest = next(iter(self._handshakes))
             self._handshakes.pop(oldest).cancel()
             oldest.abort()
+        with suppress(OSError):  # asyncio omits this if the listening socket names no protocol, as an application's may
+            writer.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         connection = Connection(reader, writer)
         self._handshakes[connection] = self._spawn(self._answer(connection))
 
@@ -369,7 +371,9 @@ class Network:
         # During a change, a member may have been restarted with the new addresses. The requests are compared instead.
         may_differ = change and (self._core.knows(peer) or change.addresses in (hello.members, members))
         if hello.members != members and not may_differ:
-            raise PeerRefused(f"its list of peers is {hello.members!r:.500}, and that of this node {members!r}")
+            cause = f"its list of peers is {hello.members!r:.500}, and that of this node {members!r}"
+            is_joining = self._core.epoch > 1 and not self._core.knows_a_peer
+            raise PeerRefused(f"{cause}. {REVISED_CHANGE_REMEDY}" if is_joining else cause)
 
     def _confirms_move(self, hello: Hello) -> bool:
         """Return whether a peer uses the addresses that this node was given, and has ignored as outdated."""

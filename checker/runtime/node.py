@@ -348,7 +348,7 @@ class Node:
                     raise ChangeConflict(conflict) from None
 
     def undeliverable(self) -> list[Undeliverable]:
-        """Return the messages that will never be delivered, with their payloads. They are stored until `dismiss`."""
+        """Return the messages that will never be delivered, in causal order. They are stored until `dismiss`."""
         return list(self._core.undeliverable)
 
     async def dismiss(self, messages: Iterable[Undeliverable]) -> None:
@@ -380,9 +380,9 @@ class Node:
             raise error
 
     async def flush(self) -> None:
-        """Wait until the peers have acknowledged all that this node has sent."""
+        """Wait until the peers have acknowledged all that this node has sent before this call."""
         self._require_usable()
-        await self._driver.wait_until(lambda: self._core.is_flushed)
+        await self._driver.wait_until(self._core.watch_flush())
 
     def waiting(self) -> list[Waiting]:
         """Return the messages that have arrived here and are held back."""

@@ -15,8 +15,9 @@ import msgpack
 
 from .algorithms import Identity
 from .codec import unpack
-from .errors import FrameError, StorageError
+from .errors import REVISED_CHANGE_REMEDY, FrameError, StorageError
 from .journal import STORED_VERSION
+from .membership import count_known
 from .roster import Roster
 
 _FIELDS_OF_VERSION_1 = {"version", "description", "me", "instances", "counters", "links", "marks"}
@@ -65,10 +66,13 @@ def adopt_record(record: Mapping[str, Any], identity: Identity, given: Roster, m
     is_same = record["description"] == description
     algorithm = identity.algorithm if is_same else identity.list_descriptions(roster).get(record["description"])
     if algorithm is None or record["me"] != me:
-        raise StorageError(
+        cause = (
             f"the stored state is that of process {record['me']} of {record['description']}, but this is process {me} "
             f"of {description}"
         )
+        is_joining = stored.epoch > 1 and not has_changed and count_known(record["instances"]) == 1
+        is_revised = is_joining and record["me"] == me and stored.members != given.members
+        raise StorageError(f"{cause}. {REVISED_CHANGE_REMEDY}" if is_revised else cause)
     identity.announced = record.get("announced", algorithm)
     return roster
 

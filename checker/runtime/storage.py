@@ -287,7 +287,9 @@ def _translate_errors(path: Path) -> Iterator[None]:
 def _explain(path: Path, error: Exception) -> StorageError:
     code = getattr(error, "sqlite_errorcode", None)
     if code == sqlite3.SQLITE_BUSY or isinstance(error, BlockingIOError):
-        return StorageError(f"{path}: another node is using it")
+        return StorageError(
+            f"{path}: another node is using it, or a child that one has forked, such as a pool's worker"
+        )
     if isinstance(error, OSError):
         return StorageError(f"{path}: {error.strerror}")
     # The node's own SQL is valid, so SQLITE_ERROR means that a table or a column is missing.

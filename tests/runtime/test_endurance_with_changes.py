@@ -28,6 +28,7 @@ class Life:
 
     def __init__(self, stack, folder, me):
         folder.mkdir()
+        (folder / "log.ndjson").touch()
         self.stack, self.folder, self.me = stack, folder, me
         self.listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
         self.diary, self.unread = stack.enter_context((folder / "diary.txt").open("a+")), ""
@@ -83,6 +84,11 @@ class Life:
                 if kind == "deliver":
                     self.latest[tuple(id[:2])] = id[2]
         assert self.rows[number - 1] == row, "a committed transaction is lost"
+
+    def read_log(self):
+        """Return the node's own sends and deliveries. A kill may have left only a part of the last line."""
+        *lines, _ = (self.folder / "log.ndjson").read_text().split("\n")
+        return [(event["kind"], tuple(event["id"])) for event in map(json.loads, lines)]
 
     def list_events(self):
         return self.events + [("undeliverable", tuple(id)) for id in self.reports["undeliverable"]]
@@ -184,7 +190,8 @@ class Operator:
         return {life: life.list_events() for roster in self.rosters for life in roster.values()}
 
     def find_faults(self):
-        return find_faults_across_epochs(self.rosters, self.list_histories())
+        histories = self.list_histories()
+        return find_faults_across_epochs(self.rosters, histories, {life: life.read_log() for life in histories})
 
 
 def operate(folder, model):
@@ -255,3 +262,13 @@ def test_the_oracle_finds_each_kind_of_fault_across_a_change():
     assert check(got_question, got_news, got_answer) == Faults(early=1)
     assert check(got_question, got_answer, given_up, got_news) == Faults(lost=1, doubled=1)
     assert check(got_question, got_answer, got_news, at_dave=[got_answer]) == Faults(invented=1)
+
+
+def test_the_oracle_takes_the_past_of_a_message_from_the_log_of_its_node():
+    note, answer, question = (1, 3, 1), (1, 3, 2), (1, 1, 1)
+    rosters = [{1: "ann", 2: "bob", 3: "carol"}, {1: "ann", 2: "bob"}]
+    at_ann = [("send", question, [2]), ("deliver", answer)]
+    at_carol = [("send", note, [2]), ("send", answer, [1])]
+    histories = {"ann": at_ann, "bob": [("undeliverable", question)], "carol": at_carol}
+    assert find_faults_across_epochs(rosters, histories, histories) == Faults(lost=1)
+    assert find_faults_across_epochs(rosters, histories, histories | {"ann": at_ann[::-1]}) == Faults()

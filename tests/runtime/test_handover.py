@@ -77,7 +77,7 @@ class TestAgreement:
         group.pass_frames(3, 1)
         group.send(1, 2)
         assert remove(group, 3, restarted=[1])[2] == [(3, 1), (1, 1)]
-        assert list_undeliverable(group.cores[2]) == [(1, 2), (3, 4)]
+        assert list_undeliverable(group.cores[2]) == [(3, 4), (1, 2)]
 
     def test_a_message_that_was_lost_on_its_way_to_another_member_holds_nothing_back(self):
         group = Group("ks", processes=4)
@@ -249,7 +249,7 @@ class TestEarlierReleases:
         group.send(1)
         group.run_until_quiet(without=[(1, 3)], rounds=2)
         assert remove(group, 1) == {2: [(1, 2)], 3: []}
-        assert list_undeliverable(group.cores[3]) == [(1, 2), (2, 1)]
+        assert list_undeliverable(group.cores[3]) == [(2, 1), (1, 2)]
 
     def test_a_member_that_was_idle_before_the_upgrade_does_not_wait_for_messages_to_others(self):
         group = Group("ks")

@@ -163,7 +163,11 @@ async def test_a_file_that_is_in_use_or_foreign_is_refused(ports, tmp_path):
     (tmp_path / "text").write_text("not a database, but somebody's notes")
     with closing(sqlite3.connect(tmp_path / "other.db")) as other:
         other.execute("CREATE TABLE orders (id)")
-    causes = {"1.db": "another node is using it", "text": "not a database", "other.db": "of another program"}
+    causes = {
+        "1.db": "another node is using it, or a child that one has forked",
+        "text": "not a database",
+        "other.db": "of another program",
+    }
     async with ports.node(1, path=tmp_path / "1.db"):
         for name, cause in (causes | {"missing/1.db": "No such file"}).items():
             with pytest.raises(StorageError, match=cause):
