@@ -234,7 +234,7 @@ SLOW_MODES = [
     Mode("trace html tla-trace.json -o out.html", {"--output": "other.html", "--beside": "rst"}),
     Mode("trace gallery null-trace.json -o pages"),
     Mode("trace examples", {}, NO_PAGE, ("precede.checker.output.viewer.example_pages:render_examples",)),
-    Mode("teach", {}, NO_PAGE, ("precede.checker.output.course.pages:render_course",)),
+    Mode("teach", {"--playground": "play.html"}, NO_PAGE, ("precede.checker.output.course.pages:render_course",)),
     Mode(f"study simulate rst {SHORT}", {"--runs": "2"}),
     Mode(f"study simulate bss {SHORT}", {"--runs": "2"}),
     Mode(f"study compare rst {SHORT} --seeds 2", volatile=r"(?s)<svg.*"),

@@ -25,21 +25,25 @@ from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.semantics.explanations import find_first_violation
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.search.explicit import Limits
+from precede.checker.support.shell import format_command
 from precede.checker.support.stop_reason import raise_if_interrupted
 from ..viewer import build_document, render_page
 from ..viewer.comparison import Side, rerun, side_by_side
 from ..viewer.descriptions import apply_names
 from ..viewer.document import MAX_BRANCH_STATES, Document
 from ..viewer.html_builder import render_index_page
+from .exercises import Exercise, read_exercises
 
 TITLE = "Causal order in eight runs"
 PEOPLE = ("Ann", "Bob", "Carol")
 SOURCE = "precede teach"
 
 
-def render_course() -> Iterator[tuple[str, str]]:
-    """Yield the name and contents of each file, the index last."""
+def render_course(playground: str | None = None) -> Iterator[tuple[str, str]]:
+    """Yield the name and contents of each file, the index last. The exercises link to the address `playground`."""
     lessons, algorithms = read_course()
+    exercises = read_exercises()
+    yield from ((exercise.file, exercise.source) for exercise in exercises)
     files = [f"lesson-{number}.html" for number in range(1, len(lessons) + 1)]
     contents = [(file, lesson.title) for file, lesson in zip(files, lessons, strict=True)]
     broken_runs: dict[str, list[Document]] = {}  # by algorithm: a run without each step that the reader can switch off
@@ -52,16 +56,37 @@ def render_course() -> Iterator[tuple[str, str]]:
             lesson_trace(lesson, model), model=model, ahead=MAX_BRANCH_STATES, with_source=False
         )
         lesson_run["lesson"] = asdict(lesson) | {"number": number, "contents": contents, "course": TITLE}
+        lesson_run["lesson"]["exercises"] = [
+            _describe_exercise(exercise, playground) for exercise in exercises if exercise.lesson == number
+        ]
         # All documents of the page get these fields, also the intact run that is shown beside a broken one.
         shared = {"called": f"{number}. {lesson.title}", "pseudoCode": algorithm.steps | algorithm.switches}
         for document in broken_runs[lesson.algorithm]:
             document["beside"]["run"] |= shared
         documents = [document | shared for document in (lesson_run, *broken_runs[lesson.algorithm])]
         yield file, render_page(documents, lesson.title, "lesson.js")
-    yield "index.html", _render_index(lessons, files)
+    yield (
+        "index.html",
+        _render_index(lessons, files, [_describe_exercise(exercise, playground) for exercise in exercises]),
+    )
 
 
-def _render_index(lessons: list[Lesson], files: list[str]) -> str:
+def _describe_exercise(exercise: Exercise, playground: str | None) -> dict[str, Any]:
+    """Return what a page shows of an exercise. Its `address` is in the playground, or else its lesson's end."""
+    in_lesson = f"lesson-{exercise.lesson}.html#step=end&answer=skipped"
+    return {
+        "title": exercise.title,
+        "task": exercise.task,
+        "hint": exercise.hint,
+        "file": exercise.file,
+        "command": format_command("precede", "check", *exercise.arguments, "--open"),
+        "isInPlayground": bool(playground),
+        "address": f"{playground}#example={exercise.name}" if playground else in_lesson,
+    }
+
+
+def _render_index(lessons: list[Lesson], files: list[str], exercises: list[dict[str, Any]]) -> str:
+    links = "".join(f'<li><a href="{escape(item["address"])}">{escape(item["title"])}</a></li>' for item in exercises)
     cards = "".join(
         f'<article><a href="{file}"><b>{number}. {escape(lesson.title)}</b></a><p>{escape(lesson.intro)}</p></article>'
         for number, (lesson, file) in enumerate(zip(lessons, files, strict=True), 1)
@@ -73,6 +98,7 @@ def _render_index(lessons: list[Lesson], files: list[str]) -> str:
         "<p>In each run you predict what happens, and then watch it. Afterwards you can switch off a step of the "
         "algorithm and see what goes wrong.</p>",
         f'<p><a class="primary" href="{files[0]}">Start</a></p><div class="cards">{cards}</div>',
+        f"<h2>Exercises</h2><p>Each is a short Python model with a mistake, for you to mend.</p><ol>{links}</ol>",
         "<h2>After the course</h2><p>precede made these pages by running the algorithms. <code>precede step ks</code> "
         "lets you take any step by hand, and <code>precede check ks</code> tries every run up to a bound.</p></main>",
     ]

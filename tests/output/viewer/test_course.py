@@ -1,5 +1,8 @@
 """Browser tests of the interactive lessons that `precede teach` writes."""
 
+from urllib.parse import urlparse
+from urllib.request import url2pathname
+
 import pytest
 
 from precede.checker.cli import run
@@ -86,3 +89,15 @@ def test_lesson_4_draws_its_vectors_and_keeps_envelopes_off_other_lines(browser,
     (envelope,) = find(browser, ".canvas .token:not(.away) .envelope")
     bob = find(browser, ".canvas line.process:not(.after)")[1].rect["y"]
     assert not envelope.rect["y"] <= bob <= envelope.rect["y"] + envelope.rect["height"]
+
+
+@pytest.mark.external
+def test_from_disk_an_exercise_is_a_file_beside_its_lesson_with_the_command_that_checks_it(
+    browser, course, monkeypatch
+):
+    browser.get(f"{course}/index.html")
+    browser.get(find(browser, "ol a")[3].get_attribute("href"))
+    assert texts(browser, ".lesson-card [download]") == ["vector.py", "holdback.py"]
+    monkeypatch.chdir(url2pathname(urlparse(course).path))
+    _, *arguments, last = texts(browser, ".lesson-card [download] + code")[1].split()
+    assert last == "--open" and run(arguments) == 11

@@ -51,6 +51,19 @@ function onward(run, view) {
   return html("p", {}, html("a", { class: "primary", href }, title ? `Next lesson: ${title}` : "That was the last lesson"));
 }
 
+function exercise({ title, task, hint, file, command, isInPlayground, address }) {
+  const prose = (text) => text.split("`").map((part, i) => (i % 2 ? html("code", {}, part) : part));
+  const inTerminal = [
+    html("p", {}, "Mend ", html("a", { href: file, download: file }, file), " until this check holds: ", html("code", {}, command)),
+    fold(`hint ${file}`, "Hint", html("p", {}, prose(hint))),
+  ];
+  return [
+    html("h3", {}, `Exercise: ${title}`),
+    html("p", { class: "task" }, prose(task)),
+    isInPlayground ? html("p", {}, html("a", { href: address }, "Open it in the playground")) : inTerminal,
+  ];
+}
+
 function lessonPanel(run, view) {
   if (run.switch) {
     const { words, harm, within } = run.switch;
@@ -67,6 +80,7 @@ function lessonPanel(run, view) {
     isOver && [html("h2", {}, "What this run shows"), html("p", { class: "moral" }, lesson.moral)],
     onward(run, view),
     view.step > lesson.ask_after && reply(),
+    isOver && lesson.exercises.map(exercise),
   ];
 }
 
