@@ -19,7 +19,7 @@ from tests.common.support.manuals import extract_files
 ROOT = Path(__file__).parents[2]
 WRONG_ROW = f"{ROOT / 'tests/cases/check/wrong_row.py'}:WrongRow"
 CLOCKS = extract_files((ROOT / "README.md").read_text("utf-8"))["clocks.py"]
-RECEIVE = "    def receive(self, seen, packet):\n"
+RECEIVE = "    def receive(self, state, packet):\n"
 
 
 def write_clocks(folder: Path, *receive_begins: str) -> str:
