@@ -173,7 +173,7 @@ def test_the_picture_of_the_layers_is_the_contract_of_import_linter() -> None:
     ((_, picture),) = BLOCK.findall(page)
     rows = [row.replace("│", "|") for row in re.findall(r"│ +(\w+(?: │ \w+)*) +│", picture)]
     assert checker == "precede.checker" and rows == [*inside, *(name.removeprefix("precede.") for name in outside)]
-    assert re.findall(r"^\| `(\w+)/` \|", page, re.MULTILINE) == " | ".join(inside).split(" | ")
+    assert re.findall(r"^\| `(\w+)/` \|", PAGES["checker/README.md"], re.MULTILINE) == " | ".join(inside).split(" | ")
 
 
 def test_the_picture_of_the_readme_is_the_one_that_the_guide_draws(

@@ -41,6 +41,7 @@ NO_JOBS = {
 ONLY_COMMAND = {
     "tlc": {"duplicate", "lose", "crash", "restart", "partial_sends"},  # refused: no specification has faults
     "query": {"tables"},
+    "trace replay": {"pdb", "step"},  # a debugger needs the terminal
     "claims": {"list", "findings", "output", "pages"},  # they print the stored verdicts
 }
 

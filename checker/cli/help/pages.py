@@ -25,7 +25,7 @@ COMMAND_GROUPS = {
     "Check": {
         "demo": "See what precede does, on correct algorithms and a broken one.",
         "list": "List the built-in algorithms, or describe one.",
-        "check": "Try every run up to a bound, and show the shortest that fails.",
+        "check": "Try every run up to a bound, and show one that fails.",
         "node": "Print starter code for checking a program or a CRDT library.",
         "trace": "Show, draw, replay, shrink or export a recorded run.",
         "step": "Choose the steps of a run yourself, in the browser.",
