@@ -5,14 +5,16 @@
   and compares the two results, with `TlcOptions`. The specification is *bundled* (it comes with precede, in tla/), or
   else *supplied*: generated from the model's code, or written by the user.
 
-`select_options` tells from the argument which job is meant.
+`select_options` tells from the argument which job is meant. `run_drop_in` is the first job for a script that expects
+TLC's own output and exit code.
 """
 
 from __future__ import annotations
 
 import os
 from collections import deque
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Callable, Iterable, Mapping, Sequence, Set
+from contextlib import suppress
 from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack, overload
@@ -21,6 +23,7 @@ from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import Problem
 from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
+from precede.checker.core.trace.values import printable
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.options import (
@@ -45,9 +48,12 @@ from .jobs import LimitOptions, library_call
 from .results import save_trace
 
 if TYPE_CHECKING:
+    from rich.text import Text
+
     from precede.checker.search.outcome import CheckOutcome
     from precede.checker.tlc.cross_check.outcome import CrossCheck
     from precede.checker.tlc.specs.spec_result import SpecResult
+    from precede.checker.tlc.traces.tla_trace import MessageHints
 
 DEFAULT_DEPTH = 100
 MAX_DEPTH = 60_000
@@ -249,8 +255,13 @@ def _may_be_model(name: str) -> bool:
     return name in CATALOG or ":" in name or name.lower().endswith((".tla", ".cfg", ".py"))
 
 
-def run_spec_check(options: SpecOptions, progress: ProgressLine | None = None) -> SpecResult:
-    """Let TLC check a specification. Raises a PrecedeError for a mistake that keeps TLC from starting its search."""
+def run_spec_check(
+    options: SpecOptions, progress: ProgressLine | None = None, print_line: Callable[[Text], None] | None = None
+) -> SpecResult:
+    """Let TLC check a specification. Raises a PrecedeError for a mistake that keeps TLC from starting its search.
+
+    Given both, `print_line` gets the verdict of a violation before it is explained, and the result's text omits it.
+    """
     from precede.checker.support.java import select_jar
     from precede.checker.tlc import Simulation
     from precede.checker.tlc.specs.spec_progress import SpecProgress
@@ -283,8 +294,44 @@ def run_spec_check(options: SpecOptions, progress: ProgressLine | None = None) -
     )
     if progress is None:
         return run_specification(run)
-    display = SpecProgress(progress)
-    return run_specification(run, display.show_counts, display.announce)
+    display = SpecProgress(progress, print_line)
+    result = run_specification(run, display.show_counts, display.announce, display.print_violation)
+    return display.omit_printed(result)
+
+
+def run_drop_in(
+    words: Sequence[str],
+    jar: str | Path | None,
+    hints: MessageHints,
+    verbose: bool,
+    report: Callable[[SpecResult | None], object],
+) -> int:
+    """Run TLC with these words of its command line or Java's, and return its exit code, whatever happens afterwards.
+
+    `report` gets precede's result, or None if TLC ended before its search. Any failure of precede's part, also of
+    `report`, is one line on standard error. Raises EnvironmentProblem if there is no Java or no TLC.
+    """
+    from precede.checker.tlc.common.relay import RelayedTlc
+    from precede.checker.tlc.specs.drop_in import TlcCommandLine, check_answer, has_answer
+
+    command_line = TlcCommandLine(words, jar)
+    search = RelayedTlc(command_line.command)
+    try:
+        try:
+            result = check_answer(command_line.describe_run(hints, verbose), search.wait)
+        except Exception:
+            if has_answer(search.wait()):
+                raise
+            result = None
+        report(result)
+    except BaseException as error:  # also the SystemExit with which rich answers a closed pipe
+        search.wait()
+        cause = "interrupted" if isinstance(error, KeyboardInterrupt) else str(error) or type(error).__name__
+        with suppress(Exception):  # standard error may be closed
+            ProgressLine().log(
+                printable(f"TLC's answer stands, but precede's own part failed: {' '.join(cause.split())}")
+            )
+    return search.wait().exit_status.code
 
 
 def _format_constants(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[str, ...]:

@@ -112,6 +112,15 @@ def on_interrupt(callback: Callback, *, even_if_ignored: bool = False) -> Iterat
 
 
 @contextmanager
+def relay_signals(callback: Callable[[int], None]) -> Iterator[None]:
+    """Call `callback` with the number of each signal that would end this process, so that a child gets it instead."""
+    numbers = available_signals("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT")
+    heeded = [number for number in numbers if signal.getsignal(number) != signal.SIG_IGN]
+    with _handle(heeded, lambda number, frame: callback(number)):
+        yield
+
+
+@contextmanager
 def forward_signals() -> Iterator[None]:
     """Treat interrupts as a library must: they stop the job, and then reach the caller's own handler.
 

@@ -117,7 +117,7 @@ NO_RESULT = dict.fromkeys(("--json", "--trace", "--open", "--ascii"), "the test 
 NO_REASON = {"--verbose": "the test stops before there is a violation to explain"}
 NO_PAGE = {"--open": "the test stops before there is a page"}
 TLC = ("precede.checker.tlc.common.process:TlcProcess.run",)
-OTHER_TLC_COMMANDS = dict.fromkeys(("--which", "--install", "--all"), "it selects another command")
+OTHER_TLC_COMMANDS = dict.fromkeys(("--drop-in", "--which", "--install", "--all"), "it selects another command")
 TLC_VALUES = {"--jar": "missing.jar", "--spec": "missing.tla", "--write-spec": "spec"}
 SPEC_VALUES = TLC_VALUES | {
     "--config": "missing.cfg", "--invariant": "TRUE", "--property": "<>InOrder", "--library": ".",

@@ -14,7 +14,7 @@ import pytest
 import precede
 from precede.checker.cli import run
 from precede.checker.support.java import find_java, select_jar
-from precede.checker.tlc.common.output import parse_saved_output
+from precede.checker.tlc.common.plain_output import parse_saved_output
 from precede.checker.tlc.specs import spec_runner
 from tests.common.support.tla_runs import needs_java
 

@@ -16,7 +16,8 @@ from precede.checker.api.tlc_check import translate_command_line
 from precede.checker.cli import run
 from precede.checker.support.java import find_jar, find_java
 from precede.checker.tlc.common import process
-from precede.checker.tlc.common.output import TlcOutput, parse_saved_output
+from precede.checker.tlc.common.output import TlcOutput
+from precede.checker.tlc.common.plain_output import parse_saved_output
 from precede.checker.tlc.specs.tlc_options import PassedOptions
 from tests.common.support.fake_tlc import PROGRESS, STARTED, format_messages
 from tests.common.support.tla_cases import CASES

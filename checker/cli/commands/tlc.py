@@ -1,14 +1,19 @@
-"""`precede tlc`: run TLC, the model checker of TLA+. One name stands for four Click commands.
+"""`precede tlc`: run TLC, the model checker of TLA+. One name stands for five Click commands.
 
-`tlc` checks any specification, or compares TLC's result for a model with precede's own. `tlc_which` (--which) says
-which TLC is used, and `tlc_install` (--install) downloads a current one. `tlc_all` (--all) repeats the runs in the
-*manifest*, tla/manifest.toml, which lists what TLC must find for the bundled specifications. They take different
-options, so `TlcCommand` chooses one before parsing.
+`tlc` checks any specification, or compares TLC's result for a model with precede's own. `tlc_drop_in` (--drop-in)
+has TLC's own output and exit code. `tlc_which` (--which) says which TLC is used, and `tlc_install` (--install)
+downloads a current one. `tlc_all` (--all) repeats the runs in the *manifest*, tla/manifest.toml, which lists what TLC
+must find for the bundled specifications. They take different options, so `TlcCommand` chooses one before parsing.
 """
 
 from __future__ import annotations
 
 import os
+import sys
+from collections import deque
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, redirect_stdout, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,24 +23,31 @@ from precede.checker.api.tlc_check import (
     SpecOptions,
     TlcOptions,
     run_cross_check,
+    run_drop_in,
     run_spec_check,
     select_options,
     translate_command_line,
 )
-from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.core.job_result import JobResult
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.options import Section
 from precede.checker.support.progress import ProgressLine
-from ..common.declared_options import declared_option, declared_options
+from ..common.declared_options import declared_option, declared_options, option_in
 from ..common.options import (
+    STDOUT,
     console_for,
     json_option,
     model_argument,
     probe_targets,
+    require_other_file,
     run_options,
     time_limit_option,
     write_json,
 )
-from ..common.result_output import run_and_report
+from ..common.result_output import report, run_and_report
 from ..help.pages import improve_help
+
+STDOUT_DESCRIPTOR, STDERR_DESCRIPTOR = 1, 2
 
 jar_option = declared_option(TlcOptions, "jar")
 
@@ -51,7 +63,8 @@ class TlcCommand(click.Command):
         self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
     ) -> click.Context:
         """Parse the arguments for the command that they select."""
-        for flag, command in (("--which", tlc_which), ("--install", tlc_install), ("--all", tlc_all)):
+        commands = {"--drop-in": tlc_drop_in, "--which": tlc_which, "--install": tlc_install, "--all": tlc_all}
+        for flag, command in commands.items():
             if flag in args:
                 rest = [argument for argument in args if argument != flag]
                 return command.make_context(info_name, rest, parent, **extra)
@@ -59,9 +72,38 @@ class TlcCommand(click.Command):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Accept the command line of TLC itself too."""
-        own = (one for one in self.get_params(ctx) if isinstance(one, click.Option))
-        counts = {flag: 0 if one.is_flag else one.nargs for one in own for flag in (*one.opts, *one.secondary_opts)}
+        counts = _count_values(self, ctx)
         return super().parse_args(ctx, args if ctx.resilient_parsing else translate_command_line(args, counts))
+
+
+class DropInCommand(click.Command):
+    """The command `tlc --drop-in`, which takes its own options out of the arguments, and leaves the rest untouched."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Raises UsageError for an option with which precede would change the search."""
+        counts, words, own, others = _count_values(self, ctx), deque(args), list[str](), list[str]()
+        del counts["-h"]  # TLC has it too
+        refused = {flag for flag in _count_values(tlc, ctx) if flag.startswith("--") and flag not in counts}
+        while words:
+            word = words.popleft()
+            flag, has_value, _ = word.partition("=")
+            if flag in refused and not ctx.resilient_parsing:
+                raise UsageError(f"{flag} cannot be used with --drop-in, where TLC's own options say what is checked")
+            if flag not in counts:
+                others.append(word)
+            else:
+                own += [word, words.popleft()] if counts[flag] and words and not has_value else [word]
+        return super().parse_args(ctx, [*own, "--", *others] if others else own)
+
+
+def _count_values(command: click.Command, ctx: click.Context) -> dict[str, int]:
+    """Return the number of words that follow each option of a command."""
+    options = (parameter for parameter in command.get_params(ctx) if isinstance(parameter, click.Option))
+    return {
+        flag: 0 if option.is_flag else option.nargs
+        for option in options
+        for flag in (*option.opts, *option.secondary_opts)
+    }
 
 
 @click.command(cls=TlcCommand)
@@ -72,6 +114,8 @@ class TlcCommand(click.Command):
 @declared_option(SpecOptions, "tlc_options", hidden=True)  # `parse_args` writes it
 @declared_options(TlcOptions, without=("scenario",))
 @declared_option(TlcOptions, "scenario", hidden=True)  # accepted only to say why TLC cannot follow one
+@click.option("--drop-in", is_flag=True, expose_value=False, help="Keep the output, exit code and files of TLC itself, "
+              "and add precede's answer on standard error: see `precede tlc --drop-in --help`.")  # fmt: skip
 @click.option("--which", is_flag=True, expose_value=False, help="Only print the path and the version of TLC.")
 @click.option("--install", is_flag=True, expose_value=False,
               help="Only download a current TLC and the CommunityModules, which are used from then on.")  # fmt: skip
@@ -95,8 +139,58 @@ def tlc(model: str, trace_target: str | None, json_target: str | None, **values:
     """
     options = select_options(model, {"trace": trace_target, **values})
     if isinstance(options, SpecOptions):
-        return run_and_report(run_spec_check, options, trace_target, json_target)
+        check = partial(run_spec_check, print_line=console_for(json_target).print)
+        return run_and_report(check, options, trace_target, json_target)
     return run_and_report(run_cross_check, options, trace_target, json_target)
+
+
+@click.command(name="tlc", cls=DropInCommand)
+@click.argument("words", nargs=-1, metavar="ARGUMENTS")
+@declared_options(SpecOptions, "jar", "messages", "sender", "receiver", "verbose")
+@run_options
+@option_in(Section.OUTPUT, "--json", "json_target", metavar="FILE", help="Write precede's result as JSON.")
+def tlc_drop_in(
+    words: tuple[str, ...], jar: Path | None, messages: str | None, sender: str | None, receiver: str | None,
+    verbose: bool, trace_target: str | None, json_target: str | None,
+) -> int:  # fmt: skip
+    """Run `java tlc2.TLC ARGUMENTS`, with its standard output, its exit code and its files. Then print precede's
+    verdict, reason and warnings on standard error.
+
+    ARGUMENTS may also be all that follows `java`, as in `-Xmx4g -cp tla2tools.jar tlc2.TLC -workers 4 MC`.
+    """
+    from precede.checker.tlc.traces.tla_trace import MessageHints
+
+    if STDOUT in (json_target, trace_target):
+        raise UsageError("with --drop-in, standard output is TLC's: give --json and --trace the name of a file")
+    require_other_file(json_target, "--trace", trace_target)
+
+    def report_on_stderr(result: JobResult | None) -> None:
+        with _divert_stdout():
+            if result is not None:
+                report(result, trace_target, json_target)
+            elif targets := " or ".join(filter(None, [json_target, trace_target])):
+                console_for(None).print(f"precede: TLC ended before its search, so nothing was written to {targets}")
+
+    code = run_drop_in(words, jar, MessageHints(messages, sender, receiver), verbose, report_on_stderr)
+    try:
+        if sys.stderr is not None:
+            sys.stderr.flush()
+    except OSError:  # if Python's last flush failed too, it would change the exit code
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())
+    return code
+
+
+@contextmanager
+def _divert_stdout() -> Iterator[None]:
+    """Send to standard error what this process prints, and what its children do, such as a browser."""
+    with ExitStack() as restore:
+        with suppress(OSError):  # one of the two is closed
+            original = os.dup(STDOUT_DESCRIPTOR)
+            restore.callback(os.close, original)
+            restore.callback(os.dup2, original, STDOUT_DESCRIPTOR)
+            os.dup2(STDERR_DESCRIPTOR, STDOUT_DESCRIPTOR)
+        restore.enter_context(redirect_stdout(sys.stderr))
+        yield
 
 
 @click.command(name="tlc")
@@ -168,5 +262,6 @@ def tlc_all(wanted: tuple[str, ...], jar: Path | None, time_limit: float | None,
 
 
 improve_help(tlc_all, "tlc --all")
+improve_help(tlc_drop_in, "tlc --drop-in")
 improve_help(tlc_install, "tlc --install")
 improve_help(tlc_which, "tlc --which")

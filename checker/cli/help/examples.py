@@ -25,6 +25,9 @@ EXAMPLES = {
         "tlc Spec.tla --config Spec.cfg": "any specification",
         "tlc rst --sends 2": "a model, by TLC and by precede",
     },
+    "tlc --drop-in": {
+        "tlc --drop-in -workers auto MC": "in place of java tlc2.TLC",
+    },
     "tlc --all": {
         "tlc --all small": "the default configurations",
         "tlc --all ks gk": "all runs of two models",

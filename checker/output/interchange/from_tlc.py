@@ -10,7 +10,8 @@ from typing import Any
 
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import read_text
-from precede.checker.tlc.common.output import TlcOutput, parse_saved_output
+from precede.checker.tlc.common.output import TlcOutput
+from precede.checker.tlc.common.plain_output import parse_saved_output
 from precede.checker.tlc.common.values import MAX_DEPTH, TlaParseError, Value, function, list_pairs, parse_value
 from precede.checker.tlc.traces.tla_trace import (
     SPAN,

@@ -6,17 +6,16 @@ With the option -tool, TLC marks each message with a code and a severity, and pr
     Invariant Safe is violated.
     @!@!@ENDMSG 2110 @!@!@
 
-The codes are those of TLC's class tlc2.output.EC; they are the same from version 2.15 to the builds of 2026. Saved
-output without -tool is first split into the same messages.
+The codes are those of TLC's class tlc2.output.EC; they are the same from version 2.15 to the builds of 2026.
+`plain_output` splits output without -tool into the same messages.
 """
 
 from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from itertools import takewhile
 from typing import NamedTuple
 
 from precede.checker.core.tla_specs import read_module
@@ -41,11 +40,13 @@ INVARIANT_VIOLATED = 2110
 STEP_VIOLATED = 2112
 DEADLOCK = 2114
 LIVENESS_VIOLATED = 2116
+NO_INITIAL_STATE = (2118, 2256)
 BEHAVIOUR_FOLLOWS = (2120, 2121, 2264)
 BACK_TO_STATE = 2122
 ASSERTION_FAILED = 2132
 FINISHED = 2186
 SIMULATION_STARTS = 2188
+COMPUTING_INITIAL_STATES = (2189, 2269)
 INITIAL_STATES = (2190, 2191, 2207, 2208)
 FINISHED_WITHOUT_ERROR = 2193
 DEPTH = 2194
@@ -59,6 +60,7 @@ STATE = 2217
 STUTTERING = 2218
 PARSER_ENDS = 2219
 VERSION = 2262
+LIVENESS_WITH_SYMMETRY = 2279
 POSTCONDITION_FALSE = 2404
 COVERAGE = (2772, 2773)
 
@@ -85,6 +87,9 @@ VIOLATIONS = {
 COUNTS = re.compile(
     r"([\d,]+) states generated.*?(-?[\d,]+) distinct states found(?:.*?(-?[\d,]+) states left on queue)?", re.DOTALL
 )
+CHECKED_STATES = re.compile(r"([\d,]+) states checked")
+"""The count of a simulation without -tool."""
+SEED = re.compile(r"with seed (-?\d{1,19})")
 LEVEL = re.compile(r"Progress\((\d+)\)")
 STATE_HEAD = re.compile(r"\s*(?P<position>\d*):(?P<action>.*)\n?")
 BACK_HEAD = re.compile(r"\s*(?P<position>\d{1,9}): Back to state:?(?P<action>.*)")
@@ -127,6 +132,10 @@ class TlcOutput:
     ended: bool = False
     simulates: bool = False
     """Whether TLC takes random walks."""
+    seed: int | None = None
+    """The seed of these walks."""
+    has_begun: bool = False
+    """Whether TLC has accepted the modules and the configuration, and begun to compute states."""
     violated: str | None = None
     """TLC's name for the first violated formula, or "" if it gives none; for an assertion, its message."""
     kind: str | None = None
@@ -172,7 +181,7 @@ class TlcOutput:
     """Is called after each complete checkpoint."""
     is_trace_whole: bool = False
     """Whether counts or a checkpoint have followed the states of `trace`, so that no more of them are to come."""
-    _is_parsed: bool = False
+    is_parsed: bool = False
     """Whether SANY has finished, so that free text now comes from Print."""
     _is_trace_final: bool = False
     """Whether a second violation has been reported, whose states must not replace `trace`."""
@@ -200,7 +209,7 @@ class TlcOutput:
     def _add_text(self, text: str) -> None:
         if self._open:
             self._open[-1].parts.append(text)
-        elif text.strip() and self._is_parsed:
+        elif text.strip() and self.is_parsed:
             self.printed_lines += 1
             if len(self.printed) < self.max_printed:
                 self.printed.append(text.rstrip())
@@ -209,6 +218,7 @@ class TlcOutput:
 
     def parse_message(self, number: int, severity: int, text: str) -> None:
         """Update the fields from one complete message, whose code is `number`."""
+        self.has_begun |= number in (*COMPUTING_INITIAL_STATES, *INITIAL_STATES, *PROGRESS, STATE)
         if self.trace and number in (CHECKPOINT_STARTS, CHECKPOINT_ENDS, *PROGRESS):
             self.is_trace_whole = True
         if severity in ERROR_SEVERITIES and FAILED_ASSERTION.search(text):
@@ -228,11 +238,13 @@ class TlcOutput:
             # "Finished computing initial states: 3 states generated, with 2 of them distinct"
             after_title = text.partition(" state")[2]
             self.initial_states = _last_number(after_title.partition(" state")[0], None)
-        elif number in (FINISHED, SIMULATION_STARTS, FINISHED_WITHOUT_ERROR, PARSER_ENDS):
+        elif number == SIMULATION_STARTS:
+            seed = SEED.search(text)
+            self.simulates, self.seed = True, int(seed[1]) if seed else None
+        elif number in (FINISHED, FINISHED_WITHOUT_ERROR, PARSER_ENDS):
             self.ended |= number == FINISHED
-            self.simulates |= number == SIMULATION_STARTS
             self.finished |= number == FINISHED_WITHOUT_ERROR
-            self._is_parsed |= number == PARSER_ENDS
+            self.is_parsed |= number == PARSER_ENDS
         elif number in VIOLATIONS:
             self._parse_violation(number, text)
         elif number in (STATE, UNLABELLED_STATE, STUTTERING, BACK_TO_STATE):
@@ -262,6 +274,8 @@ class TlcOutput:
     def _parse_counts(self, number: int, text: str) -> None:
         counts = COUNTS.search(text)
         if counts is None:
+            if checked := CHECKED_STATES.search(text):
+                self.generated = _parse_count(checked[1])
             return
         self.generated, self.distinct, self.queue = map(_parse_count, counts.groups())
         self.counted_at = time.monotonic()
@@ -319,51 +333,6 @@ class TlcOutput:
             self.actions.append(action)
         except TlaParseError as error:
             self.unreadable = self.unreadable or str(error)
-
-
-PLAIN_HEAD = re.compile(r"(?:State|STATE) (\d+):(.*)|Back to state (\d+)(.*)|Error: (.*)|(TLC2 Version.*)")
-PLAIN_CONTINUATION = re.compile(r"/\\ |[ \t]+\S|\w+ = ")
-
-
-def parse_saved_output(text: str) -> TlcOutput:
-    """Parse all that TLC printed, with or without -tool."""
-    output = TlcOutput(read_source=lambda module: "")
-    if MESSAGE_START.search(text):
-        for line in text.split("\n"):
-            output.feed(line + "\n")
-    else:
-        for message in _split_plain_output(text.split("\n")):
-            output.parse_message(*message)
-    return output
-
-
-def _split_plain_output(lines: Sequence[str]) -> Iterator[tuple[int, int, str]]:
-    """Yield the code, severity and text of the messages that make up a counterexample."""
-    for index, line in enumerate(lines):
-        if not (head := PLAIN_HEAD.match(line)):
-            continue
-        state, action, back_to, back_action, error, version = head.groups()
-        rest = (lines[later] for later in range(index + 1, len(lines)))
-        if version:
-            yield VERSION, INFO_SEVERITY, version
-        elif back_to:
-            yield BACK_TO_STATE, INFO_SEVERITY, f"{back_to}: Back to state{back_action}"
-        elif state and action.strip().startswith("Stuttering"):
-            yield STUTTERING, INFO_SEVERITY, ""
-        elif state:
-            yield STATE, INFO_SEVERITY, "\n".join([f"{state}:{action}", *takewhile(PLAIN_CONTINUATION.match, rest)])
-        elif not error.startswith(("The behavior up to", "The following behavior", "The error state")):
-            yield _read_plain_error(error, rest)
-
-
-def _read_plain_error(error: str, rest: Iterator[str]) -> tuple[int, int, str]:
-    """Return the code, severity and text of the message that begins with `error`, and may go on in the lines `rest`."""
-    code = next((code for code, one in VIOLATIONS.items() if one.pattern.search(error)), GENERAL_ERROR)
-    if code in (GENERAL_ERROR, ASSERTION_FAILED):  # free text follows
-        body = takewhile(lambda line: line.strip() and not PLAIN_HEAD.match(line), rest)
-    else:  # a state may follow
-        body = takewhile(PLAIN_CONTINUATION.match, rest)
-    return CALL_STACK if "evaluating the nested" in error else code, ERROR_SEVERITY, "\n".join([error, *body])
 
 
 def is_call_stack(error: str) -> bool:

@@ -77,6 +77,8 @@ def build_tlc_command(
 ) -> list[str]:
     """Return the command that checks `module`.tla with the TLC in `jar`. Run it in `folder`.
 
+    `module` may also be the absolute path of a module in `folder`, and the command can then be run anywhere.
+
     `workers` is the number of TLC's threads, and `memory` limits Java's heap, in bytes. With `dump`, TLC writes all
     states to states.dump. `options` are further arguments of TLC, and `more_jars` hold libraries of TLA+ modules.
 
@@ -123,10 +125,10 @@ class TlcProcess:
         self.on_progress = on_progress
         self.started = time.monotonic()
 
-    def run(self, command: list[str], folder: Path) -> None:
-        """Run `command` in `folder`, which also receives a file with its standard error."""
+    def run(self, command: list[str], folder: Path, working_folder: Path | None = None) -> None:
+        """Run `command` in `working_folder`, by default in `folder`, which has the module and gets TLC's own files."""
         with on_interrupt(_raise_keyboard_interrupt), (folder / "stderr.txt").open("w+", errors="replace") as errors:
-            code = self._spawn_and_wait(command, folder, errors.fileno())
+            code = self._spawn_and_wait(command, folder, working_folder or folder, errors.fileno())
             errors.seek(0)
             self.exit_status = ExitStatus(code, errors.read())
         self.seconds = time.monotonic() - self.started
@@ -146,10 +148,10 @@ class TlcProcess:
             return False
         return output.simulates or (output.finished and output.distinct is not None and output.queue == 0)
 
-    def _spawn_and_wait(self, command: list[str], folder: Path, errors: int) -> int:
+    def _spawn_and_wait(self, command: list[str], folder: Path, working_folder: Path, errors: int) -> int:
         """Return Java's exit code. Its standard error goes to the file descriptor `errors`."""
         with ManagedProcess(
-            command, cwd=folder, stdout=PIPE, stderr=errors, encoding="utf-8", errors="replace"
+            command, cwd=working_folder, stdout=PIPE, stderr=errors, encoding="utf-8", errors="replace"
         ) as process:
             reader = threading.Thread(target=self._read_output, args=(process.stdout,), daemon=True)
             reader.start()

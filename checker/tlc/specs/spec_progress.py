@@ -4,17 +4,29 @@ from __future__ import annotations
 
 import sys
 import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+
+from rich.text import Text
 
 from precede.checker.support.progress import Progress, ProgressLine, format_bytes
+from precede.checker.support.verdicts import Verdict
+from .spec_result import SpecResult, format_verdict
 
 FIRST_LOG_SECONDS = 15
 MAX_LOG_INTERVAL = 60
 
 
 class SpecProgress:
-    """Updates the progress line of a terminal, and elsewhere logs it at growing intervals."""
+    """Updates the progress line of a terminal, and elsewhere logs it at growing intervals.
 
-    def __init__(self, line: ProgressLine) -> None:
+    `print_line` gets the verdict of a violation, so that a pipe too has it before the explanation is computed.
+    """
+
+    def __init__(self, line: ProgressLine, print_line: Callable[[Text], None] | None = None) -> None:
+        self._print_line = print_line
+        self._printed: str | None = None
         self._line, self._heading = line, "TLC"
         self._started, self._next_log = time.monotonic(), FIRST_LOG_SECONDS
 
@@ -22,6 +34,21 @@ class SpecProgress:
         """Show the answer at once, and keep it in front of the counts of later searches."""
         self._heading = answer
         self._line.show(answer)
+
+    def print_violation(self, summary: str) -> None:
+        """Print the verdict for good."""
+        if self._print_line is None:
+            return
+        self._line.show("")
+        with suppress(OSError):  # the files of --json and --trace are still to be written
+            for line in format_verdict(Verdict.VIOLATED, summary):
+                self._print_line(line)
+            self._printed = summary
+        self.announce("explaining, which Ctrl-C skips")
+
+    def omit_printed(self, result: SpecResult) -> SpecResult:
+        """Return the result, whose text does not repeat the verdict."""
+        return replace(result, announced=self._printed) if self._printed else result
 
     def show_counts(self, progress: Progress) -> None:
         """Show the time of the whole check, and the counts of the current search."""

@@ -47,6 +47,12 @@ class Remarks(NamedTuple):
         return [*lines, Text(), *notes] if notes else lines
 
 
+def format_verdict(verdict: Verdict, summary: str) -> list[Text]:
+    """Return the first lines of a result."""
+    line = Text.assemble((verdict, STYLES.get(verdict, "bold red")), f": {printable(summary)}")
+    return [line] if verdict is Verdict.ERROR else fit_lines([line])
+
+
 @dataclass(frozen=True, repr=False, eq=False, kw_only=True)
 class SpecResult(JobResult):
     """What TLC found in a specification. It is true if it `holds`; as a string it is the output of the command.
@@ -102,6 +108,10 @@ class SpecResult(JobResult):
     """Whether the verdict is "incomplete" only because some formulas have the count 0 in `evaluated`."""
     verbose: bool = False
     """Whether the text has the whole explanation, and not only its reason."""
+    tlc_code: int | None = None
+    """With --drop-in, TLC's own exit code, which replaces that of the verdict."""
+    announced: str | None = None
+    """The summary of the violation, if the command has printed it already. The text then leaves it out."""
 
     @property
     def verdict(self) -> Verdict:
@@ -126,15 +136,16 @@ class SpecResult(JobResult):
     @property
     def exit_code(self) -> int:
         """0 holds, 3 incomplete, 11 deadlock, 12 safety, 13 liveness, 75 or 76 an evaluation error."""
+        if self.tlc_code is not None:
+            return self.tlc_code
         if self.failure is None:
             return verdict_exit_code(self.verdict)
         return {"deadlock": STUCK, "liveness": UNFAIR_CYCLE, "error": self.error_code}.get(self.failure.kind, VIOLATED)
 
     def lines(self) -> list[Text]:
         """Return the verdict and the counts, then the counterexample, coverage, printed values and warnings."""
-        summary = printable("; ".join([self._summary(), *self.caveats]))
-        verdict = Text.assemble((self.verdict, STYLES.get(self.verdict, "bold red")), f": {summary}")
-        lines = [verdict] if self.verdict is Verdict.ERROR else fit_lines([verdict])
+        summary = "; ".join([self._summary(), *self.caveats])
+        lines = [] if summary == self.announced else format_verdict(self.verdict, summary)
         lines += fit_lines([printable(self._describe_search())])
         if self.trace is not None:
             lines += counterexample_lines(self.trace, self.verbose)

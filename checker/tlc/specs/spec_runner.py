@@ -24,6 +24,7 @@ from collections.abc import Callable
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from precede.checker.core.trace.values import printable
@@ -41,7 +42,14 @@ from precede.checker.support.shell import format_command
 from precede.checker.support.stop_reason import INTERRUPTED
 from ..common.config_file import ConfigFile
 from ..common.coverage import sum_action_counts
-from ..common.output import ASSUMPTION_FALSE, WRONG_OPTION, TlcOutput, is_call_stack
+from ..common.output import (
+    ASSUMPTION_FALSE,
+    LIVENESS_WITH_SYMMETRY,
+    NO_INITIAL_STATE,
+    WRONG_OPTION,
+    TlcOutput,
+    is_call_stack,
+)
 from ..common.process import (
     PARSE_ERROR,
     UNLIMITED_WALKS,
@@ -74,8 +82,7 @@ from .workspace import Workspace
 
 # Codes of TLC's messages.
 PROPERTY_ERROR_CODES = frozenset([2111, 2113, 2146])
-NO_INITIAL_STATE_CODES = frozenset([2118, 2256])
-LIVENESS_WITH_SYMMETRY = 2279
+NO_INITIAL_STATE_CODES = frozenset(NO_INITIAL_STATE)
 IRRELEVANT_WARNINGS = (2401, 2776)
 TRACE_SPECIFICATIONS = ("*_TTrace_*", "SpecTE.*")
 """The files of -generateSpecTE, with a current and with the bundled TLC."""
@@ -85,29 +92,48 @@ RECHECK_FACTOR = 5
 
 
 def run_specification(
-    run: SpecRun, on_progress: OnProgress | None = None, announce: Callable[[str], None] = lambda text: None
+    run: SpecRun,
+    on_progress: OnProgress | None = None,
+    announce: Callable[[str], None] = lambda text: None,
+    announce_violation: Callable[[str], None] = lambda summary: None,
 ) -> SpecResult:
-    """Let TLC check a specification in a temporary folder. `announce` gets TLC's answer as soon as it is known.
+    """Let TLC check a temporary copy of a specification.
+
+    `announce` gets TLC's answer as soon as it is known, and `announce_violation` the summary of a violation as soon as
+    that is certain, before it is explained.
 
     Raises SpecificationError (syntax, a missing module), ConfigurationError (also for a false assumption about the
     constants), UsageError, or EnvironmentProblem (a missing file, no Java, a TLC that is too old or crashed).
     """
+    return run_session(run, partial(Session, announce=announce, announce_violation=announce_violation), on_progress)
+
+
+def run_session(
+    run: SpecRun, create: Callable[[Tools, Workspace, Executor], Session], on_progress: OnProgress | None = None
+) -> SpecResult:
+    """Create a session, and return its result. Its temporary files and its programs are gone by then."""
     tools = Tools(run, on_progress)
     with tempfile.TemporaryDirectory(prefix="precede-tlc-") as folder, ThreadPoolExecutor() as background:
         try:
-            return _Session(tools, Workspace(run.spec, run.libraries, Path(folder)), background, announce).check()
+            return create(tools, Workspace(run.spec, run.libraries, Path(folder)), background).check()
         finally:
             tools.stopped = INTERRUPTED  # this ends what still runs in the background
 
 
-class _Session:
+class Session:
     """One check, from the preparation of the files to the result."""
 
     def __init__(
-        self, tools: Tools, workspace: Workspace, background: Executor, announce: Callable[[str], None]
+        self,
+        tools: Tools,
+        workspace: Workspace,
+        background: Executor,
+        announce: Callable[[str], None] = lambda text: None,
+        announce_violation: Callable[[str], None] = lambda summary: None,
     ) -> None:
         self.run = run = tools.run
-        self.tools, self.workspace, self.background, self.announce = tools, workspace, background, announce
+        self.tools, self.workspace, self.background = tools, workspace, background
+        self.announce, self.announce_violation = announce, announce_violation
         self.warnings = [
             f"{name} has no translation of its PlusCal algorithm; a copy was translated"
             for name in pluscal.translate_missing(tools, workspace)
@@ -118,7 +144,8 @@ class _Session:
         self._formulas = self._start_parser()
         checks_deadlock = self.setup.checks_deadlock
         self.search = Search(workspace, self.config, checks_deadlock, may_simulate=True, may_count_coverage=True)
-        self.checkpoints = Checkpoints(run, self.search)
+        self.has_unchecked_states = False
+        """Whether the search goes on from a checkpoint whose states may not have been checked for the same."""
         self.evidence = Evidence()  # how often each formula was evaluated
         self.reductions = {keyword: name for keyword in REDUCTIONS for name in self.config.names(keyword)}
         """The name after VIEW and after SYMMETRY, by that keyword, as long as the result rests on it."""
@@ -126,26 +153,19 @@ class _Session:
         """The clauses that qualify the verdict in its own line. `warnings` are notes below the result."""
         self.defect_warning: str | None = None
         """Describes a defect of TLC that the specification may meet, and that could not be avoided."""
-        self.warnings += [*self.setup.warnings, *run.passed.list_notes()]
-        if self.tools.count_workers(self.config) < run.workers:
-            self.warnings.append("one worker was used, since this TLC can miss violations of liveness with more")
+        self.warnings += self.setup.warnings
         if workspace.missing_proof_libraries:
             names = ", ".join(workspace.missing_proof_libraries)
             self.warnings.append(f"theorems and proofs were skipped, so TLC did without {names} of the proof system")
 
     def check(self) -> SpecResult:
         """Run TLC, and return its result."""
-        if self.config.names("ALIAS") and self.formulas:
-            extend_alias(self.search, self.formulas.tree)
-        update_digest = self.checkpoints.update_digest
-        process = self.tools.run_tlc(self.search, more=self.run.passed.once, on_checkpoint=update_digest)
-        update_digest(process.output)
-        self._keep_files(process)
+        process = self.search_first()
         try:
             failure = self._find_failure(process)
         except PrecedeError as error:
             output = process.output
-            error.report = Remarks(output.printed, output.printed_lines, self._list_messages(output, 1))
+            error.report = Remarks(output.printed, output.printed_lines, self.list_messages(output, 1))
             raise
         if failure is None and process.finished:
             self.announce("TLC found no error; checking what it has evaluated")
@@ -156,7 +176,25 @@ class _Session:
             if failure is None:
                 return self._build_result(process, stopped=INTERRUPTED)
             self.caveats.append("as TLC reports it; the checks of its counterexample were interrupted")
-            return self._build_result(process, failure, self._build_trace(process, failure))
+            return self._build_result(process, failure, self.build_trace(process, failure))
+
+    def search_first(self) -> TlcProcess:
+        """Run the search that the user has asked for."""
+        checkpoints = Checkpoints(self.run, self.search)
+        self.has_unchecked_states = checkpoints.has_unchecked_states
+        self.warnings += self.run.passed.list_notes()
+        if self.tools.count_workers(self.config) < self.run.workers:
+            self.warnings.append("one worker was used, since this TLC can miss violations of liveness with more")
+        self.extend_alias()
+        process = self.tools.run_tlc(self.search, is_first=True, on_checkpoint=checkpoints.update_digest)
+        checkpoints.update_digest(process.output)
+        self._keep_files(process)
+        return process
+
+    def extend_alias(self) -> None:
+        """Let the searches from now on print the variables too, if the configuration has an ALIAS."""
+        if self.config.names("ALIAS") and self.formulas:
+            extend_alias(self.search, self.formulas.tree)
 
     def _keep_files(self, process: TlcProcess) -> None:
         """Rescue the files that TLC writes beside the module, and say how to go on from its checkpoint."""
@@ -206,7 +244,7 @@ class _Session:
         return []
 
     @property
-    def _patience(self) -> float:
+    def patience(self) -> float:
         """The seconds after which a second search is given up."""
         return max(MIN_RECHECK_SECONDS, RECHECK_FACTOR * self.tools.seconds)
 
@@ -222,7 +260,7 @@ class _Session:
         warning = "; ".join(occurrence.describe() for occurrence in occurrences)
         search = replace(self.search, workspace=self.workspace.copy())
         if repair_defects(search.workspace, occurrences):
-            process = self.tools.run_tlc(search, patience=self._patience)
+            process = self.tools.run_tlc(search, patience=self.patience)
             if process.finished or process.output.kind or ASSUMPTION_FALSE in process.output.codes:
                 self.workspace.modules = search.workspace.modules
                 self._formulas = self._start_parser()
@@ -238,7 +276,7 @@ class _Session:
         if not self.formulas or (argument := find_stale_argument(self.formulas)) is None:
             return
         search = replace(self.search, workspace=self.workspace.copy(), java_options=[WITHOUT_CACHE])
-        second = self.tools.run_tlc(search, patience=self._patience)
+        second = self.tools.run_tlc(search, patience=self.patience)
         one, other = first.output, second.output
         if not second.finished or one.kind != other.kind or (one.kind is None and one.distinct != other.distinct):
             outcome = "gives another result" if second.finished else "did not finish"
@@ -282,7 +320,7 @@ class _Session:
         search = replace(self.search, workspace=self.workspace.copy(), config=ConfigFile(self.config.text))
         for keyword, _ in doubts:
             search.config.replace(keyword)
-        return self.tools.run_tlc(search, patience=self._patience)
+        return self.tools.run_tlc(search, patience=self.patience)
 
     def _describe_flaws(self, doubts: list[Doubt]) -> list[str]:
         return [f"{keyword} {self.reductions[keyword]} {flaw}" for keyword, flaw in doubts if flaw]
@@ -306,7 +344,10 @@ class _Session:
                     confirmed = find_violated_property(self.tools, self.search, failure.kind)
         if confirmed:
             failure = failure._replace(name=confirmed.name)
-        trace = self._build_trace(confirmed.process if confirmed else process, failure)
+        if failure.kind != "error" and process.output.trace:  # any other verdict may still change
+            title = self.setup.restore_expressions(failure.title)
+            self.announce_violation("; ".join([title, *self.caveats]))
+        trace = self.build_trace(confirmed.process if confirmed else process, failure)
         return self._build_result(process, failure, trace)
 
     def _may_be_due_to_symmetry(self, failure: Failure, output: TlcOutput) -> bool:
@@ -401,7 +442,7 @@ class _Session:
             error_code=(PropertyError if output.codes & PROPERTY_ERROR_CODES else ModelError).exit_code,
         )
 
-    def _list_messages(self, output: TlcOutput, known_errors: int) -> list[str]:
+    def list_messages(self, output: TlcOutput, known_errors: int) -> list[str]:
         """Return the warnings of TLC and its parser, and its errors after the first `known_errors`."""
         passed, workspace, ignored = self.run.passed, self.workspace, (*IRRELEVANT_WARNINGS, *NO_INITIAL_STATE_CODES)
         errors = [] if output.codes & NO_INITIAL_STATE_CODES else output.errors
@@ -420,7 +461,7 @@ class _Session:
     def _list_final_warnings(self, output: TlcOutput, failure: Failure | None) -> list[str]:
         jar = self.run.jar
         is_in_verdict = failure is not None and failure.kind in ("error", "assumption")
-        warnings = self._list_messages(output, known_errors=int(is_in_verdict))
+        warnings = self.list_messages(output, known_errors=int(is_in_verdict))
         warnings += [divergence.warning for divergence in self.divergences]
         if failure is not None and failure.kind == "deadlock":
             warnings.append("if runs are meant to end, give --no-deadlock, or write CHECK_DEADLOCK FALSE")
@@ -479,20 +520,20 @@ class _Session:
         ended_by_itself = not process.stopped and process.exit_status.code == 0
         passed, has_properties = self.run.passed, bool(self.config.names("PROPERTY"))
         has_postcondition = bool(self.config.names("POSTCONDITION") + self.config.names("_POSSIBLE"))
-        partial = passed.explain_partial_search(process.seconds, has_properties, has_postcondition)
-        if ended_by_itself and partial:
-            return partial
+        gap = passed.explain_partial_search(process.seconds, has_properties, has_postcondition)
+        if ended_by_itself and gap:
+            return gap
         if ended_by_itself and "-dfid" in passed.given and not output.finished:
             return "the depth of -dfid was reached"
-        if process.finished and self.checkpoints.has_unchecked_states:
+        if process.finished and self.has_unchecked_states:
             return "the states before the checkpoint were not checked in this run"
         if process.finished or output.codes & NO_INITIAL_STATE_CODES:
-            return self._find_lack_of_evidence(output)
+            return self.find_lack_of_evidence(output)
         if ended_by_itself and output.queue:
             return "the specification stopped TLC before all states were explored"
         return diagnose_incomplete(process)
 
-    def _find_lack_of_evidence(self, output: TlcOutput) -> str | None:
+    def find_lack_of_evidence(self, output: TlcOutput) -> str | None:
         """Return why a complete search without an error does not show that all formulas hold; or None."""
         if LIVENESS_WITH_SYMMETRY in output.warnings and output.distinct:
             return "with SYMMETRY, TLC can miss violations of liveness"
@@ -509,7 +550,7 @@ class _Session:
         self.evidence = collect_evidence(self.tools, self.search, output, self.formulas.tree)
         return self.tools.stopped or self.evidence.explain_lack()
 
-    def _build_trace(self, process: TlcProcess, failure: Failure) -> TlaTrace | None:
+    def build_trace(self, process: TlcProcess, failure: Failure) -> TlaTrace | None:
         """Return the counterexample with the action and the messages of each step; None if TLC printed no whole one."""
         output = process.output
         if failure.kind == "assertion" and not output.trace and output.initial_states and not process.stopped:

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from precede.checker.support.errors import INCOMPLETE, EnvironmentProblem
-from precede.checker.support.java import find_java, supports_parallel_liveness
+from precede.checker.support.java import Jar, find_java, supports_parallel_liveness
 from precede.checker.support.stop_reason import time_is_up
 from precede.checker.support.subprocesses import PIPE, CompletedProcess, ManagedProcess, TimeoutExpired
 from precede.checker.support.verdicts import Verdict
@@ -28,6 +28,7 @@ from ..common.process import (
     build_tlc_command,
     simulation_options,
 )
+from .side_effects import disable_writers, find_working_folder
 from .spec_setup import SpecRun
 from .workspace import Workspace
 
@@ -106,23 +107,25 @@ class Tools:
         self,
         search: Search,
         patience: float | None = None,
-        more: Sequence[str] = (),
+        is_first: bool = False,
         on_checkpoint: Callable[[TlcOutput], None] = lambda output: None,
     ) -> TlcProcess:
         """Run TLC for the time that is left. Giving up earlier, after `patience` seconds, does not set `stopped`.
 
-        `more` are further options of TLC.
+        Only the run that `is_first` writes the files that the options and the specification ask for.
         """
-        run, workspace = self.run, search.workspace
+        run, workspace, config = self.run, search.workspace, ConfigFile(search.config.text)
+        if not is_first:
+            disable_writers(workspace, config)
         workspace.write()
-        (workspace.folder / f"{workspace.root}.cfg").write_text(search.config.text + "\n", encoding="utf-8")
+        (workspace.folder / f"{workspace.root}.cfg").write_text(config.text + "\n", encoding="utf-8")
         folders = [folder.resolve() for folder in workspace.folders]  # they may hold classes that override modules
         options = [*run.passed.always]
         if search.may_count_coverage and run.coverage:
             options += COVERAGE_OPTIONS
         if search.may_simulate and run.simulation:
             options += simulation_options(run.simulation)
-        options += [*(run.passed.search if search.may_count_coverage else ()), *more]
+        options += [*(run.passed.search if search.may_count_coverage else ()), *(run.passed.once if is_first else ())]
         is_long_liveness = search.may_count_coverage and search.config.names("PROPERTY") and not run.simulation
         java_options = [*JAVA_OPTIONS, *(() if is_long_liveness else [FREQUENT_PROGRESS_OPTION]), *run.passed.java]
         java_options += [*search.java_options, f"-DTLA-Library={os.pathsep.join(map(str, folders))}"]
@@ -130,7 +133,7 @@ class Tools:
             java_options.append(QUICK_COMPILER_OPTION)
         workers = 1 if search.is_probe else self.count_workers(search.config)
         command = build_tlc_command(
-            self.java, run.jar.path, workspace.folder, workspace.root, workers,
+            self.java, run.jar.path, workspace.folder, str(workspace.folder.absolute() / workspace.root), workers,
             run.memory_limit, dump=False, options=options, checks_deadlock=search.checks_deadlock,
             more_jars=self.list_library_jars(workspace), java_options=java_options,
         )  # fmt: skip
@@ -144,7 +147,7 @@ class Tools:
         process.output.on_checkpoint = on_checkpoint
         if search.is_probe:
             process.output.max_printed = MAX_PROBE_LINES
-        process.run(command, workspace.folder)
+        process.run(command, workspace.folder, find_working_folder(workspace) if is_first else None)
         if run.time_limit is not None and seconds_left is not None and process.stopped == time_is_up(seconds_left):
             process.stopped = time_is_up(run.time_limit)  # name the user's limit, not what was left of it
         if patience is None or process.stopped != time_is_up(patience):
@@ -184,5 +187,9 @@ class Tools:
 
     def list_library_jars(self, workspace: Workspace) -> list[Path]:
         """Return the user's jars, and those of the CommunityModules that lie beside TLC's."""
-        beside = [self.run.jar.path.with_name(name) for name in COMMUNITY_JARS]
-        return [*workspace.jars, *(jar for jar in beside if jar.is_file())]
+        return [*workspace.jars, *list_community_jars(self.run.jar)]
+
+
+def list_community_jars(jar: Jar) -> list[Path]:
+    """Return the jars of the CommunityModules that lie beside TLC's."""
+    return [path for path in map(jar.path.with_name, COMMUNITY_JARS) if path.is_file()]

@@ -127,7 +127,11 @@ class PassedOptions:
             self.invariants.append(values[0] if name == "-inv" else LEVEL_INVARIANT.format(self._read_number(name)))
         elif name in WALKS:
             files = [re.sub("(?<=file=)[^,]+", lambda file: os.path.abspath(file[0]), value) for value in values]
-            self.search += [name, *files]
+            self.once += [name, *files]
+            self.search += [
+                name,
+                *filter(None, (re.sub("(?:^|,)file=[^,]*", "", value).strip(",") for value in values)),
+            ]
         elif name == "-maxSetSize":
             self.always += [name, *values]
         elif name in ONLY_ONCE and name != "-loadTrace":

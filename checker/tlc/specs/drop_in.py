@@ -1,0 +1,201 @@
+"""`precede tlc --drop-in`: TLC itself, on the user's own files and arguments, and then precede's checks of its answer.
+
+Nothing here changes what TLC does. `TlcCommandLine` only finds the jar, and reads the arguments a second time, to learn
+what was checked. `check_answer` does with the answer what `spec_runner` does with that of its own search.
+"""
+
+from __future__ import annotations
+
+import glob
+import operator
+import os
+import re
+from collections import deque
+from collections.abc import Callable, Sequence
+from concurrent.futures import Executor
+from dataclasses import replace
+from functools import partial
+from itertools import accumulate
+from pathlib import Path
+
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.java import Jar, find_java, select_jar, supports_parallel_liveness
+from precede.checker.support.portable import cpu_count
+from ..common.output import ASSUMPTION_FALSE, LIVENESS_WITH_SYMMETRY, TlcOutput
+from ..common.process import TlcProcess
+from ..traces.tla_trace import Failure, MessageHints, TlaTrace
+from .aliased_states import FIELD
+from .spec_result import SpecResult
+from .spec_runner import Session, run_session
+from .spec_setup import SpecRun
+from .spec_tools import Tools, list_community_jars
+from .tlc_options import JAVA_OPTION, PassedOptions, read_option, translate_option
+from .workspace import Workspace
+
+MAIN_CLASS = "tlc2.TLC"
+CLASS_PATH_OPTIONS = ("-cp", "-classpath", "--class-path")
+PARSED_FILE = re.compile(r"Parsing file (?P<path>.*\.tla)$")
+
+
+class TlcCommandLine:
+    """The `words` that follow `java`, or those that follow `java tlc2.TLC`, among which may be options of Java.
+
+    The jar is `given`, or else the TLC on the class path, or else the usual one. Raises EnvironmentProblem.
+    """
+
+    def __init__(self, words: Sequence[str], given: str | Path | None = None) -> None:
+        self.java_options, self.arguments = _split_words(words)
+        executable = _remove_option(self.java_options, ("-jar",))
+        class_path = _remove_option(self.java_options, CLASS_PATH_OPTIONS) or os.environ.get("CLASSPATH", "")
+        entries = [executable] if executable else [entry for entry in class_path.split(os.pathsep) if entry]
+        self.paths = [Path(path) for entry in entries for path in _expand_wildcard(entry)]
+        own = next((path for path in self.paths if Jar(path).has_tlc), None)
+        self.jar = select_jar(given or own or executable)
+        if executable:
+            self._start = ["-jar", str(self.jar.path) if given else executable]
+        elif own and not given:
+            self._start = ["-cp", class_path, MAIN_CLASS]
+        else:
+            jars = [*map(str, (self.jar.path, *list_community_jars(self.jar)))]
+            self._start = ["-cp", os.pathsep.join([*jars, *entries] if given else [*entries, *jars]), MAIN_CLASS]
+
+    @property
+    def command(self) -> list[str]:
+        """The command that starts TLC. Raises EnvironmentProblem if there is no Java."""
+        return [find_java(), *self.java_options, *self._start, *self.arguments]
+
+    def describe_run(self, hints: MessageHints, verbose: bool) -> SpecRun:
+        """Return what TLC is asked to check. Raises a PrecedeError if precede cannot follow the arguments."""
+        pending = deque([*filter(JAVA_OPTION.fullmatch, self.java_options), *self.arguments])
+        spec, passed, settings = Path(), list[str](), dict[str, list[str]]()
+        libraries = [path for path in self.paths if path.exists() and not Jar(path).has_tlc]
+        while pending:
+            if not pending[0].startswith("-"):
+                spec = Path(f"{pending.popleft().removesuffix('.tla')}.tla")
+                continue
+            name, *values = read_option(pending, lambda word: os.path.isfile(f"{word.removesuffix('.tla')}.tla"))
+            if name.startswith("-DTLA-Library="):
+                libraries += [Path(path) for path in name.partition("=")[2].split(os.pathsep) if os.path.isdir(path)]
+            elif translate_option(name, *values) is None:
+                passed += [name, *values]
+            else:
+                settings[name] = values
+        options, workers = PassedOptions(passed), settings.get("-workers", ["1"])[0]
+        return SpecRun(
+            spec=spec,
+            jar=self.jar,
+            config=Path(settings["-config"][0]) if "-config" in settings else None,
+            deadlock=False if "-deadlock" in settings else None,
+            libraries=libraries if spec.parent == Path() else [Path(), *libraries],
+            workers=int(workers) if workers.isdecimal() else cpu_count(),
+            simulation=options.find_simulation(),
+            passed=options,
+            hints=hints,
+            verbose=verbose,
+        )
+
+
+def _split_words(words: Sequence[str]) -> tuple[list[str], list[str]]:
+    """Return the options of Java, and the arguments of TLC."""
+    if MAIN_CLASS in words:
+        index = words.index(MAIN_CLASS)
+        return [*words[:index]], [*words[index + 1 :]]
+    if "-jar" in words[:-1]:
+        index = words.index("-jar") + 2
+        return [*words[:index]], [*words[index:]]
+    java, tlc, pending = list[str](), list[str](), deque(words)
+    while pending:
+        word = pending.popleft()
+        if word in CLASS_PATH_OPTIONS and pending:
+            java += [word, pending.popleft()]
+        else:
+            (java if JAVA_OPTION.fullmatch(word) else tlc).append(word)
+    return java, tlc
+
+
+def _remove_option(words: list[str], names: Sequence[str]) -> str | None:
+    """Remove the options with these names and their values. Return the last value, which is the one that Java uses."""
+    value = None
+    while indices := [index for index, word in enumerate(words[:-1]) if word in names]:
+        value = words[indices[0] + 1]
+        del words[indices[0] : indices[0] + 2]
+    return value
+
+
+def _expand_wildcard(entry: str) -> list[str]:
+    """In a class path, `lib/*` stands for the jars in that folder."""
+    return sorted(glob.glob(f"{glob.escape(entry[:-1])}*.jar")) if os.path.basename(entry) == "*" else [entry]
+
+
+def has_answer(process: TlcProcess) -> bool:
+    """Return whether TLC got as far as a search or a false assumption. To any earlier error precede adds nothing."""
+    output = process.output
+    return output.has_begun or output.kind is not None or ASSUMPTION_FALSE in output.codes
+
+
+def check_answer(run: SpecRun, wait: Callable[[], TlcProcess]) -> SpecResult:
+    """Return the result for a running TLC, whose end `wait` awaits. Raises a PrecedeError if there is none."""
+    result = run_session(run, partial(_DropInSession, wait))
+    process = wait()
+    simulation = result.simulation
+    if simulation and process.output.seed is not None:
+        simulation = simulation._replace(seed=process.output.seed)
+    tlc_code = process.exit_status.code
+    return replace(result, workers=run.workers, simulation=simulation, printed=(), printed_lines=0, tlc_code=tlc_code)
+
+
+class _DropInSession(Session):
+    """A check whose first search is not precede's. It gets ready while that search runs."""
+
+    def __init__(
+        self, wait: Callable[[], TlcProcess], tools: Tools, workspace: Workspace, background: Executor
+    ) -> None:
+        super().__init__(tools, workspace, background)
+        self._wait, self.has_unchecked_states = wait, "-recover" in self.run.passed.given
+
+    def search_first(self) -> TlcProcess:
+        """Wait for the user's search. Raises EnvironmentProblem if it has no answer, or read other modules."""
+        self.extend_alias()
+        process = self._wait()
+        self.tools.stopped = self.tools.stopped or process.stopped
+        if not has_answer(process):
+            raise EnvironmentProblem("TLC ended before its search")
+        _require_same_modules(process.output, self.workspace)
+        if "-difftrace" in self.run.passed.given:  # each state has only the variables that have changed
+            process.output.trace = list(accumulate(process.output.trace, operator.or_))
+        return process
+
+    def find_lack_of_evidence(self, output: TlcOutput) -> str | None:
+        """Also doubt a search with the settings that precede's own avoids."""
+        has_properties, passed = bool(self.config.names("PROPERTY")), self.run.passed
+        if has_properties and self.run.workers > 1 and not supports_parallel_liveness(self.run.jar.path):
+            return "with several workers, this TLC can miss violations of liveness; give -workers 1"
+        if has_properties and self.config.names("SYMMETRY") and passed.hides_warning(LIVENESS_WITH_SYMMETRY):
+            return "with SYMMETRY, TLC can miss violations of liveness"
+        return super().find_lack_of_evidence(output)
+
+    def build_trace(self, process: TlcProcess, failure: Failure) -> TlaTrace | None:
+        """With an ALIAS, TLC has not printed the variables. Search again for them, and use them if the run is equal."""
+        shown = process.output.trace
+        if process is self._wait() and shown and self.config.names("ALIAS"):
+            process = self.tools.run_tlc(replace(self.search, workspace=self.workspace.copy()), self.patience)
+            repeated = [{name: state[name] for name in state if name != FIELD} for state in process.output.trace]
+            if repeated != shown:
+                self.warnings.append(
+                    "there is no explanation: a second search, for what the ALIAS hides, found another run"
+                )
+                return None
+        return super().build_trace(process, failure)
+
+    def list_messages(self, output: TlcOutput, known_errors: int) -> list[str]:
+        """Return none of TLC's warnings and errors: it has printed them itself."""
+        return []
+
+
+def _require_same_modules(output: TlcOutput, workspace: Workspace) -> None:
+    """Of two modules with one name, TLC may have chosen another one than precede."""
+    for parsed in filter(None, map(PARSED_FILE.match, output.free_text)):
+        path = Path(parsed["path"])
+        module = workspace.modules.get(path.stem)
+        if module and path.is_file() and not path.samefile(module.path):
+            raise EnvironmentProblem(f"TLC has read {path}, and precede {module.path}")
