@@ -231,8 +231,8 @@ def poll_stuck_calls(poll: Callable[[float], object]) -> Iterator[None]:
     """Call `poll(seconds)` regularly while one call of user code keeps running, with the processor time that it took.
 
     What `poll` raises ends the call and the block. It runs in a signal handler, so it must not print. An enclosing
-    block keeps polling. A search inside the block ends its own calls, with its `LimitMonitor`. On Windows and outside
-    the main thread, this does nothing.
+    block keeps polling. A search inside the block ends its own calls, with its `LimitMonitor`. Outside the main thread,
+    this does nothing.
     """
     running_call: FrameType | None = None
     seconds = 0.0

@@ -12,14 +12,15 @@ Each is a context manager. In this block, Ctrl-C calls `stop`, and so does the t
         search()
 
 Python runs handlers only in the main thread, so in other threads these contexts do nothing. The same holds for timers
-on Windows and in a browser: a time limit takes effect there only where the code looks at the clock. A callback runs
-between any two instructions of the main thread, and what it raises is raised there.
+in a browser: a time limit takes effect there only where the code looks at the clock. A callback runs between any two
+instructions of the main thread, and what it raises is raised there. On Windows, a thread stands in for each timer.
 
 A process that hangs in native code is beyond all of this; `cli/supervisor.py` ends it from outside.
 """
 
 from __future__ import annotations
 
+import _thread
 import signal
 import threading
 import time
@@ -41,6 +42,8 @@ RESUME_SECONDS = 10.0
 """The least time that a deadline has left when an inner one ends, so that the result of the inner block can be used."""
 CANCEL_INTERVAL = 0.05
 """Seconds between two attempts to cancel a native call."""
+TICK_SECONDS = 0.01
+"""Seconds between two looks of a `_TimerThread` at its clock."""
 
 
 def available_signals(*names: str) -> tuple[signal.Signals, ...]:
@@ -194,6 +197,61 @@ def deliver_interrupts() -> None:
         _deferred[0].run_handlers()
 
 
+# Timers
+
+
+class _TimerThread:
+    """An interval timer as `signal.setitimer` has them: a thread that makes Python run the handler of signal `number`.
+
+    No real signal is sent, so a call that waits, such as `time.sleep`, is not woken up.
+    """
+
+    def __init__(self, number: signal.Signals, clock: Callable[[], float]) -> None:
+        self._number, self._clock = number, clock
+        self._lock = threading.RLock()
+        self._due_at: float | None = None
+        self._interval = 0.0
+        self._is_running = False
+
+    def set(self, seconds: float, interval: float = 0.0) -> tuple[float, float]:
+        """Ring after `seconds` (0: never), and then after every `interval`. Return these two as they were."""
+        with self._lock:
+            now = self._clock()
+            previous = 0.0 if self._due_at is None else max(self._due_at - now, 1e-6), self._interval
+            self._due_at, self._interval = now + seconds if seconds else None, interval
+            if seconds and not self._is_running:
+                threading.Thread(target=self._watch, name="precede-timer", daemon=True).start()
+                self._is_running = True
+        return previous
+
+    def _watch(self) -> None:
+        while True:
+            time.sleep(TICK_SECONDS)
+            with self._lock:
+                if self._due_at is None:
+                    self._is_running = False
+                    return
+                if self._clock() >= self._due_at:
+                    self.set(self._interval, self._interval)
+                    _thread.interrupt_main(self._number)
+
+
+if hasattr(signal, "setitimer") or IN_BROWSER:
+    ALARM_SIGNAL, POLL_SIGNAL = signal.SIGALRM, signal.SIGVTALRM
+
+    def _set_alarm_timer(seconds: float, interval: float = 0.0) -> tuple[float, float]:
+        return signal.setitimer(signal.ITIMER_REAL, seconds, interval)
+
+    def _set_poll_timer(seconds: float, interval: float = 0.0) -> tuple[float, float]:
+        return signal.setitimer(signal.ITIMER_VIRTUAL, seconds, interval)
+
+else:
+    # Of the few signals that Windows has, Python has no other use for these two. A real `abort` still ends the process.
+    ALARM_SIGNAL, POLL_SIGNAL = signal.SIGFPE, signal.SIGABRT
+    _set_alarm_timer = _TimerThread(ALARM_SIGNAL, time.monotonic).set
+    _set_poll_timer = _TimerThread(POLL_SIGNAL, time.process_time).set
+
+
 # Deadlines
 
 
@@ -224,8 +282,8 @@ def deadline(callback: Callback) -> Iterator[Deadline]:
     """
     entry = Deadline(callback)
     is_foreign_alarm = not _deadlines and is_alarm_set()
-    with _handle(() if is_foreign_alarm else available_signals("SIGALRM"), _on_alarm) as replaced:
-        if not replaced:  # another thread, Windows, or a foreign alarm
+    with _handle(() if is_foreign_alarm else (ALARM_SIGNAL,), _on_alarm) as replaced:
+        if not replaced:  # another thread, a browser, or a foreign alarm
             yield entry
             return
         set_alarm(0)
@@ -253,7 +311,7 @@ def _on_alarm(number: int, frame: FrameType | None) -> None:
 
 def set_alarm(seconds: float) -> float:
     """Schedule SIGALRM after `seconds` (0 cancels it), and return the seconds that were left. Use `deadline`."""
-    return signal.setitimer(signal.ITIMER_REAL, seconds)[0] if hasattr(signal, "setitimer") else 0.0
+    return 0.0 if IN_BROWSER else _set_alarm_timer(seconds)[0]
 
 
 def is_alarm_set() -> bool:
@@ -267,8 +325,7 @@ def is_alarm_set() -> bool:
 @contextmanager
 def every_cpu_seconds(interval: float, callback: Callback) -> Iterator[None]:
     """Call `callback` whenever the process has used another `interval` of processor time, after the enclosing ones."""
-    numbers = available_signals("SIGVTALRM")
-    enclosing = signal.getsignal(numbers[0]) if numbers else None
+    enclosing = signal.getsignal(POLL_SIGNAL)
 
     def handler(number: int, frame: FrameType | None) -> None:
         if callable(enclosing):
@@ -276,22 +333,22 @@ def every_cpu_seconds(interval: float, callback: Callback) -> Iterator[None]:
         callback(frame)
 
     if IN_BROWSER:  # there is no timer to set: the playground raises the signal a few times a second
-        signal.signal(numbers[0], handler)
+        signal.signal(POLL_SIGNAL, handler)
         try:
             yield
         finally:
-            signal.signal(numbers[0], enclosing)
+            signal.signal(POLL_SIGNAL, enclosing)
         return
-    with _handle(numbers, handler) as replaced:
+    with _handle((POLL_SIGNAL,), handler) as replaced:
         if not replaced:
             yield
             return
-        left, enclosing_interval = signal.setitimer(signal.ITIMER_VIRTUAL, interval, interval)
+        left, enclosing_interval = _set_poll_timer(interval, interval)
         try:
             yield
         finally:
             # Linux adds a clock tick whenever this timer is set, so many short blocks would put it off for long.
-            signal.setitimer(signal.ITIMER_VIRTUAL, min(left, enclosing_interval or left), enclosing_interval)
+            _set_poll_timer(min(left, enclosing_interval or left), enclosing_interval)
 
 
 @contextmanager
@@ -318,10 +375,9 @@ class SignalListener:
         threading.Thread(target=self._listen, name="precede-signals", daemon=True).start()
 
     def _listen(self) -> None:
-        # The signal of `every_cpu_seconds` arrives all the time: no long call could ever finish.
-        ignored = available_signals("SIGVTALRM")
         while received := self._reader.recv(1):
-            cancel = None if received[0] in ignored else self.cancel
+            # The signal of `every_cpu_seconds` arrives all the time: no long call could ever finish.
+            cancel = None if received[0] == POLL_SIGNAL else self.cancel
             while cancel is not None and cancel is self.cancel:  # the call may not have started yet, so keep trying
                 cancel()
                 time.sleep(CANCEL_INTERVAL)
