@@ -15,9 +15,11 @@ import os
 import signal
 import sys
 import time
+from collections.abc import Callable
 from contextlib import suppress
+from os import _exit  # the original, also after `_intercept_exits`
 from pathlib import Path
-from typing import NoReturn
+from typing import Any, NoReturn
 
 import click
 
@@ -46,9 +48,10 @@ _status_pipes: dict[int, int] = {}
 def fork_supervised(file: Path) -> None:
     """Fork before the user's `file` is run. Only the child returns.
 
-    Does nothing on systems without `fork` or `sigwaitinfo`, or if other threads are running.
+    On systems without `fork` or `sigwaitinfo`, or if other threads are running, it can only `_intercept_exits`.
     """
     if not can_fork() or not hasattr(signal, "sigwaitinfo"):
+        _intercept_exits(file)
         return
     for stream in (sys.stdout, sys.stderr):
         if stream is not None:
@@ -68,6 +71,25 @@ def fork_supervised(file: Path) -> None:
     signal.signal(signal.SIGCHLD, child_handler)
     signal.signal(signal.SIGUSR1, lambda *_: _send(ALIVE))
     signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+
+def _intercept_exits(file: Path) -> None:
+    """Without a parent, report the calls of `os` that end Python at once. A crash keeps its exit code, never 0."""
+    command = os.getpid()
+
+    def intercept(name: str, describe: Callable[..., str]) -> None:
+        original = getattr(os, name)
+
+        def report(*arguments: Any, **options: Any) -> Any:
+            if os.getpid() == command:
+                _fail_unfinished(file, describe(*arguments, **options))
+            return original(*arguments, **options)
+
+        setattr(os, name, report)
+
+    intercept("_exit", lambda status: f"exit status {status}")
+    for name in ("execv", "execve"):  # the other functions of this family call these
+        intercept(name, lambda *_, **__: "a call of os.exec")
 
 
 def report_exit_code(code: int) -> None:
@@ -148,6 +170,10 @@ def _exit_like_child(child: Child, file: Path) -> NoReturn:
         _die_by_signal(os.WTERMSIG(status))
     code = os.waitstatus_to_exitcode(status)  # negative for a signal
     how = f"signal {signal.Signals(-code).name}" if code < 0 else f"exit status {code}"
+    _fail_unfinished(file, how)
+
+
+def _fail_unfinished(file: Path, how: str) -> NoReturn:
     _fail(
         f"{file}: Python ended with {how} before the command was done; a model or a property must neither exit nor "
         "crash Python"
@@ -158,7 +184,7 @@ def _fail(line: str) -> NoReturn:
     with suppress(OSError, AttributeError):  # standard error may be closed
         sys.stderr.write(f"{CLEAR if sys.stderr.isatty() else ''}precede: {line}\n")
         sys.stderr.flush()
-    os._exit(ModelError.exit_code)
+    _exit(ModelError.exit_code)
 
 
 def _die_by_signal(number: int) -> NoReturn:
