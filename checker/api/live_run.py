@@ -7,7 +7,6 @@ could overtake its question. Their logs are then audited for causal order.
 from __future__ import annotations
 
 import secrets
-import tempfile
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -19,6 +18,7 @@ from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.problem_options import AnyModel, ProblemOptions
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, ModelError, UsageError
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.options import SEED, Integer, Number, Section, build_options, option, option_like, validate
 from precede.checker.support.progress import ProgressLine, counted, text_callback
 from precede.checker.support.shell import format_command
@@ -184,7 +184,7 @@ def run_live(options: LiveRunOptions, progress: ProgressLine | None = None) -> L
     [(name, model)] = label_models([options.model]).items()
     packed = _pack_model(name, model, options)
     secret = secrets.token_hex()  # with it, the processes recognise each other
-    with tempfile.TemporaryDirectory(prefix="precede-run-") as scratch:
+    with temporary_folder("precede-run-") as scratch:
         logs = _prepare_logs(Path(options.out or scratch), options.processes)
         assignments = [
             Assignment(

@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import math
-import tempfile
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -19,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 from precede.checker.core.problem_options import AnyModel, ProblemOptions
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
-from precede.checker.support.files import require_writable, write_text
+from precede.checker.support.files import require_writable, temporary_folder, write_text
 from precede.checker.support.hooks import page_renderers
 from precede.checker.support.options import (
     Duration,
@@ -473,7 +472,7 @@ def _as_paths(logs: Any) -> Iterator[tuple[str, ...]]:
     from precede.checker.audit.readers.detection import SAMPLE_LINES
     from precede.checker.audit.readers.parquet_logs import FRAME_NAME, write_frame, write_sample
 
-    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+    with temporary_folder() as folder:
         if not _is_spark_frame(logs):
             write_frame(logs, Path(folder, FRAME_NAME))
         elif logs.isStreaming:

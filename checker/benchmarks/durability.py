@@ -15,11 +15,11 @@ from contextlib import AsyncExitStack
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from precede.checker.runtime.algorithms import load_model
 from precede.checker.runtime.node import Node, connect
+from precede.checker.support.files import temporary_folder
 from . import redis_streams
 from .runtime import PAYLOAD, Plan, Times, count_deliveries, plan_multicasts
 
@@ -81,7 +81,7 @@ REDIS_SETUP = Setup(
 def measure_cost(setup: Setup) -> DurabilityCost:
     """Run a setup once. Starting and stopping it are not timed."""
     plan = plan_multicasts(load_model(MODEL), PROCESSES, SYNCED_DELIVERIES if setup.waits_for_disk else DELIVERIES)
-    with TemporaryDirectory(prefix="precede-bench-") as folder:
+    with temporary_folder("precede-bench-") as folder:
         times = setup.run(plan, Path(folder))
     return DurabilityCost(setup.name, setup.guarantee, count_deliveries(plan).total(), *times)
 

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import re
 import shutil
-import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing, suppress
@@ -38,6 +37,7 @@ from precede.checker.replicas.search.players import BatchPlayer
 from precede.checker.replicas.search.run_monitor import Failure, find_failure
 from precede.checker.replicas.search.sampling import Sampler, SamplingOptions
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.formats import LIBRARY_BENCH
 from precede.checker.support.portable import use_workers
 from precede.checker.support.progress import ProgressLine, counted, text_callback
@@ -218,7 +218,7 @@ class LibraryBenchmark(BenchReport):
     def measure(self, progress: ProgressLine | None = None) -> None:
         """Install the releases in a temporary folder, and search. Raises EnvironmentProblem if npm fails."""
         show = text_callback(progress)
-        with tempfile.TemporaryDirectory(prefix="precede-") as folder, use_workers(1):
+        with temporary_folder() as folder, use_workers(1):
             for name in self.bugs:
                 bug = BUGS[name]
                 show(f"installing {bug.faulty} and {bug.fixed}")

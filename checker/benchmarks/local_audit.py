@@ -13,7 +13,6 @@ from __future__ import annotations
 import os
 import re
 import sys
-import tempfile
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -22,6 +21,7 @@ from typing import NamedTuple
 
 import psutil
 
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.subprocesses import PIPE, ManagedProcess, TimeoutExpired
 from .audit_workloads import write_event_lines, write_offset_lines
 from .spark_audit import AuditTiming
@@ -56,7 +56,7 @@ def measure_local_audits(case: str, sizes: Sequence[int], progress: Callable[[st
     """Run one of the `CASES` at each size, in bytes."""
     write, query, options = CASES[case]
     timings = []
-    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+    with temporary_folder() as folder:
         log = Path(folder, "log.ndjson")
         arguments = {
             "window query": ["-c", _QUERY_PROGRAM, query, str(log)],

@@ -15,12 +15,12 @@ import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
-from importlib.metadata import version
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.support.dependencies import find_version
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError, UsageError
 from precede.checker.support.formats import BENCH
 from precede.checker.support.progress import format_bytes
@@ -124,8 +124,8 @@ def describe_machine() -> dict[str, Any]:
         "cores": os.cpu_count(),
         "system": platform.platform(terse=True),
         "python": platform.python_version(),
-        "llvmlite": version("llvmlite"),
-        "numba": version("numba") if BOUNDS_CHECKS else "unused",
+        "llvmlite": find_version("llvmlite"),
+        "numba": find_version("numba") if BOUNDS_CHECKS else "unused",
         "precede": VERSION,
     }
 

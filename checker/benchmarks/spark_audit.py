@@ -16,7 +16,6 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -36,6 +35,7 @@ from precede.checker.audit.runner import AuditRequest, run_audit
 from precede.checker.audit.sequences.rules import REGRESSION, SequenceRules
 from precede.checker.audit.sequences.runner import audit_sequences
 from precede.checker.spark.session import spark_session
+from precede.checker.support.files import temporary_folder
 from .audit_workloads import KEY_ATTRIBUTE, ROWS_PER_KEY, Saver, save_text, write_clocks, write_offsets, write_spans
 
 if TYPE_CHECKING:
@@ -106,7 +106,7 @@ def measure_audits(
     elif case == "clocks":
         searches = {"window query": _query_clocks, "precede": partial(_audit_orders, CLOCKS_FIELDS)}
     timings = []
-    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+    with temporary_folder() as folder:
         (events := Path(folder, "events")).mkdir()
         settings = SPARK_SETTINGS | LOCAL_SETTINGS | EVENT_LOG_SETTINGS | {"spark.eventLog.dir": events.as_uri()}
         progress("starting Spark")

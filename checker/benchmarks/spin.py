@@ -10,10 +10,10 @@ from __future__ import annotations
 import re
 import shutil
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.portable import free_memory
 from precede.checker.support.subprocesses import Usage, run_measured
 from .measurement import Measurement, Timing
@@ -100,7 +100,7 @@ def time_spin_to_bug(model: str, bounds: Bounds) -> Timing:
 
 def _build_and_search(model: str, bounds: Bounds, optimisation: str, hash_bits: int) -> tuple[str, float, Usage]:
     """Return the output of SPIN's verifier, the seconds to build it, and the usage of its search."""
-    with TemporaryDirectory(prefix="precede-spin-") as name:
+    with temporary_folder("precede-spin-") as name:
         folder = Path(name)
         for file in PROMELA_FOLDER.glob("*.pml"):
             shutil.copyfile(file, folder / file.name)

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from statistics import median
-from tempfile import TemporaryDirectory, TemporaryFile
+from tempfile import TemporaryFile
 from typing import Literal
 
 from precede import models
@@ -25,9 +25,9 @@ from precede.checker import programs
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.property_records import AGREEMENT, CAUSAL_ORDER, DELIVERY, INTEGRITY
 from precede.checker.support.errors import PrecedeError
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import find_jar, find_java
 from precede.checker.support.progress import format_bytes
-from precede.checker.support.shell import format_command
 from precede.checker.support.subprocesses import run_measured
 from . import spin
 from .measurement import PRECEDE, Measurement, Timing, run_child, run_tlc_on
@@ -76,7 +76,7 @@ CRASH = "--sends 2 --crash 1 --partial-sends --self network " + " ".join(
 
 
 def _program_option(*words: str) -> str:
-    return format_command("--program", format_command(sys.executable, *words))
+    return shlex.join(["--program", shlex.join([sys.executable, *words])])
 
 
 CASES = {
@@ -157,7 +157,7 @@ class Suite:
         A peer that fails or is stopped gets a row that says so, and no further rounds. Raises ChildFailed if precede
         itself gives no result.
         """
-        with TemporaryDirectory(prefix="precede-bench-") as folder:
+        with temporary_folder("precede-bench-") as folder:
             for file_name, source in USER_FILES.items():
                 # The copy of a built-in model is outside its package, so its relative imports must become absolute.
                 code = source.read_text("utf-8").replace("\nfrom .", "\nfrom precede.models.")
@@ -201,7 +201,7 @@ class Suite:
         """Run the job once, with the installation of precede that `command` starts."""
         arguments = [*shlex.split(case.arguments), "--time-limit", f"{self.seconds:g}", "--json", "-"]
         command = [*command, case.subcommand, *arguments]
-        with TemporaryDirectory(dir=folder) as cache:
+        with temporary_folder(parent=folder) as cache:
             variables = {"PRECEDE_CACHE_DIR": cache} if case.first_use else {}
             child = run_child(command, complete=False, cwd=folder, env=os.environ | variables)
         result = child.output

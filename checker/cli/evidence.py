@@ -24,6 +24,7 @@ from precede.checker.papers.proof_tasks import MinimalityTask, ModelProofTask, P
 from precede.checker.papers.rows import Evidence, RegistryRow
 from precede.checker.papers.tasks import Task
 from precede.checker.support.errors import ConfigurationError, PrecedeError
+from precede.models.references import split_file_reference
 from .commands.analyses import compare, minimal
 from .commands.check import ALIASES, parse_check
 from .commands.prove import prove
@@ -56,7 +57,7 @@ def build_task(row: RegistryRow, evidence: Evidence) -> Task:
 def _parse_check(words: list[str], name: str = "check") -> CheckOptions:
     """Parse a command line of `check` or its alias `name`, whose relative paths start at `PACKAGE`."""
     options = parse_check(words, name)
-    path, _, model = str(options.model).rpartition(":")
+    path, model = split_file_reference(str(options.model)) or ("", "")
     if path.endswith(".py") and Path(path).resolve() != (PACKAGE / path).resolve():
         options = replace(options, model=f"{PACKAGE / path}:{model}")
     return options if options.scenario is None else replace(options, scenario=PACKAGE / options.scenario)

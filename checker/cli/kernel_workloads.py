@@ -13,7 +13,6 @@ from collections.abc import Callable, Iterator
 from contextlib import chdir, redirect_stderr, redirect_stdout
 from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 from typing import Any
 
@@ -26,6 +25,7 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.property_records import CAUSAL_ORDER
+from precede.checker.support.files import temporary_folder
 from .commands.audit import audit
 from .commands.check import check
 from .commands.study import study
@@ -99,7 +99,7 @@ def list_workloads() -> Iterator[Callable[[], None]]:
 
 def run_workloads(after: Callable[[], object]) -> None:
     """Run every workload in a temporary folder, and call `after` each time that one has finished."""
-    with TemporaryDirectory() as folder, chdir(folder):
+    with temporary_folder() as folder, chdir(folder):
         write_sample_inputs(Path(folder))
         for workload in list_workloads():
             workload()

@@ -16,10 +16,10 @@ import zlib
 from collections.abc import Sequence
 from pathlib import Path
 from statistics import median
-from tempfile import TemporaryDirectory
 from typing import Any
 
 from precede.checker.support.errors import PrecedeError, UsageError
+from precede.checker.support.files import temporary_folder
 
 ROUNDS = 3
 REPLIES_VARIABLE = "PRECEDE_STORED_REPLIES"
@@ -36,7 +36,7 @@ def measure_serial_share(arguments: Sequence[str], rounds: int = ROUNDS) -> list
     from precede.checker.benchmarks.measurement import PRECEDE, run_child
 
     check = ["check", *arguments, "--json", "-", "--workers"]
-    with TemporaryDirectory(prefix="precede-replies-") as folder:
+    with temporary_folder("precede-replies-") as folder:
         command = [sys.executable, "-m", __spec__.name, *check, "8"]
         variables = os.environ | {REPLIES_VARIABLE: folder, "PYTHONHASHSEED": "0"}
         run_child(command, env=variables)

@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Literal, get_args
 
 from precede.checker.support.errors import ConfigurationError, UsageError
 from precede.checker.support.progress import counted
+from precede.checker.support.shell import format_command
 from precede.models import Sets
 
 Dests = Literal["unicast", "multicast", "broadcast", "groups"]
@@ -74,7 +75,8 @@ class Bounds:
                 raise ConfigurationError(f"{option} {count}: give 0 to {MAX_FAULTS}")
         if bool(self.groups) != (self.dests == "groups"):
             raise UsageError(
-                "--dests groups and --groups go together: --groups '1,2;2,3' names the members of each group"
+                f"--dests groups and --groups go together: --groups {format_command('1,2;2,3')} names the members of "
+                "each group"
             )
         if any(len(group) < 2 or not all(1 <= p <= self.processes for p in group) for group in self.groups):
             raise ConfigurationError(

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import FilePath, Integer, Section, as_settings, flag_of, option
+from precede.checker.support.shell import format_command
 from precede.models import Model
 from .bounds import BOUND_FLAGS, CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds, Channel, Dests, SelfAddressed
 from .check_defaults import CheckDefault, find_default_reading, find_default_setting
@@ -57,7 +58,9 @@ class ProblemOptions:
     dests: Dests | None = _bound_option(
         None, "Whom a message may address.  [default: the widest that the model supports]", DESTS
     )
-    groups: str | None = _bound_option(None, "The groups for --dests groups, such as '1,2;2,3'.", metavar="SETS")
+    groups: str | None = _bound_option(
+        None, f"The groups for --dests groups, such as {format_command('1,2;2,3')}.", metavar="SETS"
+    )
     channel: Channel | None = _bound_option(
         None, "What the channels promise.  [default: the weakest that the model is made for]", CHANNELS
     )

@@ -19,10 +19,11 @@ from precede.checker.support.errors import PropertyError, SpecificationError, Us
 from precede.models import Model, Packet, Signal
 from precede.models.attribute_uses import is_built_in_class
 from precede.models.catalog import CATALOG
+from precede.models.references import split_file_reference
 from precede.models.validation import suggest_property
 from .claims import find_claim
 from .external import NO_FAILURE, Body, ExternalProgram, ProgramState
-from .loading.user_code import format_names, run_file, split_file_reference
+from .loading.user_code import format_names, run_file
 from .property_functions import (
     SignalHandling,
     guard_function,

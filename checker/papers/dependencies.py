@@ -14,7 +14,6 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
-from importlib.metadata import version
 from importlib.util import resolve_name
 from pathlib import Path
 from typing import NamedTuple
@@ -24,6 +23,7 @@ from precede.checker.core.claims import CLAIMS_PACKAGE, load_claims
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.loading.digest import MODELS_FOLDER, find_source_files, model_digest
 from precede.checker.core.model_calls.full_checks import checks_every_call
+from precede.checker.support.dependencies import find_version
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.java import select_jar
 from precede.checker.support.native import kernels
@@ -160,7 +160,7 @@ def _hash_files(files: frozenset[Path]) -> str:
 
 @cache
 def _describe_library(name: str) -> str:
-    return f"{name} {version(name)}"
+    return f"{name} {find_version(name)}"
 
 
 def _describe_tlc() -> str:

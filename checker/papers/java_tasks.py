@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tempfile
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -11,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from precede.checker.render.report import describe_bounds
 from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.verdicts import Verdict
 from .tasks import Outcome, Task, TaskContext, TaskResult, fast_java_startup
 
@@ -85,7 +85,7 @@ class StudyTask(Task):
             context.show_text(f"{done} of {total} points")
 
         started = time.perf_counter()
-        with tempfile.TemporaryDirectory() as folder, fast_java_startup():
+        with temporary_folder() as folder, fast_java_startup():
             out = Path(folder) / "study"
             points = [p for p in open_study(out, StudySettings(self.name, self.scale, self.seeds)) if p.group == "base"]
             run_points(points, out, "local[*]", SPARK_MEMORY, show_points)

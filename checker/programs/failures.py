@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 
 from precede.checker.core.external import ProgramError, excerpt
-from precede.checker.support.shell import format_command
+from precede.checker.support.shell import format_redirection
 from .child import ChildProcess, ProgramExited
 from .nodes import Request
 from .protocol import LOGGING_ADVICE, MalformedReply, ProtocolViolation, ReportedFailure, is_same_json, parse_reply
@@ -62,7 +62,7 @@ def build_program_error(
             file.writelines(line + b"\n" for line in lines or request.lines())
     except OSError as failure:
         return ProgramError(f"{text} (the inputs could not be saved: {failure.strerror})")
-    error = ProgramError(f"{text}. To see it: {command} < {format_command(file.name)}")
+    error = ProgramError(f"{text}. To see it: {format_redirection(command, file.name)}")
     error.inputs = Path(file.name)
     error.is_unknown_message = isinstance(violation, UnknownMessage)
     error.is_rejection = isinstance(violation, ProgramExited | MalformedReply | ReportedFailure)

@@ -17,6 +17,7 @@ from pathlib import Path
 
 from precede.checker.core.external import MAX_TIMERS, ExternalProgram, Found, Recording
 from precede.checker.support.errors import UsageError
+from precede.checker.support.files import normalize_line_ends
 from precede.checker.support.shell import format_command
 from precede.models import Message, Packet, Signal, Step
 from .child import ChildProcess
@@ -27,6 +28,8 @@ from .reply_cache import LiveReplies, ReplyCache, node_of
 
 DEFAULT_REPLY_TIMEOUT = 5.0
 DEFAULT_TIMERS = 1
+MAX_SCRIPT_BYTES = 2**24
+"""A file up to this size and without a zero byte is taken for a text, whose line ends do not change the digest."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -80,7 +83,11 @@ class Program(ExternalProgram):
         hasher = hashlib.sha256(os.fsencode(self.command))
         for path in map(Path, self.words):
             with suppress(OSError, ValueError):
-                if path.is_file():
+                if path.is_file() and path.stat().st_size <= MAX_SCRIPT_BYTES:
+                    content = path.read_bytes()
+                    content = content if b"\0" in content else normalize_line_ends(content)
+                    hasher.update(hashlib.sha256(content).digest())
+                elif path.is_file():
                     with path.open("rb") as file:
                         hasher.update(hashlib.file_digest(file, "sha256").digest())
         return hasher.hexdigest()[:16]
@@ -271,6 +278,6 @@ def build_program(
     if answer_limit is not None and not answer_limit > 0:
         raise UsageError(f"--answer-limit {answer_limit}: give a positive number of seconds")
     if not isinstance(program, str):
-        program = format_command(*([Path(program).absolute()] if isinstance(program, os.PathLike) else program))
+        program = shlex.join(map(str, [Path(program).absolute()] if isinstance(program, os.PathLike) else program))
     timers = DEFAULT_TIMERS if timers is None else timers
     return Program(program, merge_states, timers, answer_limit or DEFAULT_REPLY_TIMEOUT, atomic, black_box)

@@ -19,6 +19,7 @@ from precede.checker.core.external import excerpt
 from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.loading.user_code import format_exception, format_names, raise_if_stop, run_file
 from precede.checker.support.errors import PropertyError, SpecificationError, UsageError
+from precede.models.references import split_file_reference
 from .histories import History
 
 CONVERGENCE, STABLE_RELOAD, LOCAL_EFFECT = "Convergence", "StableReload", "LocalEffect"
@@ -147,7 +148,7 @@ def load_invariant(spec: str | Callable[..., Any]) -> Invariant:
 
 
 def _load_function(spec: str) -> Any:
-    path, _, attribute = spec.rpartition(":") if ":" in spec else (spec, "", "")
+    path, attribute = split_file_reference(spec) or (spec, "")
     if not path.endswith(".py") and not attribute:
         raise UsageError(
             f"--property {spec}: the properties of a replica are {', '.join(BUILT_IN)}, and "

@@ -6,7 +6,6 @@ import inspect
 import pickle
 import re
 import sys
-import tempfile
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass
@@ -17,6 +16,7 @@ from precede.checker.core.trace import Trace
 from precede.checker.core.trace.values import printable
 from precede.checker.programs.model import DEFAULT_REPLY_TIMEOUT, Program
 from precede.checker.support.errors import UsageError
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.shell import format_command
 from .scripts import FOLDER, assemble_script
 
@@ -73,7 +73,7 @@ def open_source(replica: Program | ReplicaClass, answer_limit: float | None = No
         yield ReplicaSource(replica, replica.command)
         return
     if isinstance(replica, type):
-        with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+        with temporary_folder() as folder:
             file = Path(folder, "replica.pickle")
             file.write_bytes(pickle.dumps(sys.path) + _pickle_class(replica))
             yield source(_locate_class(replica), sys.executable, FOLDER / "load_class.py", file, "")

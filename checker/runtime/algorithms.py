@@ -20,6 +20,7 @@ from zlib import crc32
 
 from precede.models import Model
 from precede.models.catalog import CATALOG
+from precede.models.references import split_file_reference
 from precede.models.validation import find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
 from .code_walk import describe_plain_value
@@ -77,8 +78,8 @@ def _find_by_name(spec: str) -> Any:
             return wrapped(CATALOG[name](), wrapper)
         except ValueError as error:
             raise SetupError(f"{spec}: {error}") from None
-    path, colon, class_name = spec.rpartition(":")
-    if not colon:
+    path, class_name = split_file_reference(spec) or (spec, "")
+    if not class_name:
         similar = get_close_matches(spec.lower(), CATALOG, 1, 0.5)
         hint = f"did you mean {similar[0]}?" if similar else "`precede list` names them."
         raise SetupError(f"no built-in model is called {spec!r}: {hint} Give your own as a class, or as file.py:Class")

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import find_java
 from precede.checker.support.signals import keep_interrupt_handlers
 from . import connect, internals
@@ -163,7 +164,7 @@ def _start(job: str, master: str | None, memory: int, settings: dict[str, str]) 
     has_java = internals.has_java()
     submitted = internals.read_submitted_settings() if has_java else {}
     master = master or submitted.get("spark.master") or resolve_master(None)
-    scratch = Path(_cleanup.enter_context(tempfile.TemporaryDirectory(prefix="precede-spark-")))
+    scratch = Path(_cleanup.enter_context(temporary_folder("precede-spark-")))
     config = choose_settings(job, master, memory, scratch, submitted or read_user_settings()) | submitted
     config |= SQL_SETTINGS | settings | {"spark.master": master}
     with keep_interrupt_handlers(), tempfile.TemporaryFile() as errors:  # PySpark's handler would outlive its session
@@ -183,6 +184,7 @@ def _start(job: str, master: str | None, memory: int, settings: dict[str, str]) 
 
 def _launch_java(settings: dict[str, str], errors: int) -> None:
     """Start Spark's Java process, which ends with the last job. `errors` is the descriptor of its standard error."""
+    _require_hadoop_on_windows()
     find_java()
     variables = {DRIVER_PYTHON: sys.executable}
     if is_on_this_machine(settings["spark.master"]) and "SPARK_LOCAL_IP" not in os.environ:
@@ -195,6 +197,15 @@ def _launch_java(settings: dict[str, str], errors: int) -> None:
         for name in variables:
             del os.environ[name]
         os.environ.update(before)
+
+
+def _require_hadoop_on_windows() -> None:
+    """Raise EnvironmentProblem on a Windows without Hadoop's native helpers, which Spark needs for files."""
+    if sys.platform == "win32" and not Path(os.environ.get("HADOOP_HOME", ""), "bin", "winutils.exe").is_file():
+        raise EnvironmentProblem(
+            "this command needs Spark, which does not work on Windows without Hadoop's winutils.exe: "
+            "run precede in WSL, the Windows Subsystem for Linux"
+        )
 
 
 def _stop_session(session: SparkSession) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import re
 import shutil
-import tempfile
 import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -14,6 +13,7 @@ from typing import Any, TypeAlias
 
 from precede.checker.support import files
 from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.files import temporary_folder
 from .hdfs import HdfsPath
 
 StoragePath: TypeAlias = Path | HdfsPath
@@ -68,7 +68,7 @@ def arrow_source(file: StoragePath) -> Any:
 def atomic_write(target: StoragePath) -> Iterator[Path]:
     """Provide a local temporary path, which replaces `target` if the block ends without an error. Raises OSError."""
     if isinstance(target, HdfsPath):
-        with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+        with temporary_folder() as folder:
             yield Path(folder, target.name)
             with Path(folder, target.name).open("rb") as written:
                 target.write_from(written)

@@ -18,6 +18,16 @@ DISTRIBUTIONS = {
 """The dependencies in pyproject.toml, by the name of their module."""
 
 
+def find_version(distribution: str) -> str:
+    """Return the installed version of a package, or "missing": some systems have no llvmlite."""
+    from importlib.metadata import PackageNotFoundError, version  # it is slow to import
+
+    try:
+        return version(distribution)
+    except PackageNotFoundError:
+        return "missing"
+
+
 def explain_missing_package(error: BaseException) -> str | None:
     """Return one line if `error` says that a dependency of precede is not installed; else None."""
     if not isinstance(error, ModuleNotFoundError):

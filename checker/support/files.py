@@ -5,6 +5,8 @@ from __future__ import annotations
 import codecs
 import os
 import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from .errors import EnvironmentProblem, UsageError
@@ -76,6 +78,22 @@ def read_text(path: Path, description: str, max_bytes: int) -> str:
     """Read a file like `read_bytes`, decode it using `detect_encoding`, and convert line ends to line feeds."""
     data = read_bytes(path, description, max_bytes)
     return data.decode(detect_encoding(data), CP1252_FALLBACK).replace("\r\n", "\n").replace("\r", "\n")
+
+
+def normalize_line_ends(text: bytes) -> bytes:
+    """Replace the line ends of Windows by those of other systems."""
+    return text.replace(b"\r\n", b"\n")
+
+
+@contextmanager
+def temporary_folder(prefix: str = "precede-", parent: Path | None = None) -> Iterator[str]:
+    """Provide the path of a new folder, and delete it afterwards if possible: Windows deletes no open file."""
+    folder = tempfile.TemporaryDirectory(prefix=prefix, dir=parent, ignore_cleanup_errors=True)
+    try:
+        yield folder.name
+    finally:
+        with suppress(RecursionError):  # Python 3.11.7 tries again and again to delete a folder that is in use
+            folder.cleanup()
 
 
 def escape_csv_formula(text: str) -> str:

@@ -11,7 +11,6 @@ import json
 import os
 import re
 import shutil
-import tempfile
 from collections.abc import Callable, Iterator
 from http.client import HTTPException
 from pathlib import Path
@@ -21,6 +20,7 @@ from urllib.parse import urlsplit
 from urllib.request import Request, build_opener
 
 from .errors import EnvironmentProblem
+from .files import temporary_folder
 from .java import INSTALL_COMMAND, Jar, find_download_folder, list_downloads
 from .progress import format_bytes
 
@@ -59,7 +59,7 @@ def install_tlc(show: Callable[[str], None]) -> Jar:
         raise EnvironmentProblem("there is no home folder: set PRECEDE_CACHE_DIR to a writable folder")
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(prefix="partial-", dir=folder) as temporary:
+        with temporary_folder("partial-", parent=folder) as temporary:
             show("looking up the releases")
             new = Path(temporary, "jars")
             new.mkdir()

@@ -13,7 +13,6 @@ import os
 import re
 import shutil
 import sys
-import tempfile
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
@@ -29,6 +28,7 @@ from precede.checker.spark.hdfs import COPY_CHUNK_BYTES, HdfsPath
 from precede.checker.spark.remote_files import LogPath, RemoteFolder, locate, to_pure_path
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import temporary_folder
 from ..distributed.datasets import concatenate
 from ..tables import EVENTS, IGNORED
 from . import csv_tables, detection, encodings, json_documents, ndjson, parquet_logs, precede_traces, shiviz
@@ -105,7 +105,7 @@ def fetch(place: HdfsPath, folder: Path, reading: ReadOptions) -> Path:
 def locate_logs(logs: Sequence[str], reading: ReadOptions) -> Iterator[list[LogPath | RemoteFolder]]:
     """Provide the files and folders that paths and URLs name. A log is read twice, so - and pipes are copied."""
     paths = [locate(log) for log in logs]
-    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+    with temporary_folder() as folder:
         for index, (log, path) in enumerate(zip(logs, paths, strict=True)):
             if isinstance(path, Path) and (log == "-" or path.is_fifo()):
                 paths[index] = target = Path(folder, "stdin" if log == "-" else f"pipe-{index + 1}")

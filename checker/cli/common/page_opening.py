@@ -15,7 +15,7 @@ import click
 
 from precede.checker.core.result import FaultEvent
 from precede.checker.support.files import write_text
-from precede.checker.support.shell import format_command
+from precede.checker.support.shell import can_continue_lines, format_command
 from ..help.pages import ARGUMENTS
 from .options import OPEN
 
@@ -114,7 +114,7 @@ def _as_argument(file: str) -> str:
 def _wrap_command(words: Sequence[str]) -> list[str]:
     lines = ["  precede"]
     for word in map(format_command, words):
-        if len(lines[-1]) + len(word) >= COMMAND_WIDTH:
+        if len(lines[-1]) + len(word) >= COMMAND_WIDTH and can_continue_lines():
             lines[-1:] = [f"{lines[-1]} \\", "   "]
         lines[-1] += f" {word}"
     return lines

@@ -21,6 +21,7 @@ from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.shell import format_command
 from precede.models import Model
 from precede.models.catalog import CATALOG
+from precede.models.references import split_file_reference
 from precede.models.validation import find_hidden_values, find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
 from ..check_defaults import CheckDefault
@@ -30,7 +31,7 @@ from .inherited_steps import InheritedStep
 from .labels import ModuleLabels, instrument
 from .model_options import select_readings, select_settings
 from .prints import redirect_stdout_to_stderr, user_code_lock
-from .user_code import execute_module, format_exception, format_names, raise_if_stop, run_file, split_file_reference
+from .user_code import execute_module, format_exception, format_names, raise_if_stop, run_file
 
 STRING_ATTRIBUTES = ("title", "source", "assumes", "size")
 REQUIRED_METHODS = {"start": ("me", "processes"), "send": ("state", "message"), "receive": ("state", "packet")}
@@ -79,6 +80,7 @@ def load_model(
     base, _, wrapper = spec.partition("@")
     built_in = base in CATALOG and (not wrapper or wrapper in WRAPPERS)
     if built_in:
+        path = ""
         module, labels = _instrument_module(sys.modules[CATALOG[base].__module__])
         cls: type[Model] = getattr(module, CATALOG[base].__name__)
     elif in_file := split_file_reference(spec):
@@ -99,7 +101,7 @@ def load_model(
     letters = select_readings(spec, cls, readings)
     values = select_settings(spec, cls, settings)
     model = _instantiate(cls, letters, values)
-    _require_no_mistake(model, spec.rpartition(":")[0])
+    _require_no_mistake(model, path)
     if built_in and wrapper:
         return LoadedModel(spec, _wrap_model(model, base, wrapper), letters, built_in, values)
     return LoadedModel(spec, model, letters, built_in, values, labels)

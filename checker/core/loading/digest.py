@@ -7,13 +7,14 @@ its digest is still computed from the released text (`EQUIVALENT_SOURCES`).
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import fields
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 from precede import models
+from precede.checker.support.files import normalize_line_ends
 from precede.models import Model
 from ..external import ExternalProgram
 from . import LoadedModel
@@ -22,7 +23,7 @@ MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
 DIGESTED_FOLDER = Path(__file__).with_name("digested")
 """The texts that some files of models/ had in an earlier release. A digest is computed from these in place of today's
 files. They never change, so a file can be rewritten without making stored results look out of date."""
-UNDIGESTED = {MODELS_FOLDER / "attribute_uses.py", MODELS_FOLDER / "validation.py"}
+UNDIGESTED = {MODELS_FOLDER / name for name in ("attribute_uses.py", "references.py", "validation.py")}
 """Files that no model runs. A user's file reaches them all the same if it imports the package as a whole."""
 EQUIVALENT_SOURCES = {
     "gk.py": "01b64ae955ba067d",
@@ -69,18 +70,28 @@ def model_digest(model: Model) -> str:
     selected interpretations of ambiguous steps of its paper).
 
     The source is the file of the model's class, and every file beside it (or among the built-in models) that it uses.
+    Its line ends do not count.
     """
+    return _compute_digest(model, normalize_line_ends)
+
+
+def has_digest(model: Model, digest: str) -> bool:
+    """Return whether a stored digest is that of this model. Up to version 0.10, the line ends of its files counted."""
+    return digest in (model_digest(model), _compute_digest(model, bytes))
+
+
+def _compute_digest(model: Model, convert: Callable[[bytes], bytes]) -> str:
     if isinstance(model, ExternalProgram):
         return model.digest
     hasher = hashlib.sha256(_format_configuration(model).encode())
     for file in sorted(find_source_files(model), key=lambda path: path.name):
-        hasher.update(file.name.encode() + b"\0" + _read_digested_text(file) + b"\0")
+        hasher.update(file.name.encode() + b"\0" + convert(_read_digested_text(file)) + b"\0")
     return hasher.hexdigest()[:16]
 
 
 def source_hash(text: bytes) -> str:
     """Return sixteen hexadecimal digits that identify the text of one file."""
-    return hashlib.sha256(text).hexdigest()[:16]
+    return hashlib.sha256(normalize_line_ends(text)).hexdigest()[:16]
 
 
 def _read_digested_text(file: Path) -> bytes:

@@ -13,6 +13,7 @@ from typing import Any
 
 from precede.checker.support.errors import SpecificationError, UnknownReading, UsageError
 from precede.checker.support.progress import join_with_and
+from precede.checker.support.shell import format_command
 from precede.models import Model, Sets
 from precede.models.catalog import CATALOG
 
@@ -105,5 +106,5 @@ def _explain_unknown_parameter(name: str, model: type[Model], key: str) -> str:
 def parse_process_sets(text: str, option: str) -> Sets:
     """Parse sets of processes written as "1,2;2,3". Raises UsageError."""
     if not SETS_PATTERN.fullmatch(text):
-        raise UsageError(f"{option}: write sets of processes such as '1,2;2,3'")
+        raise UsageError(f"{option}: write sets of processes such as {format_command('1,2;2,3')}")
     return tuple(frozenset(map(int, part.split(","))) for part in text.split(";"))

@@ -45,14 +45,6 @@ _user_code_callers: set[CodeType] = set()
 """The code objects of the functions that are decorated with `calls_user_code`."""
 
 
-def split_file_reference(spec: str) -> tuple[str, str] | None:
-    """Return the path and the name in "path/to/file.py:Name", where the name is optional; None for another text."""
-    path, colon, name = spec.rpartition(":")
-    if colon:
-        return path, name
-    return (spec, "") if spec.endswith(".py") else None
-
-
 def run_file(path: Path) -> UserFile:
     """Run a file as `python file.py` would. Raises UsageError (no such file) or SpecificationError (it fails)."""
     try:

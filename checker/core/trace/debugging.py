@@ -20,7 +20,7 @@ from precede.checker.support.errors import ModelError, Stop, UsageError
 from precede.checker.support.hooks import notify
 from precede.checker.support.signals import on_interrupt
 from precede.models import Model
-from ..loading.digest import model_digest
+from ..loading.digest import has_digest
 from ..loading.model_frames import calls_model
 from ..loading.user_code import raise_if_stop
 from ..model_calls import ModelCalls, Validated
@@ -54,7 +54,7 @@ def debug_step(trace: Trace, model: str | None, number: int | None) -> str:
     if not 0 <= number <= len(events):
         raise UsageError(f"--step {number}: the trace has the steps 0 (the start) to {len(events)}")
     calls = _DebuggedCalls(load_trace_model(trace, model), trace.bounds)
-    if trace.digest not in (None, model_digest(calls.loaded.model)):
+    if trace.digest is not None and not has_digest(calls.loaded.model, trace.digest):
         notify("the model was changed since the run was recorded, so its values may differ from those of the trace")
     calls.step = f"step {number} ({printable(labels[number])})"
     try:

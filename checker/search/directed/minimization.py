@@ -17,7 +17,6 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel
-from precede.checker.core.loading.user_code import split_file_reference
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem, SearchOptions
 from precede.checker.core.properties import UserProperty, property_name, select_properties
@@ -32,6 +31,7 @@ from precede.checker.support.formats.results import SHRUNK
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
 from precede.checker.support.verdicts import Verdict
+from precede.models.references import split_file_reference
 from ..dispatch import model_check
 from .intents import ViolatingRun
 from .shrinking import Shrinker, measure_run

@@ -23,7 +23,6 @@ from typing import NamedTuple
 from precede.checker.core.causal_past import MessageId, id_of
 from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel, load_model
-from precede.checker.core.loading.user_code import split_file_reference
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty, property_name, select_properties
@@ -37,6 +36,7 @@ from precede.checker.core.trace.lifetimes import in_transit_at_end, update_in_tr
 from precede.checker.core.trace.values import Value, printable
 from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.support.shell import format_command
+from precede.models.references import split_file_reference
 
 MAX_STATES, MAX_SECONDS = 20_000, 10.0
 """Limits for the search that checks whether the model raises an error in another run of the scenario."""

@@ -6,6 +6,7 @@ simulations (`plan`), `run` executes them, and the other methods present their m
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -140,11 +141,10 @@ def load_candidates(names: Sequence[str] | Mapping[str, AnyModel]) -> dict[str, 
 
 
 def _load_candidate(name: str) -> LoadedModel:
-    path, colon, rest = name.rpartition(":")
-    model, *choices = rest.split("+")
+    model, *choices = re.split(r"\+(?!.*\.py\b)", name)  # a + in the path of a file starts no choice
     readings = [choice for choice in choices if "=" not in choice]
     settings = [choice for choice in choices if "=" in choice]
-    loaded = load_model(path + colon + model, readings, settings)
+    loaded = load_model(model, readings, settings)
     if loaded.built_in and loaded.name in CATALOG:  # the original class is faster: it does not count labelled steps
         return replace(loaded, model=CATALOG[loaded.name](**vars(loaded.model)))
     return loaded

@@ -6,12 +6,12 @@ the user's query.
 
 from __future__ import annotations
 
-import tempfile
 from importlib.util import find_spec
 from pathlib import Path
 
 import pyarrow as pa
 
+from precede.checker.support.files import temporary_folder
 from ..explore import tables
 from ..explore.folder import LevelRecord
 from ..explore.queries import VIEWS, committed_parts, read_verified_levels
@@ -39,7 +39,7 @@ def query_with_duckdb(folder: Path, sql: str, limit: int | None, memory: int) ->
         query = translate_query(sql, {"levels": _levels_relation(records)} | relations)
     except NeedsSpark:
         return None
-    with tempfile.TemporaryDirectory(prefix="precede-") as scratch:
+    with temporary_folder() as scratch:
         settings = {"memory_limit": f"{memory}B", "temp_directory": scratch, "autoinstall_known_extensions": "false"}
         try:
             with duckdb.connect(config=settings) as connection:

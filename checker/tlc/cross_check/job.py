@@ -7,7 +7,6 @@ comparison covers verdicts, counts and, on request, the sets of states. A caller
 
 from __future__ import annotations
 
-import tempfile
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -22,6 +21,7 @@ from precede.checker.render.report import fit_lines, warning_lines
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits, iter_full_states
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import select_jar
 from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
 from precede.checker.support.verdicts import Verdict
@@ -88,7 +88,7 @@ def widen_bounds(bounds: Bounds, found: Result) -> Bounds:
 def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: bool) -> CrossCheck:
     """Let TLC explore the problem, then explore it with precede, and compare. After Ctrl-C precede does not begin."""
     problem = run.problem
-    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+    with temporary_folder() as folder:
         dump = Path(folder, "states.dump")
         tlc = run.execute(dump if compares_states else None)
         if is_interrupt(tlc.stopped):
@@ -165,7 +165,7 @@ def _locate_difference(run: TlcRun, sets: StateSetComparison) -> tuple[StateSetC
         return replace(sets, run_ours=(), run_tlc=()), None
     if sets.strays_ours:  # strays are states that only one side has
         sets = replace(sets, run_ours=describe_precede_path(calls, bounds, sets.strays_ours))
-    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+    with temporary_folder() as folder:
         graph = Path(folder, "graph.dot")
         if not run.explore_all(graph=graph).complete:
             return sets, None

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import shutil
-import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -16,6 +15,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible, require_symmetry
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import find_jar, find_java, supports_parallel_liveness
 from precede.checker.support.verdicts import Verdict, require_evidence
 from ..common.coverage import sum_action_counts
@@ -102,7 +102,7 @@ def run_tlc(
         *(simulation_options(simulate) if simulate else ()),
     ]
     try:
-        with tempfile.TemporaryDirectory(prefix="precede-tlc-") as name:
+        with temporary_folder("precede-tlc-") as name:
             folder = Path(name)
             write_specification(folder, model, cfg)
             command = build_tlc_command(java, jar, folder, SPEC_MODULES[model], workers, memory, bool(dump), options)

@@ -6,10 +6,10 @@ version of TLC evaluates wrongly.
 
 from __future__ import annotations
 
-import tempfile
 from pathlib import Path
 
 from precede.checker.core.tla_specs import SPEC_MODULES
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import Jar
 from ..common.config_file import ConfigFile
 from ..specs.checked_formulas import CheckedFormulas
@@ -28,7 +28,7 @@ def examine_module(model: str, config: str, jar: Jar) -> Findings:
 
     `config` is the text of TLC's configuration, which says which formulas were checked.
     """
-    with tempfile.TemporaryDirectory(prefix="precede-tlc-") as name:
+    with temporary_folder("precede-tlc-") as name:
         sources, folder = Path(name, "sources"), Path(name)
         sources.mkdir()
         write_specification(sources, model, config)

@@ -8,7 +8,6 @@ steps from the state before that one, to explain the difference.
 
 from __future__ import annotations
 
-import tempfile
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -22,6 +21,7 @@ from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import describe
 from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible
 from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, EnvironmentProblem
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.formats import VALIDATION
 from precede.checker.support.java import find_jar, find_java
 from precede.checker.support.verdicts import Verdict
@@ -90,7 +90,7 @@ def validate_trace(
     if not schedule:
         return ValidationResult(model, 0, None, NO_STEPS, f"incomplete: {NO_STEPS}", tlc=None, seconds=0.0)
     tla_states, sends, labels = _replay(calls, bounds, schedule)
-    with tempfile.TemporaryDirectory(prefix="precede-tlc-") as name:
+    with temporary_folder("precede-tlc-") as name:
         folder = Path(name)
         write_specification(folder, model, format_trace_configuration(calls, bounds))
         (folder / f"{SPEC_MODULES[model]}.cfg").rename(folder / f"{MODULE}.cfg")

@@ -19,7 +19,6 @@ from __future__ import annotations
 import os
 import re
 import shutil
-import tempfile
 from collections.abc import Callable
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import suppress
@@ -36,6 +35,7 @@ from precede.checker.support.errors import (
     SpecificationError,
     UsageError,
 )
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import HOW_TO_UPDATE
 from precede.checker.support.progress import join_with_and
 from precede.checker.support.shell import format_command
@@ -113,7 +113,7 @@ def run_session(
 ) -> SpecResult:
     """Create a session, and return its result. Its temporary files and its programs are gone by then."""
     tools = Tools(run, on_progress)
-    with tempfile.TemporaryDirectory(prefix="precede-tlc-") as folder, ThreadPoolExecutor() as background:
+    with temporary_folder("precede-tlc-") as folder, ThreadPoolExecutor() as background:
         try:
             return create(tools, Workspace(run.spec, run.libraries, Path(folder)), background).check()
         finally:

@@ -16,10 +16,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from precede.checker.core.bounds import MAX_PROCESSES, MAX_SENDS
 from precede.checker.support.errors import PrecedeError
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.shell import format_command
 from ...notation.variables import Variable
 from ...trusted.smt.terms import INT
@@ -131,7 +131,7 @@ def _suggest_hints(analysis: FailureAnalysis, variables: Sequence[Variable], pro
     """Write hints about the variables, and return those that a proof uses, if one succeeds with them."""
     if not (hints := write_hints(variables, analysis.induction)):
         return None
-    with TemporaryDirectory() as folder:
+    with temporary_folder() as folder:
         file = Path(folder, "suggested_hints.py")
         file.write_text("\n".join(hints.values()), encoding="utf-8")
         try:

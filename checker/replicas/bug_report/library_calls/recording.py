@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import json
 import re
-import tempfile
 from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple, TypedDict
 
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.subprocesses import TimeoutExpired
 from ...scripts import FOLDER
 from ..calls import BugTest
@@ -185,7 +185,7 @@ def record_calls(test: BugTest, folder: Path) -> Recording:
     """Run a test of `Detail.RECORDED` in `folder`. All its steps have the kind "step". Raises UnsupportedRun."""
     is_javascript = test.language == "javascript"
     recorder = str(FOLDER / f"report_recorder.{'cjs' if is_javascript else 'py'}")
-    with tempfile.TemporaryDirectory(prefix="precede-") as scratch:
+    with temporary_folder() as scratch:
         file = Path(scratch, "recording.json")
         try:
             test.run(folder, *(["-r", recorder, "-"] if is_javascript else [recorder]), PRECEDE_RECORDING=str(file))
