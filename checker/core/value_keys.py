@@ -26,6 +26,8 @@ from .shapes import _REFERENCE, Shape
 MARSHAL_VERSION = 2
 """The last version whose output does not depend on which equal objects are one object."""
 MAX_CACHED_PARTS = 1 << 13
+MAX_CACHED_KEY_BYTES = 400
+"""A longer key is not cached. Its value seldom recurs, and keeping the form costs more than building the key again."""
 
 _TAG_MARK = -7.318e-301
 """The imaginary part of every tag."""
@@ -129,7 +131,7 @@ class KeyCodec:
         """Return the key of a canonical form, the slow way. Cache it, unless the `guess` finds it anyway."""
         if (key := self._keys_by_form.get(form)) is None:
             key = marshal.dumps(self._build_tree(form), MARSHAL_VERSION)
-            if key != guess:
+            if key != guess and len(key) <= MAX_CACHED_KEY_BYTES:
                 if len(self._keys_by_form) >= self._max_cached:
                     self._keys_by_form.clear()
                 self._keys_by_form[form] = key

@@ -7,7 +7,9 @@ import gc
 import random
 import re
 import textwrap
-from collections import deque
+import threading
+from collections import defaultdict, deque
+from dataclasses import dataclass
 from itertools import permutations
 from pathlib import Path
 from typing import Any
@@ -389,18 +391,69 @@ def test_one_layout_covers_a_buffer_of_any_length(kind: Any) -> None:
         return {"clock": [0, 1], "held": kind([Packet(1, 2, None, [[n], [n]]) for n in range(length)])}
 
     layouts = Layouts(())
-    _, general, *others = (layouts.match(build_state(length))[0] for length in (0, 1, 5, 2, 0))
+    _, _, general, *others = (layouts.match(build_state(length))[0] for length in (0, 1, 2, 5, 1, 0))
     assert others == [general] * 3
     for state in map(build_state, range(4)):
-        copy = general.copy(state)
-        assert general.form(state) == freeze(state) == freeze(copy)
-        freeze(copy, copied := [])
-        freeze(state, original := [])
-        assert {*map(id, copied)}.isdisjoint(map(id, original))
+        assert_agrees_with_general_functions(layouts, state)
     packet = Packet(1, 2, None, [[0], [0]])
-    assert general.form({"clock": [0, 1], "held": kind([packet, packet])}) is None  # one object twice
-    assert general.form({"clock": packet.control[0], "held": kind([packet])}) is None
-    assert general.form({"clock": [0, 1], "held": kind([packet, 7])}) is None
+    assert layouts.match({"clock": [0, 1], "held": kind([packet, packet])}) is None  # one object twice
+    assert layouts.match({"clock": packet.control[0], "held": kind([packet])}) is None
+    assert_agrees_with_general_functions(layouts, {"clock": [0, 1], "held": kind([packet, 7])})
+
+
+def assert_agrees_with_general_functions(layouts: Layouts, value: Any) -> None:
+    layout, form = layouts.match(value)
+    copy = layout.copy(value)
+    assert form == freeze(value, original := []) == freeze(copy, copied := [])
+    assert {*map(id, copied)}.isdisjoint(map(id, original))
+
+
+class Box:
+    def __init__(self, **attributes: Any) -> None:
+        vars(self).update(attributes)
+
+
+@dataclass(frozen=True)
+class Sealed:
+    content: Any
+
+
+def random_tree(rng: random.Random, levels: int) -> Any:
+    """Return a value without aliases, in which any class can be at any position."""
+    if not levels:
+        return rng.choice([0, 1, True, 1.0, None, "a", (), (1, 2), frozenset({1}), Sealed(1), {1}, {(1, True)}, []])
+    items = [random_tree(rng, rng.randrange(levels)) for _ in range(rng.randrange(1, 4))]
+    by_key = dict(zip(rng.sample(["a", "b", "c"], 3), items, strict=False))
+    return rng.choice([
+        items, tuple(items), deque(items), by_key, defaultdict(int, by_key), {(1, 2): items}, Box(**by_key),
+        Sealed(items[0]), Packet(1, 2, None, items[0]),
+    ])  # fmt: skip
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_layouts_cover_values_whose_classes_vary(seed: int) -> None:
+    rng, layouts = random.Random(seed), Layouts(())
+    values = [[random_tree(rng, 2)] for _ in range(12)]
+    for value in values * 3:
+        assert_agrees_with_general_functions(layouts, value)
+    assert len({layouts.match(value)[0] for value in values}) == 1
+
+
+def test_a_copy_keeps_an_immutable_part_where_other_values_have_a_mutable_one() -> None:
+    layouts = Layouts(())
+    for build in list, lambda: [1], int:
+        value = [(build(),), Packet(1, 2, None, build()), Sealed(build())]
+        layout, _ = layouts.match(value)
+        assert [new is old for new, old in zip(layout.copy(value), value, strict=True)] == [build is int] * 3
+
+
+def test_a_value_that_needs_the_general_functions_has_no_layout() -> None:
+    table, cycle = [1], []
+    cycle.append(cycle)
+    layouts = Layouts([id(table)])
+    assert layouts.match([[1]])
+    for part in table, cycle, {Box()}, {Box(): 1}, frozenset({Box()}), threading.Lock():
+        assert layouts.match([part]) is None
 
 
 def copy_of(name: str, folder: Path) -> str:

@@ -286,6 +286,10 @@ class ModelCalls(RepeatedCalls):
     def is_mutable(self, value: bool) -> None:
         self._pure.is_mutable = value
 
+    def expect_decoded_arguments(self) -> None:
+        """Remember nothing about further results, since none of these objects will be an argument."""
+        self._pure.reuses_results = False
+
     def forget_marks(self) -> None:
         """Reset the label coverage counts."""
         self._mark_counts = {}

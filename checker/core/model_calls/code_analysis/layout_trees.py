@@ -1,81 +1,106 @@
-"""Describes where the mutable objects lie in a value, so that `layouts` can generate code for all values of that form.
+"""Describes which objects lie where in a model's values, so that `layouts` can generate code for all of them.
 
-`State(me=1, clock=[0, 2])` is a `Composite` whose parts are an immutable leaf and a `Flat` list. A buffer changes its
-length, and would have a tree for each length. So two trees can be *joined* into one that has a `Repeated` node.
+A `Tree` stands for one position in the values, such as the items of a buffer. It has a `Node` for each class that has
+occurred there, and the node has trees for the parts. Any other value is a *leaf*, which must be immutable. So the tree
+of `State(me=1, clock=[0, 2])` has a node for `State`, whose parts are an empty tree and one with a node for `list`.
+
+A tree starts empty, and `extend_tree` adds each value that it does not cover yet. A model has few classes and
+positions, so that soon ends.
 """
 
 from __future__ import annotations
 
-from collections import deque
-from dataclasses import dataclass, field, replace
-from functools import reduce
-from itertools import count
+from collections.abc import Iterable
+from dataclasses import dataclass
+from itertools import cycle
 from keyword import iskeyword
 from types import CellType, FunctionType
 from typing import Any
 
+from precede.models import Message
 from ...code.classes import slots_of
-from ...identity import pinned, shape_of
+from ...identity import count_changeable, pinned, shape_of
 from ...shapes import is_opaque
-from ..values import SCALAR_TYPES, is_plain
+from ..values import SCALAR_TYPES
 
-MAX_OBJECTS = 100
-"""The most mutable objects in a value whose tree is sought."""
-
-
-@dataclass(frozen=True)
-class Flat:
-    """A mutable container of any number of immutable values."""
-
-    kind: type
-    first_size: int = field(compare=False)
-    """Its length when it was first met, if it is a list or a dict; else 0."""
+MAX_LEVELS = 16
+"""The deepest nesting of nodes. Python compiles at most 20 nested loops."""
+MAX_UNROLLED = 16
+"""A container with more parts gets a loop, even if its size never changes."""
 
 
-@dataclass(frozen=True)
-class Composite:
-    """An object with a fixed number of parts, as its `Shape` lists them. It is mutable, or holds something mutable."""
+@dataclass
+class Node:
+    """The values of one class at one position."""
 
-    kind: type
-    parts: tuple[Tree, ...]
+    parts: list[Tree]
+    is_repeated: bool = False
+    """Whether the size varies. All items then have one tree; a dict has one for its keys, and one for its values."""
     attributes: tuple[str, ...] | None = None
     """The names of the parts, if they are plain attributes."""
 
 
-@dataclass(frozen=True)
-class Repeated:
-    """A list, tuple or deque of any length whose items have one tree, or a dict with such values."""
-
-    kind: type
-    item: Flat | Composite | Repeated
-
-
-Tree = Flat | Composite | Repeated | None
-"""None stands for an immutable value."""
+Tree = dict[type, Node]
 
 
 class NoTree(Exception):
-    """A value is too large or needs `copy_value`, or two trees cannot be joined."""
+    """A value is too deep, or needs `copy_value`."""
 
 
-def find_tree(value: Any, objects: count[int]) -> Tree:
-    """Return the tree of a value. `objects` counts its mutable objects. Raises NoTree."""
+def extend_tree(tree: Tree, value: Any, levels: int = MAX_LEVELS) -> bool:
+    """Add a value to a tree, and return whether that has changed it. Raises NoTree.
+
+    A node whose size turns out to vary forgets its parts, so an earlier value may have to be added again.
+    """
     kind = type(value)
-    if kind in SCALAR_TYPES or id(value) in pinned or (isinstance(value, tuple | frozenset) and is_plain(value)):
-        return None
-    shape = None if kind is tuple or kind is frozenset else shape_of(kind)
-    parts = value if shape is None else shape.split(value)
-    is_mutable = shape is not None and shape.is_mutable
-    if (is_mutable and next(objects) > MAX_OBJECTS) or kind is CellType or (shape and is_opaque(parts)):
+    if kind in SCALAR_TYPES or id(value) in pinned:
+        return False
+    # `freeze` caches the forms of immutable values, which beats generated code for all but tuples.
+    is_tuple = levels > 0 and is_plain_tuple(kind) and not isinstance(value, Message)
+    if not is_tuple and kind not in tree and not _holds_mutable(value):
+        return False
+    parts = _split(value)
+    if not levels or _needs_general_copy(value, parts):
         raise NoTree
-    trees = tuple([find_tree(part, objects) for part in parts])
-    if not any(trees) and not (is_mutable and _has_plain_attributes(value)):
-        return Flat(kind, len(value) if kind in (list, dict) else 0) if is_mutable else None
-    if kind is frozenset or kind is FunctionType or hasattr(kind, "__array_interface__"):
-        raise NoTree
-    if _has_plain_attributes(value):
-        return Composite(kind, trees[1:], tuple(vars(value)))  # the first part is the string of the attributes' names
-    return Composite(kind, trees)
+    attributes = tuple(vars(value)) if _has_plain_attributes(value) else None
+    node = before = tree.get(kind)
+    if node and node.attributes is None:
+        attributes = None
+    if attributes is not None:
+        parts = parts[1:]  # the first is the string of the attributes' names
+    if node is None and kind is not set and (len(parts) <= MAX_UNROLLED or attributes is not None):
+        node = tree[kind] = Node([{} for _ in parts], attributes=attributes)
+    elif node is None or not (node.is_repeated or (len(node.parts), node.attributes) == (len(parts), attributes)):
+        node = tree[kind] = Node([{}, {}] if kind is dict else [{}], is_repeated=True)
+        parts = _split(value)
+    changes = [extend_tree(part_tree, part, levels - 1) for part, part_tree in zip(parts, cycle(node.parts))]
+    return node is not before or any(changes)
+
+
+def _split(value: Any) -> list[Any]:
+    return [*value] if type(value) in (tuple, frozenset, set) else [*shape_of(type(value)).split(value)]
+
+
+def _holds_mutable(value: Any) -> bool:
+    return count_changeable(value).mutable > 0
+
+
+def _needs_general_copy(value: Any, parts: list[Any]) -> bool:
+    """Return whether generated code cannot copy a value that is mutable, or holds something mutable."""
+    kind = type(value)
+    if kind in (CellType, FunctionType) or is_opaque(parts) or (isinstance(value, set | frozenset) and kind is not set):
+        return True
+    unchanged: Iterable[Any] = ()  # the parts that the code does not copy
+    if kind is set or kind is dict:
+        unchanged = value
+    elif hasattr(kind, "__array_interface__"):
+        unchanged = parts
+    return any(map(_holds_mutable, unchanged))
+
+
+def is_plain_tuple(kind: type) -> bool:
+    """Return whether the values of a class are just the items of a tuple, and iterate like one."""
+    return issubclass(kind, tuple) and not kind.__dictoffset__ and kind.__iter__ is tuple.__iter__
 
 
 def _has_plain_attributes(value: Any) -> bool:
@@ -91,35 +116,11 @@ def _has_plain_attributes(value: Any) -> bool:
     return all(is_plain_name) and not has_descriptor and shape_of(kind).split(value)[0] == "\0".join(names)
 
 
-def join_trees(one: Tree, other: Tree) -> Tree:
-    """Return a tree for the values of both. Raises NoTree.
-
-    This is a guess: it takes a container of immutable values for an empty buffer. The generated code checks each value.
-    """
-    if one == other:
-        return one
-    if isinstance(one, Composite) and isinstance(other, Composite) and _have_same_parts(one, other):
-        return replace(one, parts=tuple(map(join_trees, one.parts, other.parts)))
-    kind, other_kind = (tree.kind if tree else tuple for tree in (one, other))  # an empty tuple is immutable
-    item = reduce(join_trees, [*_list_items(one), *_list_items(other)]) if kind is other_kind else None
-    if item is None:
-        raise NoTree
-    return Repeated(kind, item)
+def is_mutable(kind: type) -> bool:
+    """Return whether the values of a node's class are mutable themselves."""
+    return kind is not tuple and shape_of(kind).is_mutable
 
 
-def _have_same_parts(one: Composite, other: Composite) -> bool:
-    return one.kind is other.kind and one.attributes == other.attributes and len(one.parts) == len(other.parts)
-
-
-def _list_items(tree: Tree) -> tuple[Tree, ...]:
-    """Return the trees of the items of a possible buffer. Raises NoTree for an object of another class."""
-    if tree is not None and tree.kind not in (list, tuple, deque, dict):
-        raise NoTree
-    match tree:
-        case Repeated(_, item):
-            return (item,)
-        case Composite(kind, parts) if kind is dict:
-            return parts[1::2]  # keys and values take turns
-        case Composite(kind, parts):
-            return parts[1:] if kind is deque else parts  # the first part of a deque is its `maxlen`
-    return ()
+def has_mutable_node(tree: Tree) -> bool:
+    """Return whether a value at this position may need a copy."""
+    return any(is_mutable(kind) or any(map(has_mutable_node, node.parts)) for kind, node in tree.items())

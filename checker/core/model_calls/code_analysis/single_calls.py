@@ -128,7 +128,7 @@ class SingleCaller:
         self._immutable: dict[int, Any] = {}
         """Recent arguments that need no copy, by address. Holding a value keeps its address taken."""
         self._copiers: dict[int, tuple[Callable[[Any], Any], Any]] = {}
-        """(function that copies it, value) for the other recent arguments, by address."""
+        """(function that copies it, value) for the other recent arguments and results, by address."""
 
     def _save_variables(self, reachable: ReachableObjects, may_change: bool, assigns_attributes: bool) -> None:
         """Choose the variables to compare after each call (`_live`), and keep copies of them (`_saved`)."""
@@ -207,9 +207,7 @@ class SingleCaller:
 
     def _copy_new(self, value: Any) -> Any:
         """Classify an argument, and return its copy. It may come from another process, so it is always inspected."""
-        if len(self._immutable) + len(self._copiers) >= MAX_CACHED:
-            self._immutable.clear()
-            self._copiers.clear()
+        self._limit_caches()
         match = self._layouts.match(value) if self._pure.is_mutable else None
         if match is None and (is_plain(value) or not count_changeable(value).mutable):
             self._immutable[id(value)] = value
@@ -221,6 +219,11 @@ class SingleCaller:
             copier = layout.copy
         self._copiers[id(value)] = copier, value
         return copier(value)
+
+    def _limit_caches(self) -> None:
+        if len(self._immutable) + len(self._copiers) >= MAX_CACHED:
+            self._immutable.clear()
+            self._copiers.clear()
 
     def _snapshot_result(self, method: str, result: Any) -> Any:
         """Like `PureModel.snapshot_result`, with a shortcut for a single immutable step."""
@@ -271,6 +274,9 @@ class SingleCaller:
         layout, form = match
         snapshot = value if is_unreachable else layout.copy(value)
         remember_form(snapshot, form)
+        if self._pure.reuses_results:  # that saves a second inspection
+            self._limit_caches()
+            self._copiers[id(snapshot)] = layout.copy, snapshot
         return snapshot
 
 

@@ -292,6 +292,7 @@ class ResultStore:
 
     def for_block(self, states: Sequence[Any], copies: Sequence[Any]) -> ResultStore:
         """Return an empty store for one block of calls on the values with these keys. Never flush it."""
+        self.calls.expect_decoded_arguments()
         store = shallow_copy(self)
         store._start_tables(states, copies, keeps_values=False)
         store.defers_failures = False  # the main process repeats a block in which a call raises
