@@ -10,6 +10,9 @@ import pytest
 import precede
 from precede.checker.cli import run
 from precede.checker.output.interchange import export
+from precede.checker.tlc.specs import probe_module
+from precede.checker.tlc.specs.explanation import runner as explanation_runner
+from precede.checker.tlc.specs.explanation.passes import INCOMPLETE
 from precede.checker.tlc.traces.messages import find_messages
 from precede.checker.tlc.traces.tla_trace import MessageHints
 from tests.common.support.tla_cases import CASES, find_counterexample
@@ -95,3 +98,39 @@ def test_the_proposed_configuration_runs(tmp_path, capsys):
     assert run(["tlc", str(CASES / "Consts.tla")]) == 151
     (tmp_path / "C.cfg").write_text(capsys.readouterr().err.partition("guesses: ")[2])
     assert precede.tlc(CASES / "Consts.tla", config=tmp_path / "C.cfg").distinct_states == 5
+
+
+ROLL_CALL = r"""---- MODULE RollCall ----
+EXTENDS Naturals, TLC
+VARIABLES msgs, heard
+Init == msgs = {} /\ heard = [p \in {"a", "b"} |-> FALSE]
+Call == msgs' = msgs \cup {[from |-> "a", to |-> "b"]} /\ UNCHANGED heard
+Answer == /\ [from |-> "a", to |-> "b"] \in msgs /\ msgs' = msgs \cup {[from |-> "b", to |-> "a"]}
+          /\ heard' = [heard EXCEPT !["b"] = TRUE]
+Note == [from |-> "b", to |-> "a"] \in msgs /\ heard' = [heard EXCEPT !["a"] = TRUE] /\ UNCHANGED msgs
+Next == GUARD /\ (Call \/ Answer \/ Note)
+Unheard == ~heard["a"]
+====
+"""
+NO_DIAGRAM = "there is no diagram, since it is unknown which messages were read: "
+
+
+def check_roll_call(folder, guard="TRUE"):
+    (folder / "RollCall.tla").write_text(ROLL_CALL.replace("GUARD", guard))
+    return precede.tlc(folder / "RollCall.tla", invariant="Unheard")
+
+
+def test_a_step_that_cannot_be_repeated_is_named_and_no_message_is_called_in_transit(tmp_path):
+    result = check_roll_call(tmp_path, 'TLCGet("level") < 4')  # the trials are at higher levels
+    assert result.exit_code == 12 and "in transit" not in str(result) and "arrows" not in str(result)
+    assert f"{NO_DIAGRAM}a further run of TLC could not take step 3 again" in result.warnings
+
+
+def test_further_runs_that_fail_are_each_said_in_one_line(tmp_path, monkeypatch):
+    monkeypatch.setattr(probe_module, "CALLS_MODULE", probe_module.CALLS_MODULE.replace("====", "x\n===="))
+    monkeypatch.setattr(explanation_runner, "write_action", lambda marks: "Undefined")
+    result = check_roll_call(tmp_path)
+    cause = "TLC could not parse precede's copy of the modules"
+    assert [note for note in result.warnings if cause in note] == [f"{INCOMPLETE}: {cause}", NO_DIAGRAM + cause]
+    assert '`heard["a"]` is true' in str(result) and "ran in step" not in str(result)
+    assert "in transit" not in str(result)

@@ -124,6 +124,8 @@ class TlcProcess:
         self.time_limit = time_limit
         self.on_progress = on_progress
         self.started = time.monotonic()
+        self.find_stop: Callable[[], str | None] = lambda: None
+        """Returns a reason to stop that has come up elsewhere. Only the main thread is told of an interrupt."""
 
     def run(self, command: list[str], folder: Path, working_folder: Path | None = None) -> None:
         """Run `command` in `working_folder`, by default in `folder`, which has the module and gets TLC's own files."""
@@ -183,6 +185,7 @@ class TlcProcess:
             else:  # its output has ended, but the process has not
                 time.sleep(POLL_SECONDS / 10)
             self._report_progress(process.pid, folder)
+            self.stopped = self.find_stop()
             if self.time_limit is not None and time.monotonic() - self.started > self.time_limit:
                 self.stopped = time_is_up(self.time_limit)
 

@@ -141,7 +141,7 @@ def check_answer(run: SpecRun, wait: Callable[[], TlcProcess]) -> SpecResult:
     if simulation and process.output.seed is not None:
         simulation = simulation._replace(seed=process.output.seed)
     tlc_code = process.exit_status.code
-    return replace(result, workers=run.workers, simulation=simulation, printed=(), printed_lines=0, tlc_code=tlc_code)
+    return replace(result, simulation=simulation, printed=(), printed_lines=0, tlc_code=tlc_code)
 
 
 class _DropInSession(Session):
@@ -151,7 +151,8 @@ class _DropInSession(Session):
         self, wait: Callable[[], TlcProcess], tools: Tools, workspace: Workspace, background: Executor
     ) -> None:
         super().__init__(tools, workspace, background)
-        self._wait, self.has_unchecked_states = wait, "-recover" in self.run.passed.given
+        self._wait, self.workers = wait, self.run.workers
+        self.has_unchecked_states = "-recover" in self.run.passed.given
 
     def search_first(self) -> TlcProcess:
         """Wait for the user's search. Raises EnvironmentProblem if it has no answer, or read other modules."""

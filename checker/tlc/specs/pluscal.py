@@ -10,13 +10,18 @@ of a `--fair algorithm` is always the same.
 
 from __future__ import annotations
 
+import hashlib
+import os
 import re
 from collections.abc import Hashable
+from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import NamedTuple
 
 from precede.checker.support.errors import EnvironmentProblem, SpecificationError
-from precede.checker.support.files import read_text
+from precede.checker.support.files import read_text, write_bytes
+from precede.checker.support.java import find_download_folder
 from .pluscal_map import ALGORITHM, ASSERTION_PLACE, MAPPING_PROGRAM, TRANSLATION, AlgorithmMap
 from .spec_tools import Tools
 from .syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node, parse_module
@@ -24,6 +29,8 @@ from .workspace import MAX_MODULE_BYTES, Module, Workspace
 
 FAIRNESS = "the fairness of Spec"
 MAX_CAUSE = 300
+MAPPING_CLASS = "PrecedeMapping.class"
+DIGEST_LENGTH = 16
 
 
 class Divergence(NamedTuple):
@@ -65,10 +72,29 @@ def _run_mapping(tools: Tools, workspace: Workspace, file: str, text: str) -> st
     try:
         scratch = workspace.copy()
         (scratch.folder / file).write_text(text.expandtabs(), encoding="utf-8")
-        (scratch.folder / "PrecedeMapping.java").write_text(MAPPING_PROGRAM, encoding="utf-8")
-        return tools.run_tool(scratch, "PrecedeMapping.java", [file]).stdout
+        classes = _compile_mapping(tools, scratch)
+        return tools.run_tool(scratch, "PrecedeMapping", [file], classes).stdout
     except (EnvironmentProblem, OSError):  # the labels still lead to the algorithm
         return ""
+
+
+def _compile_mapping(tools: Tools, scratch: Workspace) -> Path:
+    """Return a folder with the class of `MAPPING_PROGRAM`. To compile it takes longer than TLC, so it is cached."""
+    digest = hashlib.sha256(ascii((MAPPING_PROGRAM, os.path.realpath(tools.java), tools.run.jar.version)).encode())
+    downloads = find_download_folder()
+    cached = downloads and downloads.with_name("pluscal") / digest.hexdigest()[:DIGEST_LENGTH]
+    if cached and os.path.isfile(cached / MAPPING_CLASS):
+        return cached
+    (scratch.folder / "PrecedeMapping.java").write_text(MAPPING_PROGRAM, encoding="utf-8")
+    tools.run_tool(
+        scratch, "com.sun.tools.javac.Main", ["-proc:none", "-cp", str(tools.run.jar.path), "PrecedeMapping.java"]
+    )
+    compiled = (scratch.folder / MAPPING_CLASS).read_bytes()
+    if cached:
+        with suppress(EnvironmentProblem, OSError):
+            cached.mkdir(parents=True, exist_ok=True)
+            write_bytes(cached / MAPPING_CLASS, compiled)
+    return scratch.folder
 
 
 def find_divergences(tools: Tools, workspace: Workspace) -> list[Divergence]:

@@ -10,6 +10,7 @@ import os
 import re
 from pathlib import Path
 
+from precede.checker.support.errors import EnvironmentProblem
 from ..common.config_file import ConfigFile
 from .workspace import STRING, Workspace
 
@@ -46,7 +47,7 @@ def disable_writers(workspace: Workspace, config: ConfigFile) -> None:
             config.assign(operator, f"<- [{module}] Precede{operator}")
 
 
-def runs_commands(workspace: Workspace) -> bool:
-    """Return whether the specification may start other programs. It needs their results, so they cannot be disabled."""
-    users = (module for name, module in workspace.modules.items() if name != "IOUtils")
-    return any(re.search(COMMANDS, module.code) for module in users)
+def refuse_commands(workspace: Workspace) -> None:
+    """Raise EnvironmentProblem if the specification may start programs. It needs their results, so they would run."""
+    if any(re.search(COMMANDS, module.code) for name, module in workspace.modules.items() if name != "IOUtils"):
+        raise EnvironmentProblem("a further run of TLC would repeat the commands of IOExec")

@@ -20,6 +20,7 @@ from precede.checker.support.java import HOW_TO_UPDATE, INSTALL_COMMAND, JAR_VAR
 from precede.checker.support.shell import format_command
 from ..common.config_file import ConfigFile
 from ..common.output import TlcOutput
+from ..common.process import PARSE_ERROR, TlcProcess
 from ..common.values import NAME
 from ..traces.tla_trace import SPAN, locate_error
 from .syntax_tree import SyntaxTree
@@ -56,6 +57,19 @@ MAX_MESSAGES = 10
 MAX_CALLS = 20
 MAX_FOLDERS = 2000
 """The most folders below a specification, and again beside it, in which a missing module is looked for."""
+
+
+def explain_failed_run(process: TlcProcess, workspace: Workspace) -> str:
+    """Return why a further run of TLC has not reached its end."""
+    output = process.output
+    if process.stopped:
+        return f"a further run of TLC was stopped ({process.stopped})"
+    if process.exit_status.code == PARSE_ERROR:
+        return "TLC could not parse precede's copy of the modules"
+    if not output.errors and output.kind != "assertion":
+        return f"a further run of TLC ended with the exit code {process.exit_status.code}"
+    error = clean_error(output.errors[0], workspace) if output.kind is None else "an assertion is false"
+    return f"a further run of TLC failed ({error.removesuffix('.')})"
 
 
 def explain_parse_error(lines: Sequence[str], workspace: Workspace, jar: Jar) -> str:

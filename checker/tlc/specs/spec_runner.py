@@ -65,6 +65,7 @@ from .aliased_states import extend_alias, list_true_states, restore_alias
 from .cached_arguments import CACHE_ISSUE, WITHOUT_CACHE, find_stale_argument, may_cache_wrongly
 from .checked_formulas import REDUCTIONS, CheckedFormulas
 from .checkpoints import Checkpoints
+from .explanation.passes import INCOMPLETE
 from .explanation.runner import NoExplanation, explain_violation
 from .known_defects import find_defects, repair_defects
 from .missing_constants import explain_missing_constants, list_missing_constants
@@ -141,6 +142,7 @@ class Session:
         self._divergences = background.submit(pluscal.find_divergences, tools, workspace.copy())
         self.setup = SpecSetup(run, workspace)
         self.config = self.setup.config
+        self.workers = tools.count_workers(self.config)
         self._formulas = self._start_parser()
         checks_deadlock = self.setup.checks_deadlock
         self.search = Search(workspace, self.config, checks_deadlock, may_simulate=True, may_count_coverage=True)
@@ -183,7 +185,7 @@ class Session:
         checkpoints = Checkpoints(self.run, self.search)
         self.has_unchecked_states = checkpoints.has_unchecked_states
         self.warnings += self.run.passed.list_notes()
-        if self.tools.count_workers(self.config) < self.run.workers:
+        if self.workers < self.run.workers:
             self.warnings.append("one worker was used, since this TLC can miss violations of liveness with more")
         self.extend_alias()
         process = self.tools.run_tlc(self.search, is_first=True, on_checkpoint=checkpoints.update_digest)
@@ -404,7 +406,7 @@ class Session:
             config=self.setup.config_file,
             jar=run.jar.path,
             version=run.jar.version,
-            workers=self.tools.count_workers(config),
+            workers=self.workers,
             invariants=tuple(map(as_typed, config.names("INVARIANT"))),
             properties=tuple(map(as_typed, config.names("PROPERTY"))),
             constraints=config.constraints,
@@ -462,6 +464,7 @@ class Session:
         jar = self.run.jar
         is_in_verdict = failure is not None and failure.kind in ("error", "assumption")
         warnings = self.list_messages(output, known_errors=int(is_in_verdict))
+        warnings += sorted(self.tools.omissions.values())
         warnings += [divergence.warning for divergence in self.divergences]
         if failure is not None and failure.kind == "deadlock":
             warnings.append("if runs are meant to end, give --no-deadlock, or write CHECK_DEADLOCK FALSE")
@@ -561,7 +564,7 @@ class Session:
             self.warnings.append(f"the counterexample is missing: {output.unreadable or process.stopped}"[:300])
         if is_cut_off or not output.trace:
             return None
-        is_exhaustive = not self.run.simulation and self.tools.count_workers(self.config) == 1
+        is_exhaustive = not self.run.simulation and self.workers == 1
         is_old_invariant = (
             self.run.jar.is_old and failure.kind == "invariant" and "-continue" not in self.run.passed.given
         )
@@ -572,8 +575,18 @@ class Session:
             )
         trace = trace_from_output(output, self.workspace.root, failure, self._locate_briefly)
         aliased, trace = trace.states, replace(trace, states=list_true_states(trace, output.trace))
-        trace = self._explain(replace(trace, hints=self.run.hints), failure)
-        probed = probe_steps(self.tools, self.search, lambda: self.formulas, trace, self._locate_briefly)
+        trace = replace(trace, hints=self.run.hints)
+        # Both start TLC, and neither needs the other's answer.
+        arguments = (self.tools, self.search, lambda: self.formulas, trace, self._locate_briefly)
+        probing = self.background.submit(probe_steps, *arguments)
+        explained, steps = self._explain(trace, failure), self._await_probes(probing)
+        probed = replace(
+            explained,
+            actions=steps.actions,
+            details=steps.details,
+            action_variables=steps.action_variables,
+            hints=steps.hints,
+        )
         hinted = restore_alias(add_sources(probed, self.workspace), aliased)
         try:
             require_usable_hints(hinted)
@@ -581,6 +594,13 @@ class Session:
             self.warnings.append(str(error))
             return replace(hinted, hints=NO_HINTS)
         return hinted
+
+    def _await_probes(self, probing: Future[TlaTrace]) -> TlaTrace:
+        try:
+            return probing.result()
+        except KeyboardInterrupt:
+            self.tools.stopped = INTERRUPTED
+            return probing.result()
 
     def _explain(self, trace: TlaTrace, failure: Failure) -> TlaTrace:
         """Return the trace with why it is a violation. If that cannot be computed, add a note."""
@@ -592,6 +612,7 @@ class Session:
         except NoExplanation as reason:
             noun = failure.kind if failure.kind in ("invariant", "assertion") else "property"
             subject = "the deadlock" if failure.kind == "deadlock" else f"why the {noun} is false"
+            self.tools.omissions.pop(INCOMPLETE, None)
             self.warnings.append(f"there is no explanation of {subject}: {reason}")
             return trace
 

@@ -28,7 +28,7 @@ from ..common.process import (
     build_tlc_command,
     simulation_options,
 )
-from .side_effects import disable_writers, find_working_folder
+from .side_effects import disable_writers, find_working_folder, refuse_commands
 from .spec_setup import SpecRun
 from .workspace import Workspace
 
@@ -44,6 +44,7 @@ MIN_TOOL_SECONDS = 2
 """Even a shorter time limit lets the translator finish, so that there is a specification to report on."""
 MAX_PROBE_LINES = 500_000
 MIN_SEARCH_SECONDS = 0.1
+MAX_NOTE = 400
 
 
 class ToolStopped(EnvironmentProblem):
@@ -90,12 +91,18 @@ class Tools:
         self.run, self.on_progress = run, on_progress
         self.java = find_java()
         self.stopped: str | None = None
+        self.omissions: dict[str, str] = {}
+        """For each part of the result that is missing because a further run of TLC failed, the first note on that."""
         self._started = time.monotonic()
 
     @property
     def seconds(self) -> float:
         """The wall-clock time of the whole check so far."""
         return time.monotonic() - self._started
+
+    def note_omission(self, part: str, cause: str) -> None:
+        """Record that the result lacks a `part`. A note on that is one line, however many runs have failed."""
+        self.omissions.setdefault(part, f"{part}: {cause}"[:MAX_NOTE])
 
     def count_workers(self, config: ConfigFile) -> int:
         """Return the number of TLC's threads: one if this TLC could miss violations of liveness with more."""
@@ -113,8 +120,11 @@ class Tools:
         """Run TLC for the time that is left. Giving up earlier, after `patience` seconds, does not set `stopped`.
 
         Only the run that `is_first` writes the files that the options and the specification ask for.
+        Raises EnvironmentProblem for a probe that would repeat the specification's commands.
         """
         run, workspace, config = self.run, search.workspace, ConfigFile(search.config.text)
+        if search.is_probe:
+            refuse_commands(workspace)
         if not is_first:
             disable_writers(workspace, config)
         workspace.write()
@@ -147,6 +157,7 @@ class Tools:
         process.output.on_checkpoint = on_checkpoint
         if search.is_probe:
             process.output.max_printed = MAX_PROBE_LINES
+            process.find_stop = lambda: self.stopped
         process.run(command, workspace.folder, find_working_folder(workspace) if is_first else None)
         if run.time_limit is not None and seconds_left is not None and process.stopped == time_is_up(seconds_left):
             process.stopped = time_is_up(run.time_limit)  # name the user's limit, not what was left of it
@@ -163,12 +174,15 @@ class Tools:
             return Verdict.VIOLATED
         return Verdict.HOLDS if process.finished else Verdict.INCOMPLETE
 
-    def run_tool(self, workspace: Workspace, main_class: str, arguments: Sequence[str]) -> CompletedProcess[str]:
-        """Run another program of the jar in the workspace's folder; also from another thread.
+    def run_tool(
+        self, workspace: Workspace, main_class: str, arguments: Sequence[str], *classes: Path
+    ) -> CompletedProcess[str]:
+        """Run another program of the jar in the workspace's folder; also from another thread. `classes` are
+        further folders for the class path.
 
         Raises ToolStopped, or EnvironmentProblem if it does not end.
         """
-        class_path = os.pathsep.join(map(str, [self.run.jar.path, *self.list_library_jars(workspace)]))
+        class_path = os.pathsep.join(map(str, [self.run.jar.path, *self.list_library_jars(workspace), *classes]))
         options = [*JAVA_OPTIONS, *QUICK_START_OPTIONS, f"-Djava.io.tmpdir={workspace.folder}"]
         command = [self.java, *options, "-cp", class_path, main_class, *arguments]
         limit, deadline = self.run.time_limit, self.seconds + TOOL_SECONDS

@@ -7,7 +7,8 @@ are kept.
 
 A *probe* is these questions about one step. TLC answers them in numbered trials, which `probe_module` explains.
 
-Nothing here affects the verdict: a step that TLC cannot repeat just has no details.
+Nothing here affects the verdict. If TLC cannot repeat a step, a note says so, and the step has no details. Messages
+that are never removed then get no diagram, in which they would seem to be still in transit.
 """
 
 from __future__ import annotations
@@ -15,20 +16,21 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.stop_reason import INTERRUPTED
 from ..common.values import TlaParseError, Value, format_value, parse_value
 from ..traces.action_names import GENERIC_NAME, Effect, find_effect, list_effects
 from ..traces.message_containers import Container, find_containers
-from ..traces.messages import NO_MESSAGES
+from ..traces.messages import NO_MESSAGES, find_messages
 from ..traces.step_actors import SELF
-from ..traces.tla_trace import Action, Locate, Member, StepDetails, TlaTrace
+from ..traces.tla_trace import Action, Locate, Member, MessageHints, StepDetails, TlaTrace
 from .action_calls import ActionDefinition, find_next_action
 from .checked_formulas import CheckedFormulas
 from .probe_module import ProbeWriter, StepProbe
+from .spec_errors import explain_failed_run
 from .spec_tools import Search, Tools
 from .syntax_tree import Node
 
@@ -72,13 +74,15 @@ class _Answer:
 
 
 def probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate: Locate) -> TlaTrace:
-    """Return the trace with the details of its steps, and the names of their actions. Ctrl-C leaves it as it is."""
-    with suppress(KeyboardInterrupt, EnvironmentProblem):
+    """Return the trace with the details of its steps, and the names of their actions."""
+    try:
         trace = _probe_steps(tools, search, parse, trace, locate)
         # Two parties with a channel each way are told apart by the variables that their actions use.
         shared = [one for one in find_containers(trace) if one.is_consumed and not one.is_indexed]
         if len(shared) > 1 and not tools.stopped and (formulas := parse()):
             trace = replace(trace, action_variables=_list_action_variables(formulas, trace))
+    except (KeyboardInterrupt, EnvironmentProblem, OSError) as error:
+        return _omit_receipts(tools, trace, str(error) or INTERRUPTED)
     return trace
 
 
@@ -96,15 +100,17 @@ def _list_action_variables(formulas: CheckedFormulas, trace: TlaTrace) -> dict[s
 
 
 def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate: Locate) -> TlaTrace:
-    if tools.stopped or not 0 < len(trace.actions) <= MAX_STEPS or trace.hints.variable == NO_MESSAGES:
+    if not 0 < len(trace.actions) <= MAX_STEPS or trace.hints.variable == NO_MESSAGES:
         return trace
     containers = [one for one in find_containers(trace) if _may_hold_messages(one, trace)]
     formulas = parse()
     if formulas is None or set(formulas.tree.variables) != trace.states[0].keys():
-        return trace
+        return _omit_receipts(tools, trace, tools.stopped or "precede does not know all variables of the run")
     action = find_next_action(formulas.tree, search.config, search.workspace)
+    if action is None:
+        return _omit_receipts(tools, trace, "precede did not find the next-state action")
     # Probing takes seconds, so do without it unless there are messages, or it can improve the name of a step.
-    if action is None or not (containers or any(_is_vague(one.name, action.definitions) for one in trace.actions)):
+    if not (containers or any(_is_vague(one.name, action.definitions) for one in trace.actions)):
         return trace
     # A queue shows by itself who takes a message. The candidates of a step are the members of the other containers,
     # and those that it may throw away: a batch that it takes out of a queue, or a queue's only member.
@@ -119,7 +125,7 @@ def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, lo
         candidates = [*members, *batches, *sole[number]][-MAX_CANDIDATES:]
         namesakes = [one for one in action.definitions if one.rpartition("!")[2] == name]
         probes.append(StepProbe(number, name if namesakes == [name] else "", candidates))
-    answers = _run_probes(tools, ProbeWriter(search, trace, action, owners), probes)
+    answers, failure = _run_probes(tools, ProbeWriter(search, trace, action, owners), probes)
     # A path is the chain of calls from Next to the action that names the step; there is one for each way.
     actions, details = list(trace.actions), {}
     for probe in probes:
@@ -134,7 +140,31 @@ def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, lo
             arguments = tuple(_list_common_arguments(paths, action.definitions))
             details[probe.number] = StepDetails(names, arguments, needed, cleared)
             actions[probe.number - 1] = _name_step(actions[probe.number - 1], paths, action.definitions, locate)
-    return replace(trace, actions=tuple(actions), details=details)
+    trace = replace(trace, actions=tuple(actions), details=details)
+    unanswered = [
+        probe.number for probe in probes if probe.number not in details or not answers[probe.number].is_complete
+    ]
+    if not unanswered:
+        return trace
+    cause = failure or f"a further run of TLC could not take step {unanswered[0]} again"
+    if not _has_lasting_messages(trace):
+        tools.note_omission("some steps have only TLC's name, and no inferred receipts", cause)
+    return _omit_receipts(tools, trace, cause)
+
+
+def _has_lasting_messages(trace: TlaTrace) -> bool:
+    """Return whether the run's diagram has messages that are never removed, whose receipts only the probes show."""
+    messages = find_messages(trace)
+    lasting = {container.name for container in find_containers(trace) if not container.is_consumed}
+    return messages is not None and not lasting.isdisjoint(messages.variables)
+
+
+def _omit_receipts(tools: Tools, trace: TlaTrace, cause: str) -> TlaTrace:
+    """Return a trace that could not be probed. It has no diagram if that would call read messages unread."""
+    if not _has_lasting_messages(trace):
+        return trace
+    tools.note_omission("there is no diagram, since it is unknown which messages were read", cause)
+    return replace(trace, hints=MessageHints(NO_MESSAGES))
 
 
 def _is_vague(label: str, definitions: Mapping[str, ActionDefinition]) -> bool:
@@ -187,14 +217,20 @@ def _iter_members(containers: Sequence[Container], steps: int) -> Iterator[list[
         yield list(+counts)
 
 
-def _run_probes(tools: Tools, writer: ProbeWriter, probes: Sequence[StepProbe]) -> dict[int, _Answer]:
-    """Return the answers by step. A trial that TLC cannot evaluate counts as one in which the step is impossible."""
+def _run_probes(tools: Tools, writer: ProbeWriter, probes: Sequence[StepProbe]) -> tuple[dict[int, _Answer], str]:
+    """Return the answers by step, and why the last run that failed did so, or "".
+
+    A trial that TLC cannot evaluate counts as one in which the step is impossible.
+    """
     answers: dict[int, _Answer] = {}
+    failure = tools.stopped or ""
     pending, deadline = list(probes), tools.seconds + PATIENCE_SECONDS
     for _ in range(MAX_RUNS):
         if not pending or tools.stopped or tools.seconds >= deadline:
             break
-        process = tools.run_tlc(writer.build_search(pending), patience=deadline - tools.seconds)
+        search = writer.build_search(pending)
+        process = tools.run_tlc(search, patience=deadline - tools.seconds)
+        failure = failure if process.finished else explain_failed_run(process, search.workspace)
         last_trial = _read_answers("\n".join(process.output.printed), answers)
         if process.finished or process.stopped or last_trial is None:
             break
@@ -209,7 +245,7 @@ def _run_probes(tools: Tools, writer: ProbeWriter, probes: Sequence[StepProbe]) 
         else:
             for probe in pending if trial == WITHOUT_ANY else pending[:1]:  # that trial only saves time
                 probe.skipped.add(trial)
-    return answers
+    return answers, failure
 
 
 def _read_answers(printed: str, answers: dict[int, _Answer]) -> tuple[int, int] | None:

@@ -13,12 +13,14 @@ from typing import NamedTuple
 from ...common.values import Value
 from ...traces.tla_trace import State
 from ..probe_module import configure_probe, extend_module, format_probe_data
+from ..spec_errors import explain_failed_run
 from ..spec_tools import Search, Tools
 from ..workspace import Module
 from .marks import MARK_DEFINITIONS, Mark, Marks, Scope
 from .sites import PRINTING_MODULE
 
 PATIENCE_SECONDS = 60
+INCOMPLETE = "the explanation is incomplete"
 TASK = object()
 """The subject of the mark with which a task begins."""
 
@@ -70,6 +72,8 @@ def run_passes(
             is_kept = is_finished or one.has_details or one.is_optional
             results.append(dict(zip(one.indices, tasks[start:end], strict=False)) if is_kept else {})
             if not is_finished:
+                if not one.has_details or not tasks:  # a report on details says itself where it ends
+                    tools.note_omission(INCOMPLETE, explain_failed_run(process, search.workspace))
                 break
             start = end
         if process.stopped or not tasks:

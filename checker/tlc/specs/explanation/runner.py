@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import replace
 
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.stop_reason import INTERRUPTED
 from ...common.config_file import ConfigFile
 from ...traces.findings import MAX_REASON, Finding, limit_findings
 from ...traces.tla_trace import Locate, TlaTrace
@@ -19,7 +19,7 @@ from .companions import Companions
 from .formula_reports import FormulaReports
 from .marks import Marks, Scope
 from .origins import MAX_ASSIGNMENTS, Origins
-from .passes import Pass, run_passes
+from .passes import INCOMPLETE, Pass, run_passes
 from .progress import explain_assertion, explain_deadlock, explain_liveness, plan_assignments, write_action
 from .reader import read_findings
 from .sites import write_sequence
@@ -39,6 +39,7 @@ def explain_violation(tools: Tools, search: Search, parse: Parse, trace: TlaTrac
         executed = origins.list_executed_lines()
         return replace(trace, reason=limit_findings(reason), why=limit_findings(why), executed=executed)
     except KeyboardInterrupt:
+        tools.stopped = INTERRUPTED
         raise NoExplanation("interrupted") from None
     except (EnvironmentProblem, OSError) as error:
         raise NoExplanation(str(error)) from error
@@ -65,8 +66,10 @@ def _explain(
     operator = find_varying_operator(formulas, roots)
     if kind in ("invariant", "step"):
         if not operator:
-            with suppress(NoExplanation, LookupError, ValueError, RecursionError):  # the steps are not essential
+            try:
                 return _explain_invariant(tools, *prepare(), trace, follows_steps=True)
+            except (NoExplanation, LookupError, ValueError, RecursionError):  # the steps are not essential
+                tools.note_omission(INCOMPLETE, "precede could not follow the steps")
         return _explain_invariant(tools, *prepare(), trace, follows_steps=False)
     if operator:
         raise NoExplanation(f"the specification uses {operator}, whose value the counterexample does not show")
