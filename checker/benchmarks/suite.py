@@ -24,7 +24,7 @@ from precede import models
 from precede.checker import programs
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.property_records import AGREEMENT, CAUSAL_ORDER, DELIVERY, INTEGRITY
-from precede.checker.support.errors import PrecedeError
+from precede.checker.support.errors import VIOLATED, PrecedeError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import find_jar, find_java
 from precede.checker.support.progress import format_bytes
@@ -119,6 +119,7 @@ CASES = {
     "prove-clocks": Case("clocks.py:Clocks", subcommand="prove"),
     "prove-matrix": Case("my_algorithm.py:Mine", subcommand="prove"),
     "tlc-liveness": Case("-deadlock Lanes", subcommand="tlc"),
+    "tlc-violation": Case("Ballot.tla", subcommand="tlc"),
 }
 USER_FILES = {
     "my_ks.py": Path(models.__file__).with_name("ks.py"),
@@ -131,6 +132,8 @@ USER_FILES = {
     "my_algorithm.py": Path(__file__).with_name("models") / "tutorial.txt",
     "Lanes.tla": Path(__file__).with_name("models") / "lanes.txt",
     "Lanes.cfg": Path(__file__).with_name("models") / "lanes-configuration.txt",
+    "Ballot.tla": Path(__file__).with_name("models") / "ballot.txt",
+    "Ballot.cfg": Path(__file__).with_name("models") / "ballot-configuration.txt",
 }
 """The files that the cases find in their working folder, and what they are copies of."""
 
@@ -237,9 +240,10 @@ def _run_plain_tlc(case: Case, folder: Path) -> Timing:
         usage = run_measured(command, cwd=folder, stdout=output, stderr=output)
         output.seek(0)
         counts = re.findall(r"^\d+ states generated, (\d+) distinct", output.read(), re.MULTILINE)
-    if usage.exit_code or not counts:
+    if usage.exit_code not in (0, VIOLATED) or not counts:
         return Timing(verdict="failed", note=f"exit code {usage.exit_code}")
-    return Timing("holds", int(counts[-1]), round(usage.seconds, 3), usage.peak_memory_bytes)
+    verdict = "violated" if usage.exit_code else "holds"
+    return Timing(verdict, int(counts[-1]), round(usage.seconds, 3), usage.peak_memory_bytes)
 
 
 def combine_rounds(runs: Sequence[Timing], first_tool: Sequence[Timing]) -> Timing:

@@ -11,11 +11,12 @@ import pytest
 from precede.checker.benchmarks import spin
 from precede.checker.benchmarks import suite as benchmark_suite
 from precede.checker.benchmarks.measurement import PRECEDE, ChildFailed, ChildResult, Timing
-from precede.checker.benchmarks.suite import CASES, USER_FILES, Case, combine_rounds, table_rows
+from precede.checker.benchmarks.suite import CASES, USER_FILES, Case, Suite, combine_rounds, table_rows
 from precede.checker.cli import run
 from precede.checker.cli.commands.bench import bench
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem
+from tests.common.support.tla_runs import needs_java
 
 
 def timings(*seconds, verdict="holds"):
@@ -107,3 +108,11 @@ def test_a_style_holds_with_each_engine(name, monkeypatch, capsys):
     verdicts = {t["tool"]: t["verdict"] for t in json.loads(capsys.readouterr().out)["timings"]}
     assert verdicts.pop("--engine histories") in ("holds", "incomplete")  # histories leave Delivery open under losses
     assert verdicts == {"precede": "holds", "--engine states": "holds"}
+
+
+@needs_java
+@pytest.mark.external
+def test_a_violation_is_timed_beside_plain_tlc():
+    ours, plain = Suite(rounds=1, seconds=300, workers=1).measure("tlc-violation")
+    assert (ours.verdict, plain.verdict, plain.tool) == ("violated", "violated", "TLC")
+    assert ours.states == plain.states and plain.ratio is not None
