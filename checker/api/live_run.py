@@ -20,6 +20,7 @@ from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, ModelError, UsageError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.options import SEED, Integer, Number, Section, build_options, option, option_like, validate
+from precede.checker.support.portable import refuse_in_browser
 from precede.checker.support.progress import ProgressLine, counted, text_callback
 from precede.checker.support.shell import format_command
 from precede.checker.support.verdicts import Verdict, worst_exit_code
@@ -177,6 +178,7 @@ class LiveRunResult(JobResult):
 
 def run_live(options: LiveRunOptions, progress: ProgressLine | None = None) -> LiveRunResult:
     """Run the workload, and audit its logs. Raises a PrecedeError for a mistake, or if the model fails."""
+    refuse_in_browser("other processes")
     from precede.checker.live.group import run_group
     from precede.checker.live.member import Assignment
     from .log_audit import AuditOptions, run_audit

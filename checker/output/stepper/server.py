@@ -17,6 +17,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
 from precede.checker.support.errors import PrecedeError
+from precede.checker.support.portable import refuse_in_browser
 from .handlers import Stepper, parse_path
 
 LOOPBACK = "127.0.0.1"
@@ -135,6 +136,7 @@ class Handler(BaseHTTPRequestHandler):
 
 def serve(stepping: Stepper, port: int, say: Callable[[str], None]) -> None:
     """Call `say` with the URL, then serve until Ctrl-C. Raises OSError if the port is in use."""
+    refuse_in_browser("a server")
     with StepServer(stepping, port) as server:
         say(server.address)
         with suppress(KeyboardInterrupt):
