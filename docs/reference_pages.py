@@ -13,6 +13,7 @@ from typing import Any
 import click
 
 import precede
+import precede.models
 import precede.runtime
 from precede.checker.cli import cli
 
@@ -22,9 +23,10 @@ WIDTH = 100
 def build_pages() -> dict[str, str]:
     """Return the text of each page by its path below docs/."""
     root = click.Context(cli, info_name="precede", terminal_width=WIDTH, **cli.context_settings)
+    modules = precede, precede.models, precede.runtime
     pages = {
         "commands.md": ["# All commands", *_describe_commands(cli, root)],
-        "functions.md": ["# All functions", *_describe_module(precede), *_describe_module(precede.runtime)],
+        "functions.md": ["# All functions", *(part for module in modules for part in _describe_module(module))],
     }
     return {f"reference/{name}": "\n".join(lines) + "\n" for name, lines in pages.items()}
 
@@ -40,10 +42,11 @@ def _describe_commands(command: click.Command, context: click.Context) -> Iterat
 
 def _describe_module(module: ModuleType) -> Iterator[str]:
     for name in sorted(module.__all__, key=lambda name: name[0].isupper()):
-        if callable(value := getattr(module, name)):
+        value = getattr(module, name)
+        if inspect.isfunction(value) or inspect.isclass(value):
             yield f"\n## {module.__name__}.{name}\n\n{_format_docstring(value)}\n"
             if inspect.isfunction(value):
-                yield f"```text\n{name}{_format_signature(value, one_line=False)}\n```"
+                yield f"```python\n{name}{_format_signature(value, one_line=False)}\n```"
             else:
                 yield from _describe_members(value)
 

@@ -1,12 +1,11 @@
 """MkDocs hooks that add what the folder docs/ lacks: playable pages, generated references, and linked files.
 
 The pages link to other files of the repository, so that they read well as plain Markdown. The site gets a copy of each
-such file under repository/.
+such file under repository/, and shows source code as a page. Its home page is the README.
 """
 
 from __future__ import annotations
 
-import json
 import posixpath
 import re
 import runpy
@@ -19,6 +18,9 @@ from typing import Any
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
+from pygments import lexers
+
+from precede.checker.output.viewer.highlighting import TlaLexer
 
 ROOT = Path(__file__).parent.parent
 LINK = re.compile(r"(?<=\]\()(?![a-z]+:|#)[^)#\s]+")
@@ -27,6 +29,8 @@ PLAYABLE = {"course": ("teach",), "examples": ("trace", "examples"), "gallery": 
 """The command that writes each folder of playable pages."""
 REFERENCES = runpy.run_path(str(ROOT / "docs/reference_pages.py"))["build_pages"]()
 """The texts that replace the placeholders of the generated pages."""
+MOVED_PAGES = {"README.md": "index.md", "docs/index.md": "contents.md"}
+SOURCE_LANGUAGES = {".py": "python", ".tla": "tla", ".cfg": "tla", ".toml": "toml", ".cjs": "js", ".mjs": "js"}
 BACK_LINK = b'<body>\n<p><a href="../index.html">The precede manual</a></p>'
 IMAGE = re.compile(r"!\[[^]]*\]\(([^)]+)\)")
 COUNTEREXAMPLE = re.compile(r"\[picture\]\(\S+/counterexamples/(\S+)\.svg\)")
@@ -34,24 +38,33 @@ COUNTEREXAMPLE = re.compile(r"\[picture\]\(\S+/counterexamples/(\S+)\.svg\)")
 
 def on_config(config: MkDocsConfig) -> None:
     """Build the navigation from the sections and tables of index.md."""
+    _register_tla_lexer()
     sections: dict[str, list[dict[str, str]]] = {}
     for text in (ROOT / "docs/index.md").read_text("utf-8").split("\n## ")[1:]:
         rows = re.findall(r"^\| \[(.*?)\]\((.*?)\)", text, re.MULTILINE)
         sections[text.partition("\n")[0]] = [{title: _to_site(_resolve("docs/index.md", to))} for title, to in rows]
     titles = {"course": "The course", "examples": "The papers' example runs", "gallery": "The papers' counterexamples"}
     play = [{titles[name]: f"{name}/index.html"} for name in PLAYABLE]
-    first = [{"Contents": "index.md"}, {"Overview and installation": "repository/README.md"}, {"Play": play}]
-    config.nav = [*first, *({title: pages} for title, pages in sections.items())]
+    first = [{"Home": "index.md"}, {"Play": play}]
+    config.nav = [*first, *({title: pages} for title, pages in sections.items()), {"Contents": "contents.md"}]
 
 
 def on_files(files: Files, config: MkDocsConfig) -> None:
     """Add the linked files of the repository, and the playable pages."""
     pending = [f"docs/{file.src_uri}" for file in files.documentation_pages()]
+    files.remove(files.src_uris["index.md"])
+    for source, address in MOVED_PAGES.items():
+        files.append(File.generated(config, address, abs_src_path=str(ROOT / source)))
+    pending.append("README.md")
     while pending:
         page = pending.pop()
         for link in LINK.findall((ROOT / page).read_text("utf-8")):
             target = _resolve(page, link)
-            if (ROOT / target).is_file() and _to_site(target) not in files.src_uris:
+            if not (ROOT / target).is_file() or _to_site(target) in files.src_uris:
+                continue
+            if _is_source(target):
+                files.append(File.generated(config, _to_site(target), content=_format_source_page(target)))
+            else:
                 files.append(File.generated(config, _to_site(target), abs_src_path=str(ROOT / target)))
                 pending += [target] * target.endswith(".md")
     for name, command in PLAYABLE.items():
@@ -68,7 +81,11 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
 def on_page_markdown(markdown: str, page: Page, **_: Any) -> str:
     """Point the links of a page to their files in the site. Link pictures to their full size, and runs to a player."""
     here = page.file.src_uri
-    source = here.removeprefix("repository/") if here.startswith("repository/") else f"docs/{here}"
+    if _is_source(here.removesuffix(".md")):
+        return markdown
+    if here in MOVED_PAGES.values():
+        page.meta["hide"] = ["navigation"]  # its tab has no other page
+    source = Path(page.file.abs_src_path or "").relative_to(ROOT).as_posix()
     folder = posixpath.dirname(here) or "."
     markdown = REFERENCES.get(here, markdown)
     markdown = re.sub(r"\A<!--.*-->\s*", "", markdown)  # MkDocs takes the title only from the first element
@@ -82,18 +99,17 @@ def on_page_content(html: str, **_: Any) -> str:
     return re.sub(r"<code>(?=--[^<]{1,22}</code>)", '<code class="flag">', html)
 
 
-def on_post_build(config: MkDocsConfig) -> None:
-    """Turn the index of the search into a script for site.js, because a page on disk cannot load JSON."""
-    index = Path(config.site_dir, "search/search_index.json")
-    entries = json.loads(index.read_text("utf-8"))["docs"]
-    pages = {entry["location"]: entry["title"] for entry in entries if "#" not in entry["location"]}
-    sections = []
-    for entry in entries:
-        if "#" in entry["location"]:
-            title = " › ".join(dict.fromkeys([pages[entry["location"].partition("#")[0]], entry["title"]]))
-            sections.append(entry | {"title": title, "text": " ".join(entry["text"].split())})
-    index.with_name("sections.js").write_text(f"startSearch({json.dumps(sections)});\n", "utf-8")
-    index.unlink()
+def _register_tla_lexer() -> None:
+    """Let code blocks of the language `tla` use the viewer's lexer, since Pygments has none."""
+    lexers.LEXERS["TlaLexer"] = (TlaLexer.__module__, "TLA+", ("tla",), (), ())
+    lexers._lexer_cache["TLA+"] = TlaLexer
+
+
+def _format_source_page(path: str) -> str:
+    """Return a page that shows a source file. The search leaves it out, so that it finds the manual first."""
+    language, code = SOURCE_LANGUAGES[posixpath.splitext(path)[1]], (ROOT / path).read_text("utf-8")
+    settings = "---\nsearch:\n  exclude: true\nhide: [navigation, toc]\n---"
+    return f'{settings}\n# `{path}`\n\n`````{language} linenums="1"\n{code}`````\n'
 
 
 def _resolve(page: str, link: str) -> str:
@@ -101,4 +117,12 @@ def _resolve(page: str, link: str) -> str:
 
 
 def _to_site(path: str) -> str:
-    return path.removeprefix("docs/") if path.startswith("docs/") else f"repository/{path}"
+    """Return the place in the site of a file of the repository."""
+    if path in MOVED_PAGES:
+        return MOVED_PAGES[path]
+    page = f"{path}.md" if _is_source(path) else path
+    return page.removeprefix("docs/") if page.startswith("docs/") else f"repository/{page}"
+
+
+def _is_source(path: str) -> bool:
+    return posixpath.splitext(path)[1] in SOURCE_LANGUAGES

@@ -1,29 +1,52 @@
-"""Tests of the site's search (docs/site.js), on a page that is opened from disk. CI builds the site itself."""
+"""Tests of the site, built without its playable pages and served on loopback. CI builds the whole site."""
 
-import json
-import shutil
+import threading
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
 
-from tests.common.support.browser import console_messages, find, text, texts
+from tests.common.support.browser import find, requested_urls, texts
 
-SECTIONS = [
-    {"location": "a.html#faults", "title": "Faults", "text": "With --crash 1, a process of mine.py:Mine may <b>stop"},
-    {"location": "b.html#crashes", "title": "Crashes", "text": "A process may restart"},
-]
-PAGE = '<input id="mkdocs-search-query"><div id="mkdocs-search-results"></div><script src="site.js"></script>'
+ROOT = Path(__file__).parents[1]
+pytestmark = pytest.mark.external
 
 
-@pytest.mark.external
-def test_the_search_finds_sections_with_all_words_and_takes_signs_literally(browser, tmp_path):
-    shutil.copy(Path(__file__).parents[1] / "docs/site.js", tmp_path)
-    (tmp_path / "search").mkdir()
-    (tmp_path / "search/sections.js").write_text(f"startSearch({json.dumps(SECTIONS)})", "utf-8")
-    (tmp_path / "search.html").write_text(f'<meta charset="utf-8">{PAGE}', "utf-8")
-    for query, titles in {"CRASH": ["Crashes", "Faults"], "": [], "--crash+mine.py:Mine": ["Faults"]}.items():
-        browser.get(f"{(tmp_path / 'search.html').as_uri()}?q={query}")
-        assert texts(browser, "h3") == titles
-    assert (text(browser, "mark"), text(browser, "p")) == ("--crash", SECTIONS[0]["text"])
-    find(browser, "input")[0].send_keys(" restart ")
-    assert text(browser, "div") == "No section has all of these words." and console_messages(browser) == []
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    """The address of the site."""
+    pytest.importorskip("material", reason="needs the extra docs")
+    from mkdocs.commands.build import build
+    from mkdocs.config import load_config
+
+    folder = tmp_path_factory.mktemp("site")
+    config = load_config(str(ROOT / "mkdocs.yml"), site_dir=str(folder), strict=False, hooks=["docs/site_hooks.py"])
+    config.hooks["docs/site_hooks.py"].PLAYABLE.clear()
+    build(config)
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=folder)) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}/"
+        server.shutdown()
+
+
+def test_the_home_page_is_the_readme_and_its_links_to_sources_open_as_pages(browser, site):
+    browser.get(site)
+    assert any(heading.startswith("The four papers") for heading in texts(browser, "h2"))
+    browser.get(find(browser, 'a[href$="ks_safety.py.html"]')[0].get_attribute("href"))
+    assert "safety" in texts(browser, ".highlight .nf")
+
+
+def test_the_search_finds_a_flag_and_nothing_is_loaded_from_another_host(browser, site):
+    from selenium.webdriver.support.wait import WebDriverWait
+
+    requested_urls(browser)
+    browser.get(f"{site}?q=--partial-sends")
+    links = WebDriverWait(browser, 120).until(lambda _: find(browser, ".md-search-result__link"))
+    assert any("model-interface.html" in link.get_attribute("href") for link in links)
+    assert [url for url in requested_urls(browser) if not url.startswith((site, "data:"))] == []
+
+
+def test_the_reference_of_functions_has_the_interface_of_a_model(browser, site):
+    browser.get(f"{site}reference/functions.html")
+    assert len(find(browser, 'h2[id="precedemodelsstep"], h2[id="precedemodelsmodel"]')) == 2

@@ -29,7 +29,7 @@ TLA_KEYWORDS = """
 """
 
 
-class _TlaLexer(RegexLexer):  # type: ignore[misc]  # Pygments has no types
+class TlaLexer(RegexLexer):  # type: ignore[misc]  # Pygments has no types
     """Pygments has no lexer for TLA+."""
 
     tokens: ClassVar[dict[str, list[Any]]] = {
@@ -49,7 +49,7 @@ class _TlaLexer(RegexLexer):  # type: ignore[misc]  # Pygments has no types
 
 def highlight_lines(name: str, lines: Sequence[str]) -> list[list[str]]:
     """Return each line of the file `name` in pieces: a CSS class (or ""), its text, the next class, and so on."""
-    lexer = _TlaLexer() if name.endswith(".tla") else PythonLexer()
+    lexer = TlaLexer() if name.endswith(".tla") else PythonLexer()
     tokens = lexer.get_tokens_unprocessed("\n".join(lines) + "\n")
     rows: list[list[str]] = [[]]
     for colour, group in groupby(tokens, lambda token: _find_colour(token[1])):
