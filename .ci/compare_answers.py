@@ -56,6 +56,19 @@ SEARCHES = (
 )
 """The options of `check` that are tried on each of the papers' algorithms."""
 PAPER_MODELS = ("rst", "ks", "jang", "gk", "sa")
+LONG_VIOLATIONS = (
+    "tests/cases/speed/trigger.py --lose 1",
+    "tests/cases/speed/trigger.py --lose 1 --property CausalOrder --property Delivery",
+    "tests/cases/speed/trigger.py --lose 1 --search directed",
+    "tests/cases/speed/deep.py:RareOrder --sends 6",
+    "tests/cases/speed/deep.py:RoomForFour --sends 6",
+    "tests/cases/speed/deep.py:RoomForFour --sends auto",
+    "tests/cases/speed/deep.py:ThreeBits --sends 8",
+    "tests/cases/speed/sequencer.py",
+    "rst --sends 4 --lose 1 --duplicate 1",
+    "rst --sends 5 --reading RST-1b",
+)
+"""Checks that are violated, and long enough for directed runs, which may end them."""
 OTHER_COMMANDS = (
     "list",
     "check cykas --silence 2",
@@ -139,6 +152,7 @@ def list_commands() -> list[str]:
                 first_model_by_reading.setdefault(f"{reading.id}{letter}", name)
     commands += [f"check {name} --sends 2 --reading {id}" for id, name in sorted(first_model_by_reading.items())]
     commands += [f"check {name} {search}" for name in PAPER_MODELS for search in SEARCHES]
+    commands += [f"check {arguments}" for arguments in LONG_VIOLATIONS]
     logs = [path.relative_to(ROOT) for folder in LOG_FOLDERS for path in sorted((ROOT / folder).iterdir())]
     commands += [*OTHER_COMMANDS, *(f"audit {log} --verbose" for log in logs)]
     models = list_user_models()

@@ -58,7 +58,7 @@ def _search_directed(options: CheckOptions, problem: Problem, progress: Progress
 
     return find_violations(
         problem.calls.loaded, problem.bounds, problem.properties, runs=options.max_runs, seed=options.seed,
-        seconds=options.time_limit, on_text=text_callback(progress), ends_early=True,
+        seconds=options.time_limit, on_text=text_callback(progress), ends_early=options.may_end_sampling_early,
     )  # fmt: skip
 
 

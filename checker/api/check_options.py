@@ -229,7 +229,7 @@ class CheckOptions(LimitOptions, ProblemOptions):
     )
     search: SearchOrder = option(
         "auto",
-        "bfs finds shortest counterexamples; auto is bfs, after a second of directed runs if the check is long. "
+        "bfs finds shortest counterexamples; auto is bfs, with directed runs in its pauses if the check is long. "
         "random and directed try only some runs, so they never say `holds`; "
         "directed prefers runs with late packets, and suits 4 or more processes.",
         get_args(SearchOrder),
@@ -321,9 +321,14 @@ class CheckOptions(LimitOptions, ProblemOptions):
 
     @property
     def samples_first(self) -> bool:
-        """Whether a long check may begin with directed runs. A program's calls are too slow for that."""
+        """Whether a long check may pause for directed runs. A program's calls are too slow for that."""
         is_free = self.engine == self.search == "auto" and self.max_states is None
         return is_free and self.scenario is None and self.program is None
+
+    @property
+    def may_end_sampling_early(self) -> bool:
+        """Whether --search directed or random may leave properties open: if the user has chosen none, nor the runs."""
+        return not self.properties and self.runs is None and self.walks == SearchOptions.walks
 
     @property
     def takes_default_settings(self) -> bool:
@@ -445,6 +450,7 @@ class CheckOptions(LimitOptions, ProblemOptions):
             symmetry=self.symmetry,
             seed=self.seed,
             walks=self.walks,
+            ends_early=self.search != "random" or self.may_end_sampling_early,
             assume_symmetry=self.assume_symmetry,
         )
         return replace(search, auto_symmetry="never") if self.no_symmetry else search

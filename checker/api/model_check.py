@@ -97,7 +97,7 @@ def _search_within_bounds(options: CheckOptions, problem: Problem, progress: Pro
     if options.sends == "auto":
         series = build_series(problem, check_problem)
         search = partial(check_deepest_bound, series)
-        outcome = _run_search(options, problem, series, search, show_progress(series, progress))
+        outcome = _run_search(options, problem, series, search, show_progress(series, progress), progress)
         return replace(outcome, verbose=options.verbose)
     if problem.scenario is not None or problem.search.order == "random":  # no smaller bound could be completed
         return replace(check_problem(problem, progress), verbose=options.verbose)
@@ -129,7 +129,7 @@ def _search_with_fallback(options: CheckOptions, problem: Problem, progress: Pro
 
     with copy.calls.program or nullcontext():
         search = partial(check_with_smaller_bounds, lambda watch: check_problem(problem, watch, series), series)
-        outcome = _run_search(options, problem, series, search, on_progress)
+        outcome = _run_search(options, problem, series, search, on_progress, progress)
         result = outcome.result
         if sends := options.smaller_default_sends:
             note = f"this model's default is {sends} sends, since {DEFAULT_SENDS} take too long; --sends sets another"
@@ -148,13 +148,16 @@ def _run_search(
     series: Series,
     search: Callable[[OnProgress], CheckOutcome],
     on_progress: OnProgress,
+    progress: ProgressLine | None,
 ) -> CheckOutcome:
-    """Run an exhaustive search. If the options leave the choice, a long one samples first."""
-    from precede.checker.search.early_sampling import check_sampling_first
+    """Run an exhaustive search. If the options leave the choice, a long one pauses for directed runs."""
+    from precede.checker.search.early_sampling import Sampler
 
     if not options.samples_first:
         return search(on_progress)
-    return check_sampling_first(problem, series, search, on_progress, is_auto=options.sends == "auto")
+    log = progress.log if progress else lambda line: None
+    sampler = Sampler(problem, series, is_auto=options.sends == "auto", is_named=bool(options.properties), log=log)
+    return sampler.run(search, on_progress)
 
 
 @explain_arguments

@@ -69,6 +69,19 @@ STYLES = {
     "stable": "protocols.py:Stable --sends 4",
 }
 """Right models in users' styles: four each with buffers, with relays and with acknowledgements."""
+DEEP_BUGS = {
+    "five-passes": "FivePasses --sends 6",
+    "ring": "Ring --sends 7",
+    "hops": "Hops --processes 5 --sends 5",
+    "last-five": "LastFive --processes 4 --sends 6",
+    "rebase": "Rebase --sends 8",
+    "seen-cache": "SeenCache --sends 7",
+    "three-parents": "ThreeParents --processes 5 --sends 5",
+    "text-order": "TextOrder --sends 11",
+    "budget": "Budget --sends 7",
+    "channel-wrap": "ChannelWrap --sends 7",
+}
+"""The wrong models of `deep_bugs.py`, each with a bound at which its mistake shows."""
 CRASH = "--sends 2 --crash 1 --partial-sends --self network " + " ".join(
     f"--property {name}" for name in (CAUSAL_ORDER.name, AGREEMENT.name, DELIVERY.name, INTEGRITY.name)
 )
@@ -105,6 +118,7 @@ CASES = {
     "deep-auto": Case("deep.py:RoomForFour --sends auto"),
     "deep-five": Case("deep.py:FourCounters --processes 5"),
     "deep-matrix": Case("buffers.py:SmallMatrix --sends 6", bug=("small-buffer", Bounds(3, 6))),
+    **{f"deep-{name}": Case(f"deep_bugs.py:{arguments}") for name, arguments in DEEP_BUGS.items()},
     **{f"style-{name}": Case(arguments, forces_engines=True) for name, arguments in STYLES.items()},
     "losses": Case("hybrid-buffering --lose 1 --sends 3"),
     "acknowledgements": Case("birman-joseph-stable --sends 2"),
@@ -127,6 +141,7 @@ USER_FILES = {
     "majority_echo.py": Path(programs.__file__).with_name("examples") / "majority_echo.py",
     "buffers.py": Path(__file__).with_name("models") / "buffers.txt",
     "deep.py": Path(__file__).with_name("models") / "deep.txt",
+    "deep_bugs.py": Path(__file__).with_name("models") / "deep_bugs.txt",
     "protocols.py": Path(__file__).with_name("models") / "protocols.txt",
     "clocks.py": Path(__file__).with_name("models") / "readme.txt",
     "my_algorithm.py": Path(__file__).with_name("models") / "tutorial.txt",

@@ -27,6 +27,7 @@ from precede.checker.support.progress import Progress
 from precede.checker.support.progress import counted as counted
 from precede.checker.support.signals import Deadline, deadline, every_cpu_seconds, on_interrupt
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_is_up
+from .loading.model_frames import list_user_frames
 from .loading.user_code import find_user_call_frame
 
 if TYPE_CHECKING:
@@ -64,8 +65,17 @@ _innermost: ContextVar[LimitMonitor | None] = ContextVar("innermost monitor", de
 class Aborted(Stop):
     """Aborts a model call that outlasts the time limit or Ctrl-C. A second Ctrl-C raises it anywhere."""
 
-    def __init__(self) -> None:
+    def __init__(self, is_in_call: bool = False) -> None:
         super().__init__(f"{paused_for() or 'the last call of the model'} was broken off")
+        self._is_in_call = is_in_call
+
+    def __str__(self) -> str:
+        """Add the file and line that the user's code had reached, once the exception has passed through it."""
+        places = list_user_frames(self) if self._is_in_call else []
+        if not places:
+            return super().__str__()
+        frame, line = places[-1]
+        return f"{super().__str__()} ({frame.f_code.co_filename}, line {line})"
 
 
 def active_monitor() -> LimitMonitor | None:
@@ -130,9 +140,13 @@ class LimitMonitor:
         return current_memory() + (self._pool.memory() if self._pool else 0)
 
     def record(self, aborted: Aborted) -> None:
-        """Add to the reason which activity was aborted."""
-        self.reason = (self.reason or INTERRUPTED) + f"; {aborted}"
-        self.reason.is_aborted = True
+        """Add to the reason which activity was aborted. The search that has raised `aborted` gets that reason too."""
+        if self.limits.is_nested and self._enclosing and self._enclosing.is_interrupted():
+            self._enclosing.record(aborted)
+            self.reason = self._enclosing.reason
+        else:
+            self.reason = (self.reason or INTERRUPTED) + f"; {aborted}"
+            self.reason.is_aborted = True
 
     @property
     def seconds(self) -> float:
@@ -187,7 +201,7 @@ class _Watchdog:
     def on_interrupt(self, frame: FrameType | None) -> None:
         """Ask the search to stop; abort it if it was asked before."""
         if self.monitor.reason is not None:
-            raise Aborted
+            raise Aborted(is_in_call=find_user_call_frame(frame) is not None)
         self.monitor.reason = INTERRUPTED
         self._running_call = find_user_call_frame(frame)
         self.look_again()
@@ -209,7 +223,7 @@ class _Watchdog:
         elif self._may_go_on(is_same_call):
             self.look_again()
         else:
-            raise Aborted
+            raise Aborted(is_in_call=call is not None)
 
     def _may_go_on(self, is_same_call: bool) -> bool:
         """Return whether a search that should have stopped gets another grace period."""

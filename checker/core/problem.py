@@ -56,6 +56,8 @@ class SearchOptions:
     walks: int = 10_000
     assume_symmetry: bool = False
     """Implies `symmetry`, but tests the model's symmetry on only a sample of its calls."""
+    ends_early: bool = True
+    """Whether random runs end soon after a violation, and leave the other properties open."""
     auto_symmetry: Literal["never", "long", "always"] = field(default="long", compare=False)
     """In which searches histories use symmetry if the model's source establishes it. That changes neither the choice
     of the engine nor the counts, so it is ignored when options are compared."""

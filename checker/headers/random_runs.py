@@ -89,7 +89,7 @@ def take_random_runs(
         if seed % WALK_INTERVAL:
             script, biases = draw_chain(loaded.model, bounds, rng), biases._replace(sends=0)
         calls, monitor = _SingleCalls(loaded, bounds), _ProbingMonitor(properties)
-        walk, error = Walk(calls, bounds, monitor, biases, rng), None
+        walk, error = Walk(Run(calls, bounds), monitor, biases, rng), None
         try:
             walk.execute(script)
         except _Idle:

@@ -34,7 +34,7 @@ from precede.checker.support.errors import (
     UsageError,
 )
 from precede.checker.support.hooks import program_checkers
-from precede.checker.support.stop_reason import StopReason, is_interrupt
+from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
 from precede.checker.support.verdicts import Verdict
 from .explicit.explore import explore
 from .explicit.steps.abstraction_levels import FULL
@@ -129,7 +129,7 @@ def build_series(
         # `--sends auto`, whose bound is MAX_SENDS, each is a check of its own.
         if search.engine != "states" and problem.bounds.sends < MAX_SENDS and may_rely_on_source(problem):
             search = replace(search, auto_symmetry="always")
-        calls = ModelCalls(problem.calls.loaded, bounds)
+        calls = series.running_calls = ModelCalls(problem.calls.loaded, bounds)
         return check(replace(problem, calls=calls, bounds=bounds, search=search, limits=limits), on_progress, series)
 
     series: Series = SearchSeries(run, problem.bounds, problem.limits or Limits(), problem.search.engine)
@@ -200,11 +200,16 @@ class _EngineRunner:
         self.series = series
         self.on_progress = on_progress
         self.seconds = 0.0  # of all searches so far
-        self.interrupted: str | None = None  # the reason, once Ctrl-C has stopped one
+        self.interrupted: str | None = None  # the reason, once Ctrl-C has stopped one, or a call was broken off
 
     def run_states(self, problem: Problem, max_states: int | None = None) -> Result:
         """Run the state engine, on about `max_states` global states at most if that is given."""
         search, keep = problem.search, "orbits" if problem.search.symmetry else problem.search.keep
+        if (search.order, keep) == ("random", "rows"):
+            from .directed.sampling import search_randomly
+
+            limited = replace(problem, limits=self._remaining_limits(max_states))
+            return self._account_for(search_randomly(limited, self.on_progress))
         result = explore(
             problem.calls, problem.bounds, problem.properties, search=search.order, keep=keep, seed=search.seed,
             walks=search.walks, limits=self._remaining_limits(max_states), scenario=problem.scenario,
@@ -286,18 +291,18 @@ class _EngineRunner:
         return trial
 
     def with_totals(self, result: Result) -> Result:
-        """Return the result with the total time of all searches, and with the interrupt that stopped any of them."""
+        """Return the result with the total time of all searches, and with what has interrupted any of them."""
         return replace(result, seconds=self.seconds, stopped=result.stopped and (self.interrupted or result.stopped))
 
     def _account_for(self, result: Result) -> Result:
         """Add the time of a search to the total, remember whether it was interrupted, and return its result."""
         self.seconds += result.seconds
-        if is_interrupt(result.stopped):
+        if is_interrupt(result.stopped) or (isinstance(result.stopped, Stopped) and result.stopped.is_aborted):
             self.interrupted = result.stopped
         return result
 
     def _remaining_limits(self, max_states: int | None) -> Limits:
-        if self.interrupted:  # after Ctrl-C no time is left
+        if self.interrupted:  # then no time is left
             return replace(self.limits, seconds=0.0)
         return replace(self.limits, states=max_states or self.limits.states, spent=self.limits.spent + self.seconds)
 

@@ -16,6 +16,7 @@ from typing import Generic, Protocol, TypeVar
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import Limits
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import PrecedeError
@@ -93,6 +94,8 @@ class SearchSeries(Generic[Outcome]):
         """The time spent in `extend`."""
         self.running_sends = 0
         """The bound of the small search that is running; 0 if there is none."""
+        self.running_calls: ModelCalls | None = None
+        """Its calls of the model, if `run` says so."""
         self._run = run
         self._retry_seconds: dict[tuple[int, str], float] = {}
         """For the sends and engine of a search that `extend` has tried: it needs more time than this to try again."""
@@ -118,11 +121,11 @@ class SearchSeries(Generic[Outcome]):
             if on_progress is not None:
                 on_progress(progress)
 
-        outer_sends, self.running_sends = self.running_sends, sends
+        outer, self.running_sends = (self.running_sends, self.running_calls), sends
         try:
             outcome = self._run(sends, engine, limits, record)
         finally:
-            self.running_sends = outer_sends
+            self.running_sends, self.running_calls = outer
         unnamed = peaks.pop("", NO_PROGRESS)  # under a limit on states, progress names no engine
         peaks.setdefault(outcome.result.engine, unnamed)
         self.searches.append(SmallSearch(sends, engine, limits.states, outcome, peaks))

@@ -70,8 +70,7 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
     has_walked = result.search == "random" and result.verdict != Verdict.VIOLATED and result.refuses_sends
     if not (result.exhaustive or has_walked) or is_interrupt(result.stopped):
         return result
-    senders = len(frozenset().union(*bounds.groups)) or bounds.processes
-    allowed = bounds.sends if problem.scenario else min(bounds.sends, senders * bounds.per_process)
+    allowed = count_allowed_sends(problem)
     # If no send was ever refused, a run can have them all. For a scenario, a "holds" shows that one run finishes it.
     if not result.refuses_sends and (
         problem.scenario is None or any(p.verdict == Verdict.HOLDS for p in result.properties)
@@ -81,6 +80,13 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
     with calls.program or nullcontext(), calls.marks_apart(), watch:
         sending = check_send_progress(calls, bounds, problem.scenario, allowed, watch)
     return replace(result, sending=sending, seconds=result.seconds + watch.seconds)
+
+
+def count_allowed_sends(problem: Problem) -> int:
+    """Return the most sends that the bounds, or the scenario, permit in one run."""
+    bounds = problem.bounds
+    senders = len(frozenset().union(*bounds.groups)) or bounds.processes
+    return bounds.sends if problem.scenario else min(bounds.sends, senders * bounds.per_process)
 
 
 def _state_budget(result: Result) -> int:

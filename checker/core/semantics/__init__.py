@@ -68,6 +68,7 @@ class Run(System):
     _packet_count = 0
     """The number of the latest packet."""
     _after_send, _after_receive = staticmethod(after_send), staticmethod(after_receive)
+    _after_internal = staticmethod(after_internal)
 
     def apply(self, event: Event) -> StepTaken:
         """Execute one event. Raises ImpossibleStep, with the reason, if it is not enabled."""
@@ -140,7 +141,7 @@ class Run(System):
         p, description = event.process, describe(event)
         reason = f"process {p} is down" if self.locals[p].down else "the model has no such step now"
         step = _choose_step(self._internal_steps(p), event.alternative, description, reason)
-        effect = after_internal(self.locals[p], p, step, self.batches)
+        effect = self._after_internal(self.locals[p], p, step, self.batches)
         return self._apply_effect(StepTaken(event, called=step.name), p, effect)
 
     def _joint(self, event: JointEvent) -> StepTaken:

@@ -1,11 +1,9 @@
-"""Memoises model calls for the guided search, the shrinker and the prover, whose random runs repeat the same calls.
-
-The cache also keeps what each call's labelled statements did, by which the search recognises a run with something new.
-"""
+"""Memoises model calls for the sampler, the shrinker and the prover, whose random runs repeat the same calls."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
@@ -22,42 +20,50 @@ MAX_CACHED_CALLS = 400_000
 MAX_SHARED_STEPS = 50_000
 """Likewise for the table of `SharingRun`, whose entries have causal pasts."""
 
-CallCoverage = tuple[str, bytes]
-"""A method of the model, and which labelled statements ran, changed a variable or waited in one call of it."""
-
 
 class CachedCalls(ModelCalls):
-    """Calls the model once for each distinct call.
-
-    `covered` collects the label coverage of every call, cached or not, until the caller clears it.
-    """
+    """Calls the model once for each distinct call, or twice if the first does not count as coverage."""
 
     def __init__(self, loaded: LoadedModel, bounds: Bounds) -> None:
         super().__init__(loaded, bounds)
-        self.covered: set[CallCoverage] = set()
-        # By method and hashable arguments: the answer and its coverage.
-        self._cache: dict[Any, tuple[Any, CallCoverage]] = {}
+        self._counted: dict[Any, Any] = {}
+        """The answers of the calls that count as coverage, by method and hashable arguments."""
+        self._uncounted: dict[Any, Any] = {}
+        """Likewise for the calls under `marks_apart`. A run that makes one of them has to call the model again."""
+        self._cache = self._counted
+
+    def clear(self) -> None:
+        """Free the memory of all answers."""
+        self._counted.clear()
+        self._uncounted.clear()
+
+    @contextmanager
+    def marks_apart(self) -> Iterator[None]:
+        """Use fresh label counts inside the block, and keep its answers apart too."""
+        before, self._cache = self._cache, self._uncounted
+        try:
+            with super().marks_apart():
+                yield
+        finally:
+            self._cache = before
 
     def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
         if self.program:  # an external program has its own cache
             return super()._call(method, validate, *arguments)
         key = method, *map(self.freeze_state if self.identity else freeze_snapshot, arguments)
-        known = self._cache.get(key)
+        known = self._counted.get(key) or self._cache.get(key)
         if known is None:
-            answer = super()._call(method, validate, *arguments)
             if len(self._cache) >= MAX_CACHED_CALLS:
                 self._cache.clear()
-            known = self._cache[key] = answer, (method, bytes(self._marks))
-        answer, coverage = known
-        self.covered.add(coverage)
-        return answer
+            known = self._cache[key] = (super()._call(method, validate, *arguments),)
+        return known[0]
 
 
 class SharingRun(Run):
     """A run that takes its local steps from the table `shared`, where earlier runs have left theirs.
 
     All runs begin with the same objects, so a local state that is reached in the same way is the same object, and is
-    looked up by its `id`. Each entry keeps the objects of its key alive. A repeated call adds nothing to `covered`.
+    looked up by its `id`. Each entry keeps the objects of its key alive.
     """
 
     def __init__(self, calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, shared: dict[Any, Any]) -> None:

@@ -52,17 +52,20 @@ def find_violations(
     first violation, and leaves the other properties open.
     """
 
-    def search() -> SearchStatistics:
-        return GuidedSearch(loaded, bounds, properties, seed).run(runs, seconds, on_text, ends_early)
+    def take_runs() -> GuidedSearch:
+        search = GuidedSearch(loaded, bounds, properties, seed)
+        search.run(runs, seconds, on_text, ends_early)
+        return search
 
     # A program's replies may reveal that precede has misunderstood it; the search then starts again.
-    statistics = loaded.model.retry(search) if isinstance(loaded.model, ExternalProgram) else search()
+    search = loaded.model.retry(take_runs) if isinstance(loaded.model, ExternalProgram) else take_runs()
+    statistics = search.statistics
     by_name = {property_name(p): p for p in properties}
     violations = {}
     with LimitMonitor(Limits(), None) as watch:
         for name, discovery in sorted(statistics.found.items()):
             shrinker = Shrinker(loaded, by_name[name], watch.is_interrupted, on_text)
-            shrunk = shrinker.shrink(shrinker.replay(bounds, discovery.schedule))
+            shrunk = shrinker.shrink(shrinker.replay(bounds, search.shrunk.get(name, discovery.schedule)))
             violations[name] = ShrunkViolation(discovery, record_found_run(loaded, shrunk, by_name[name], SOURCE))
     if isinstance(loaded.model, ExternalProgram):
         loaded.model.recheck_determinism()
@@ -128,7 +131,7 @@ class SeekResult(JobResult):
             steps=self.statistics.steps,
             sends=self.statistics.sends,
             deliveries=self.statistics.deliveries,
-            kept=self.statistics.corpus_size,
+            kept=0,
             properties={name: self._property_json(name) for name in self.properties},
             verdict=self.verdict,
             stopped=self.statistics.stopped or None,
@@ -191,7 +194,7 @@ def format_report(result: SeekResult) -> Iterator[str]:
         if is_exercised and not stats.evaluated[name] and name not in result.violations:
             yield f"  {name}: nothing was checked, since no run had an instance of it"
     yield ""
-    yield f"  {stats.steps:,} steps taken, {stats.corpus_size:,} runs kept, {stats.seconds:.1f} s"
+    yield f"  {stats.steps:,} steps taken, {stats.seconds:.1f} s"
     if stats.stopped:
         yield f"  the search ended: {stats.stopped}"
     if result.violations and (left := [name for name in result.properties if name not in result.violations]):

@@ -7,7 +7,7 @@ names a message that does not exist. Its intent says "Q receives the packet of t
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
@@ -66,7 +66,13 @@ def build_script(calls: ModelCalls, bounds: Bounds, schedule: Schedule, loop: in
 
 
 def replay_script(
-    calls: ModelCalls, bounds: Bounds, script: Iterable[Intent], monitor: Monitor, property: str, lasso: bool = False
+    calls: ModelCalls,
+    bounds: Bounds,
+    script: Iterable[Intent],
+    monitor: Monitor,
+    property: str,
+    lasso: bool = False,
+    start: Callable[[ModelCalls, Bounds], Run] = Run,
 ) -> ViolatingRun | None:
     """Execute a script up to the first violation of `property`; return None if there is none.
 
@@ -74,7 +80,7 @@ def replay_script(
     state in which it began.
     """
     try:
-        resolver = IntentResolver(Run(calls, bounds))
+        resolver = IntentResolver(start(calls, bounds))
         if lasso:
             return _replay_lasso(resolver, script, LoopMonitor(property))
         return _replay_until_violation(resolver, script, monitor, property)

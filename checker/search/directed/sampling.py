@@ -1,60 +1,122 @@
-"""Reports sampled runs as the `Result` of a check: for `--search random`, and for a long check that samples first.
+"""Reports sampled runs as the `Result` of a check: for `--search random`, and for a long check that samples.
 
 Unlike `driver`, this keeps the problem's processes, so that a counterexample is a run within the bounds of the result.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.property_records import MINIMALITY
-from precede.checker.core.result import NO_FACTS_RESULT, PropertyResult, Result
-from precede.checker.core.semantics import Run
-from precede.checker.core.semantics.explanations import replay_and_explain
+from precede.checker.core.properties import property_name
+from precede.checker.core.property_records import MINIMALITY, SEND_PROGRESS
+from precede.checker.core.result import NO_FACTS_RESULT, EventCounts, PropertyResult, Result, SendEvent, SendingReport
+from precede.checker.core.semantics import Run, StepTaken
+from precede.checker.core.semantics.monitor import Locals
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.verdicts import Verdict
+from ..explicit.checks.property_monitors import MINIMALITY_PARTS
 from ..explicit.searches.search import record_early_stop
 from ..series import OnProgress
+from ..vacuity_checks import count_allowed_sends
 from .search import ENDED_EARLY, GuidedSearch
-from .shrinking import Shrinker
 
 RUNS_PER_REPORT = 16
 """To report progress and read the memory in use costs a tenth of a short run of a model."""
 
 
+class _DistinctCounts:
+    """Counts the distinct parts of runs that a `Result` reports. Each is known by its hash, which saves memory."""
+
+    def __init__(self) -> None:
+        self.initial: set[int] = set()
+        self.locals: set[int] = set()  # those to which a step has led
+        self.packets: set[int] = set()
+        self.sends: set[int] = set()
+        self.deliveries: set[int] = set()
+
+    def add_step(self, run: Run, before: Locals, step: StepTaken) -> None:
+        """Count a step that the run has just taken from the local states `before`."""
+        if not self.initial:
+            self.initial = {hash((process, local.key)) for process, local in before.items()}
+        self.locals.update(hash((process, run.locals[process].key)) for process, _ in step.states)
+        self.packets.update(hash(transit.key) for transit in step.transmitted)
+        if isinstance(step.event, SendEvent):
+            self.sends.add(hash((step.message, before[step.event.process].past)))
+        for message, process in step.deliveries:
+            sends = (sent for sent in run.locals[process].past.sent if sent.message == message)
+            self.deliveries.add(hash((next(sends), process)))
+
+
+class _SampledSending(SendingReport):
+    """What sampled runs show of blocked senders. It warns of nothing, since no "holds" rests on it."""
+
+    def _list_warnings(self) -> list[tuple[str, str | None]]:
+        return []
+
+
 def search_randomly(problem: Problem, on_progress: OnProgress = None) -> Result:
-    """Take the problem's number of independent random runs, or end soon after a violation.
+    """Take the problem's number of independent random runs. If its options allow it, end soon after a violation.
 
     Raises ModelError or PropertyError if the model or a user's property fails in one.
     """
-    calls, options = problem.calls, problem.search
+    calls, options, counts = problem.calls, problem.search, _DistinctCounts()
     checked = tuple(item for item in problem.properties if item != MINIMALITY.name or calls.has_facts())
-    search = GuidedSearch(calls.loaded, problem.bounds, checked, options.seed, problem.scenario, mutates=False)
+    search = GuidedSearch(calls.loaded, problem.bounds, checked, options.seed, problem.scenario, counts.add_step)
     stats, refuses_sends = search.statistics, False
     with LimitMonitor(problem.limits or Limits(), on_progress) as watch:
         with record_early_stop(watch):
-            for walk in search.take_runs(options.walks, watch, ends_early=True):
+            for walk in search.take_runs(options.walks, watch, options.ends_early):
                 refuses_sends |= walk.has_refused_send
                 if calls.program or stats.runs % RUNS_PER_REPORT == 1:
                     watch.must_stop(0, stats.steps, 0, stats.depth)
-        result = report_samples(problem, search, watch)
+        violations = {name: report_property(search, name, watch) for name in stats.found}
     if search.is_decided:
         stopped = "every requested property is decided"
     elif stats.runs < options.walks:
         stopped = ENDED_EARLY
     else:
         stopped = f"all {stats.runs:,} random walks are taken: evidence, not proof"
-    return replace(result, stopped=watch.reason or stopped, refuses_sends=refuses_sends)
+    result = _build_result(problem, search, violations, counts)
+    return replace(result, stopped=watch.reason or stopped, seconds=watch.seconds, refuses_sends=refuses_sends)
 
 
-def report_samples(problem: Problem, search: GuidedSearch, watch: LimitMonitor) -> Result:
-    """Shrink the violations of a search, unless `watch` stops that, and return them. The rest is left open."""
-    stats, labels = search.statistics, search.calls.labels()
-    properties = tuple(_report_property(problem, search, item, watch) for item in problem.properties)
+def report_property(search: GuidedSearch, name: str, watch: LimitMonitor) -> PropertyResult:
+    """Return the verdict on a property that a search has found violated, after as much shrinking as `watch` allows."""
+    with record_early_stop(watch):
+        search.shrink(name, watch)
+    return replace(_leave_open(search, name), verdict=Verdict.VIOLATED, witness=search.explain(name))
+
+
+def report_violations(problem: Problem, search: GuidedSearch, violations: Mapping[str, PropertyResult]) -> Result:
+    """Return the result of a check that directed runs have ended with these `violations`. The rest is left open.
+
+    Quick runs keep no causal pasts, so the distinct states and events are those of the counterexamples.
+    """
+    counts, states, pairs = _DistinctCounts(), set(), set()
+    for witness in filter(None, (verdict.witness for verdict in violations.values())):
+        run = Run(search.calls, problem.bounds)
+        states.add(run.global_state())
+        for event in witness.schedule:
+            before, step = dict(run.locals), run.take(event)
+            counts.add_step(run, before, step)
+            states.add(run.global_state())
+            if step.taken and step.states:
+                pairs.add((before[step.taken.packet.to].key, step.taken.key))
+    allowed = count_allowed_sends(problem)
+    reached = allowed if search.statistics.most_sends >= allowed else None
+    sending = _SampledSending(allowed, reached, SEND_PROGRESS.name in violations or None, stopped=ENDED_EARLY)
+    result = _build_result(problem, search, violations, counts)
+    return replace(result, search="directed", distinct_states=len(states), pairs=len(pairs), sending=sending)
+
+
+def _build_result(
+    problem: Problem, search: GuidedSearch, violations: Mapping[str, PropertyResult], counts: _DistinctCounts
+) -> Result:
+    stats = search.statistics
     return Result(
         engine="states",
         search="random",
@@ -62,34 +124,29 @@ def report_samples(problem: Problem, search: GuidedSearch, watch: LimitMonitor) 
         bounds=problem.bounds,
         complete=False,
         stopped=ENDED_EARLY,
-        properties=properties,
+        properties=tuple(
+            replace(violations[name], name=name) if name in violations else _leave_open(search, name)
+            for name in map(property_name, problem.properties)
+        ),
         distinct_states=None,
         transitions=stats.steps,
         depth=stats.depth,
-        local_states=None,
-        packets=None,
-        seconds=watch.seconds,
+        local_states=len(counts.initial | counts.locals) or problem.bounds.processes,
+        packets=len(counts.packets),
+        judged=EventCounts(len(counts.sends), len(counts.deliveries), len(counts.locals - counts.initial)),
+        seconds=0.0,
         peak_memory_bytes=peak_memory(),
-        labels=labels,
+        labels=search.calls.labels(),
         scenario=problem.scenario.name if problem.scenario else None,
         repeated_delivery=stats.repeated_delivery,
     )
 
 
-def _report_property(
-    problem: Problem, search: GuidedSearch, item: str | UserProperty, watch: LimitMonitor
-) -> PropertyResult:
-    name, stats, bounds = property_name(item), search.statistics, problem.bounds
-    if name == MINIMALITY.name and not problem.calls.has_facts():
+def _leave_open(search: GuidedSearch, name: str) -> PropertyResult:
+    if name == MINIMALITY.name and not search.calls.has_facts():
         return NO_FACTS_RESULT
-    evaluated = stats.evaluated[name] or None  # the instances of some built-in properties are not counted
-    left_open = PropertyResult(name, Verdict.INCOMPLETE, evaluated=evaluated, skipped=stats.skipped[name])
-    if name not in stats.found:
-        return left_open
-    schedule = stats.found[name].schedule
-    if problem.scenario is None:  # a smaller run would not follow it
-        shrinker = Shrinker(problem.calls.loaded, item, watch.is_interrupted, keeps_processes=True)
-        with record_early_stop(watch):
-            schedule = shrinker.shrink(shrinker.replay(bounds, schedule)).schedule
-    witness = replay_and_explain(Run(search.calls, bounds, problem.scenario), item, schedule)
-    return replace(left_open, verdict=Verdict.VIOLATED, witness=witness)
+    stats = search.statistics
+    counts: dict[str, int | None] = dict.fromkeys(MINIMALITY_PARTS if name == MINIMALITY.name else ())
+    return PropertyResult(
+        name, Verdict.INCOMPLETE, counts=counts, evaluated=stats.evaluated[name], skipped=stats.skipped[name]
+    )

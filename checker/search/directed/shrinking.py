@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import islice
 from typing import NamedTuple
 
@@ -21,6 +22,7 @@ from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.support.errors import ConfigurationError, PrecedeError
 from .call_cache import CachedCalls
 from .intents import Script, ViolatingRun, build_script, replay_script
+from .quick_run import QuickRun, allows_quick_runs
 from .reductions import REDUCTIONS, Reduction, renumber_processes
 
 
@@ -53,6 +55,10 @@ class Shrinker:
         self.monitor = Monitor((self.item,))
         self.tried = 0  # the number of candidates replayed
         self._calls: dict[Bounds, CachedCalls] = {}
+
+    def reuse_calls(self, calls: CachedCalls) -> None:
+        """Take the answers for the bounds of `calls` from there."""
+        self._calls[calls.bounds] = calls
 
     def replay(self, bounds: Bounds, schedule: Schedule, loop: int | None = None) -> ViolatingRun:
         """Replay a run up to its first violation. Raises NoViolation, or ImpossibleStep if an event cannot happen."""
@@ -103,7 +109,11 @@ class Shrinker:
             calls = self._calls_for(bounds)
         except PrecedeError:  # the model may refuse this number of processes
             return None
-        return replay_script(calls, bounds, script, self.monitor, self.property, lasso)
+        replay = partial(replay_script, calls, bounds, script, self.monitor, self.property, lasso)
+        # Most candidates violate nothing, which a quick run shows sooner.
+        if not lasso and allows_quick_runs(calls, [self.item]) and replay(start=QuickRun) is None:
+            return None
+        return replay()
 
     def _calls_for(self, bounds: Bounds) -> CachedCalls:
         if bounds not in self._calls:

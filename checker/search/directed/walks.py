@@ -1,233 +1,345 @@
-"""One biased random run, in which some packets stay in transit as long as anything else can happen.
+"""One random run, scheduled so that it is likely to show a bug that needs many messages.
 
-The idea comes from probabilistic concurrency testing (Burckhardt et al., ASPLOS 2010). Packets get random priorities,
-and a few packets are delayed. This finds violations that need few delays much more often than choosing each event
-uniformly. Each run draws its own `Biases`, so that different runs favour different violations.
+If each event is chosen uniformly, a run almost never has a long causal chain, a full buffer or a wide join. So most
+runs are *lazy*: a process receives only just before it sends, and after the last send each inbox arrives in an extreme
+order. Each run draws its own `Biases`, as in swarm testing. Some runs are uniform, so that every run stays possible.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
 from random import Random
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.causal_past import Past
-from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.property_records import DELIVERY, INTEGRITY
-from precede.checker.core.result import Event, SendEvent
-from precede.checker.core.semantics import ImpossibleStep, Run, StepTaken
-from precede.checker.core.semantics.monitor import Monitor
+from precede.checker.core.result import Event, FaultEvent, SendEvent
+from precede.checker.core.semantics import ImpossibleStep, Run, StepTaken, Transit
+from precede.checker.core.semantics.monitor import Locals, Monitor
+from precede.models import Model
 from .intents import IntentResolver, Script
 
+OnStep = Callable[[Run, Locals, StepTaken], None]
+"""Gets the run after a step, the local states before it, and the step."""
+
 MAX_STEPS = 300
-"""A run is cut off after this many steps."""
+"""A run is cut off after this many steps, and one more for each send and process."""
 SEND_ATTEMPTS = 4
 """How many destination sets are tried when the model refuses to send."""
-P_LATE_AFTER_SCRIPT = 0.5
-"""The probability that a packet still in transit at the end of a script becomes late."""
-P_INTERNAL_STEP = 0.7
-"""The probability of an internal or joint step when no packet, except late ones, can be received."""
-P_FAULT = 0.1
-"""The probability of a fault before each step, as long as the bounds allow one."""
+PATIENCE = 20
+"""The most steps of a phase that a token or a heartbeat could keep going for ever."""
+P_UNIFORM = 0.1
+"""The share of uniform runs."""
+LONG_RUN_SENDS = 10
+"""Under a larger bound, few runs use all of it: they are costly to take and to shrink."""
 
 
 class Biases(NamedTuple):
-    """The biases of one run. Each float is the probability of the event that its comment describes."""
+    """The rules of one run. A float is the probability of what its comment describes.
+
+    The sends of a lazy run have three phases. After each of the first `warm_up`, all packets arrive, which advances
+    counters. Until send number `quiet`, none does, which makes messages concurrent. From then on, senders catch up.
+    """
 
     sends: int  # the most sends in the run
     members: tuple[int, ...]  # the processes that send and, unless broadcasts or groups fix that, are addressed
-    late: float  # a packet is *late*: it stays in transit as long as anything else can happen
-    late_to_target: float  # a packet to `target` is late
-    deliverer_sends: float  # the process that delivered last sends next, which builds causal chains
-    same_sender: float  # the last sender sends again; this is drawn before `deliverer_sends`
+    is_uniform: bool
+    warm_up: int
+    quiet: int
+    same_sender: float  # the last sender sends again
+    next_sender: Literal["chain", "turns", "any"]  # otherwise: a receiver of the last message, the next in turn, or any
+    target: int | None  # a process that does not send, and whose packets are *late*: they wait for the last send
+    aim: Literal["any", "always", "detour"]  # a detour addresses `target` only with its first and its last message
     single_destination: float  # a multicast has only one destination
-    target: int  # a process at which messages are made to meet
-    addresses_target: float  # `target` is among the destinations of a message
-    send_first: float  # a send comes before the receipts that are possible
-    release_late: float  # a late packet is received before the next send
+    slow_channel: tuple[int, ...]  # the sender and the receiver of further late packets, or ()
+    all_catch_up: bool  # all processes receive before a send, as relays and acknowledgements need
+    skip: float  # a process that catches up leaves a packet in transit
+    disorder: float  # it takes its inbox in an extreme order, as at the end
+    internal_step: float  # it takes an internal step after a receipt, or before its send
+    last_alternative: float  # a step takes the model's last alternative: under semantic order, the latest dependency
+    fault: float  # a fault comes before a step
 
 
 def draw_biases(bounds: Bounds, rng: Random) -> Biases:
-    """Draw the biases of one run."""
-    n = bounds.processes
-    fewer_sends = rng.randint(min(2, bounds.sends), bounds.sends)
-    members = tuple(sorted(rng.sample(range(1, n + 1), rng.randint(2, n))))
+    """Draw the rules of one run."""
+    processes = range(1, bounds.processes + 1)
+    uses_bound = rng.random() < (0.7 if bounds.sends <= LONG_RUN_SENDS else 0.2)
+    sends = bounds.sends if uses_bound else rng.randint(min(2, bounds.sends), bounds.sends)
+    members = tuple(rng.sample(processes, len(processes) if rng.random() < 0.8 else rng.randint(2, len(processes))))
+    warm_up = rng.choice((0, 0, rng.randrange(max(1, sends - 1))))
+    is_uniform = rng.random() < P_UNIFORM
     return Biases(  # the order of these draws determines the run of a seed
-        sends=bounds.sends if rng.random() < 0.5 else fewer_sends,
+        sends=sends,
         members=members,
-        late=rng.choice((0.0, 0.0, 0.03, 0.06, 0.12, 0.3)),
-        late_to_target=rng.choice((0.0, 0.5, 1.0)),
-        deliverer_sends=rng.choice((0.0, 0.5, 0.8, 0.95)),
-        same_sender=rng.choice((0.0, 0.5, 0.8)),
-        single_destination=rng.choice((0.1, 0.5, 0.9)),
-        target=rng.choice(members),
-        addresses_target=rng.choice((0.0, 0.5, 0.9)),
-        send_first=rng.choice((0.05, 0.2, 0.5, 0.8)),
-        release_late=rng.choice((0.0, 0.1, 0.4)),
+        is_uniform=is_uniform,
+        warm_up=warm_up,
+        quiet=rng.choice((0, 0, sends - 1, rng.randrange(sends))),
+        same_sender=rng.choice((0.0, 0.0, 0.0, 0.5, 0.8, 1.0)),
+        next_sender=rng.choice(("chain", "turns", "any")),
+        target=None if is_uniform else rng.choice((None, members[0])),
+        aim=rng.choice(("any", "always", "detour", "detour")),
+        single_destination=0.5 if is_uniform else rng.choice((0.1, 0.5, 1.0)),
+        slow_channel=rng.choice(((), (), tuple(rng.sample(members, 2)))),
+        all_catch_up=rng.random() < 0.3,
+        skip=rng.choice((0.0, 0.0, 0.3)),
+        disorder=rng.choice((0.0, 0.7)),
+        internal_step=rng.choice((0.0, 0.5, 1.0, 1.0)),
+        last_alternative=rng.choice((0.0, 0.8)),
+        fault=rng.choice((0.3, 1.0, 3.0)) * sum(bounds.faults) / (sends * len(processes) + 3 * sum(bounds.faults)),
     )
 
 
-def draw_destinations(bounds: Bounds, sender: int, biases: Biases, rng: Random) -> frozenset[int]:
-    """Draw the destinations for a message of `sender`; empty if it may address nobody."""
+def draw_destinations(bounds: Bounds, senders: Sequence[int], biases: Biases, rng: Random) -> frozenset[int]:
+    """Draw the destinations of the last of the `senders` of a run so far; empty if it may address nobody."""
+    sender, target = senders[-1], biases.target
     if bounds.dests in ("broadcast", "groups"):
         sets = bounds.destination_sets(sender)
         return rng.choice(sets) if sets else frozenset()
     others = [p for p in biases.members if p != sender or bounds.self_addressed != "forbidden"]
     if not others:
         return frozenset()
-    includes_target = biases.target in others and rng.random() < biases.addresses_target
-    if bounds.dests == "unicast" or rng.random() < biases.single_destination:
-        return frozenset({biases.target if includes_target else rng.choice(others)})
-    dests = frozenset(rng.sample(others, rng.randint(2, len(others)) if len(others) > 1 else 1))
-    return dests | {biases.target} if includes_target else dests
+    is_single = bounds.dests == "unicast" or rng.random() < biases.single_destination
+    required: list[int] = []
+    if target is not None and target in others and biases.aim != "any":
+        if biases.aim == "always" or len(senders) in (biases.warm_up + 1, biases.sends):
+            required = [target]
+        else:  # the longer a detour is, the likelier is a dependency lost on it
+            detour = [p for p in others if p != target]
+            unvisited = [p for p in detour if p not in senders] if is_single else []
+            others = unvisited or detour or others
+    if is_single:
+        return frozenset(required or [rng.choice(others)])
+    return frozenset(required + rng.sample(others, rng.randint(min(2, len(others)), len(others))))
+
+
+def disorder(inbox: list[Transit], rng: Random) -> None:
+    """Reverse an inbox, shuffle it, or make one packet late or early."""
+    match rng.choice(("reversed", "shuffled", "one late", "first late", "one early")):
+        case "reversed":
+            inbox.reverse()
+        case "shuffled":
+            rng.shuffle(inbox)
+        case "one late":
+            inbox.append(inbox.pop(rng.randrange(len(inbox))))
+        case "first late":
+            inbox.append(inbox.pop(0))
+        case "one early":
+            inbox.insert(0, inbox.pop(rng.choice((-1, rng.randrange(len(inbox))))))
+
+
+class _CutOff(Exception):
+    """Ends a run that has its most steps."""
 
 
 class Walk:
-    """A run that follows a script as far as possible, then continues at random with the given biases.
+    """Takes the steps of a `run`: those of a script as far as possible, then random ones with the given biases.
 
     Each `_try_*` method takes one step of its kind if it can, and returns whether it did.
     """
 
-    def __init__(
-        self,
-        calls: ModelCalls,
-        bounds: Bounds,
-        monitor: Monitor,
-        biases: Biases,
-        rng: Random,
-        run: Run | None = None,
-    ) -> None:
-        self.run = run or Run(calls, bounds)
-        if self.run.scenario is not None:  # it says who sends, and how often
-            biases = biases._replace(sends=bounds.sends, members=tuple(self.run.processes))
-        self._bounds, self._monitor, self._biases, self._rng = bounds, monitor, biases, rng
+    def __init__(self, run: Run, monitor: Monitor, biases: Biases, rng: Random, on_step: OnStep | None = None) -> None:
+        bounds = run.bounds
+        if run.scenario is not None:  # it says who sends, and how often
+            biases = biases._replace(sends=bounds.sends, members=tuple(run.processes))
+        self.run = run
+        self._monitor, self._biases, self._rng, self._on_step = monitor, biases, rng, on_step
+        self._max_steps = MAX_STEPS + bounds.sends * bounds.processes
+        self._has_internal_steps = type(run.calls.model).internal is not Model.internal or "optional" in run.calls.hooks
         # What has happened, for the caller:
         self.schedule: list[Event] = []
-        self.violations = dict.fromkeys(monitor.wrong_at_start(self.run), 0)  # by property: the steps up to it
+        self.senders: list[int] = []  # of each send
+        self.violations = dict.fromkeys(monitor.wrong_at_start(run), 0)  # by property: the steps up to it
         self.deliveries = 0
         self.repeats_after: int | None = None  # the steps up to the first that violates Integrity, checked or not
         self.has_refused_send = False  # whether the model may have refused one
-        self.pasts: list[Past] = []  # of each process after each of its steps
-        self.refused_packets: set[int] = set()  # those that could not be received when they were first in line
-        # What steers the next step. Packets are known by their `Transit.number`.
-        self._priority: dict[int, float] = {}  # the packet with the lowest value is received first
-        self._late: set[int] = set()
-        self._last_sender: int | None = None
-        self._last_deliverer: int | None = None
+        self._last_dests: frozenset[int] = frozenset()
 
-    def execute(self, script: Script = (), more_steps: int = 0) -> None:
-        """Follow the script, then take biased random steps until the run ends, or has `MAX_STEPS` and `more_steps`."""
-        resolver = IntentResolver(self.run)
-        for intent in script:
-            event = resolver.resolve(intent)
-            if event is not None and self._try_event(event):
-                resolver.record(intent)
-        if script:
-            self._late.update(number for number in self.run.in_transit if self._rng.random() < P_LATE_AFTER_SCRIPT)
-        while len(self.schedule) < MAX_STEPS + more_steps:
-            if not self._take_random_step():
-                if self._monitor.is_stuck(self.run):
-                    self._record_violations(frozenset({DELIVERY.name}))
+    def execute(self, script: Script = ()) -> None:
+        """Follow the script, then take random steps until the run ends or is cut off."""
+        with suppress(_CutOff):
+            resolver = IntentResolver(self.run)
+            for intent in script:
+                event = resolver.resolve(intent)
+                if event is not None and self._try_event(event):
+                    resolver.record(intent)
+            if not self._biases.is_uniform:
+                while len(self.senders) < self._biases.sends and self._send_lazily():
+                    pass
+                for process in self._rng.sample(self.run.processes, len(self.run.processes)):
+                    self._take_inbox(process, self._list_inbox(process), p_disorder=0.9)
+            self._finish_uniformly()
+
+    def _send_lazily(self) -> bool:
+        """Choose the next sender, let it catch up, and send. Return False if nothing at all can happen."""
+        biases, sent, sender = self._biases, len(self.senders), self._choose_sender()
+        if 0 < sent <= biases.warm_up:
+            self._settle(self._try_any_step)
+        elif sent >= biases.quiet and biases.all_catch_up:
+            self._settle(self._try_timely_step)
+        elif sent >= biases.quiet:
+            inbox = [t for t in self._list_inbox(sender) if not self._is_late(t) and self._rng.random() >= biases.skip]
+            self._take_inbox(sender, inbox, biases.disorder)
+        self._maybe_take_internal_step(sender)
+        self._maybe_inject_fault()
+        for _ in range(PATIENCE):  # the sender may have to wait for a token or an acknowledgement
+            if self._try_send(sender):
+                return True
+            if not (self._try_timely_step() or self._try_any_step()):
+                break
+        return self._try_uniform_step()
+
+    def _choose_sender(self) -> int:
+        biases, rng = self._biases, self._rng
+        able = [p for p in biases.members if self._may_send(p)] or biases.members
+        able = [p for p in able if p != biases.target] or able
+        last = self.senders[-1] if self.senders else None
+        if last is None or last not in able:
+            return rng.choice(able)
+        if rng.random() < biases.same_sender:
+            return last
+        if biases.next_sender == "turns":
+            return able[(able.index(last) + 1) % len(able)]
+        if biases.next_sender == "chain":
+            return rng.choice([p for p in able if p in self._last_dests] or [last])
+        return rng.choice(able)
+
+    def _take_inbox(self, process: int, inbox: list[Transit], p_disorder: float) -> None:
+        """Receive these packets as far as possible, always the first that the channel and the model allow."""
+        if inbox and self._rng.random() < p_disorder:
+            disorder(inbox, self._rng)
+        while inbox:
+            self._maybe_inject_fault()
+            if not any(map(self._try_receive, inbox)):
+                return
+            self._maybe_take_internal_step(process)
+            inbox = [transit for transit in inbox if transit.number in self.run.in_transit]
+
+    def _settle(self, try_step: Callable[[], bool]) -> None:
+        """Take steps until there is none."""
+        for _ in range(PATIENCE + len(self.run.in_transit)):
+            self._maybe_inject_fault()
+            if not try_step():
+                self._check_delivery()
                 return
 
-    def _take_random_step(self) -> bool:
-        """Take one more step; return False if none was possible."""
-        rng, biases = self._rng, self._biases
-        if any(self._bounds.faults) and rng.random() < P_FAULT and self._try_fault():
-            return True
-        if rng.random() < biases.send_first and self._try_send():
-            return True
-        if self._try_receive(late=False) or (rng.random() < P_INTERNAL_STEP and self._try_internal_step()):
-            return True
-        if self._late and rng.random() < biases.release_late and self._try_receive(late=True):
-            return True
-        if self._monitor.is_stuck(self.run):
-            self._record_violations(frozenset({DELIVERY.name}))
-        return self._try_send() or self._try_receive(late=True) or self._try_internal_step()
+    def _finish_uniformly(self) -> None:
+        """Take uniformly chosen steps until none is left, or all messages have long been delivered."""
+        while True:
+            before = self.deliveries, len(self.senders)
+            for _ in range(PATIENCE):
+                self._maybe_inject_fault()
+                if not self._try_uniform_step():
+                    return
+            is_idle = before == (self.deliveries, len(self.senders)) and not self.run.undelivered()
+            if is_idle and self._rng.random() < 0.5:
+                return
+
+    def _try_uniform_step(self) -> bool:
+        """Take any step. If the run is quiescent, check Delivery first; a fault may then get it going again."""
+        run = self.run
+        self._check_delivery()
+        attempts: list[Callable[[], bool]] = [partial(self._try_receive, t) for t in run.in_transit.values()]
+        attempts += [partial(self._try_event, event) for event in (*run.enabled_internals(), *run.enabled_joints())]
+        if len(self.senders) < self._biases.sends:
+            attempts += [partial(self._try_send, process) for process in self._biases.members]
+        self._rng.shuffle(attempts)
+        return any(attempt() for attempt in attempts) or (self._rng.random() < 0.5 and self._try_fault())
+
+    def _try_timely_step(self) -> bool:
+        """Receive a packet that is not late, or else take a step that the model must take by itself."""
+        timely = [transit for transit in self.run.in_transit.values() if not self._is_late(transit)]
+        if self._biases.disorder:
+            self._rng.shuffle(timely)
+        return any(map(self._try_receive, timely)) or self._try_forced_step()
+
+    def _try_any_step(self) -> bool:
+        """Receive the oldest packet possible, or else take a step that the model must take by itself."""
+        return any(map(self._try_receive, list(self.run.in_transit.values()))) or self._try_forced_step()
+
+    def _try_forced_step(self) -> bool:
+        events: tuple[Event, ...] = (*self.run.forced_internals(), *self.run.enabled_joints())
+        return bool(events) and self._try_event(self._rng.choice(events))
+
+    def _maybe_take_internal_step(self, process: int) -> None:
+        if self._has_internal_steps and self._rng.random() < self._biases.internal_step:
+            events = [event for event in self.run.enabled_internals() if event.process == process]
+            if events:
+                self._try_event(self._rng.choice(events))
+
+    def _maybe_inject_fault(self) -> None:
+        if self._biases.fault and self._rng.random() < self._biases.fault:
+            self._try_fault()
+
+    def _try_fault(self) -> bool:
+        """Draw the kind of fault first, since there are many more packets to lose than processes to crash."""
+        if sum(self.run.faults.values()) == sum(self.run.bounds.faults):
+            return False
+        by_kind: dict[str, list[Event]] = {}
+        for fault in self.run.enabled_faults():
+            assert isinstance(fault, FaultEvent)
+            by_kind.setdefault(fault.kind, []).append(fault)
+        return bool(by_kind) and self._try_event(self._rng.choice(self._rng.choice(list(by_kind.values()))))
+
+    def _try_send(self, process: int) -> bool:
+        run = self.run
+        if not self._may_send(process):  # no run makes a call beyond the bound, so the model must not see one
+            return False
+        for _ in range(SEND_ATTEMPTS):
+            if run.scenario is None:
+                dests = draw_destinations(run.bounds, [*self.senders, process], self._biases, self._rng)
+            else:
+                dests = next(iter(run.candidate_dests(process)), frozenset())
+            if not dests:
+                return False
+            if alternatives := run.send_alternatives(process, dests):
+                return self._try_event(SendEvent(process, dests, self._choose_alternative(alternatives)))
+            self.has_refused_send = True
+        return False
+
+    def _try_receive(self, transit: Transit) -> bool:
+        run = self.run
+        if transit.number not in run.in_transit or not run.receivable(transit):
+            return False
+        return self._try_event(run.build_receipt(transit, self._choose_alternative(range(run.offers(transit)))))
 
     def _try_event(self, event: Event) -> bool:
+        if len(self.schedule) >= self._max_steps:
+            raise _CutOff
         before = dict(self.run.locals)
         try:
             step = self.run.take(event)
-        except ImpossibleStep:
+        except ImpossibleStep:  # a scenario can rule out what the model allows
             return False
         self.schedule.append(event)
-        self._assign_priorities(step)
         if isinstance(event, SendEvent):
-            self._last_sender = event.process
-        for _, process in step.deliveries:
-            self._last_deliverer = process
-            self.deliveries += 1
+            self.senders.append(event.process)
+            self._last_dests = event.dests
+        self.deliveries += len(step.deliveries)
         if self.repeats_after is None and INTEGRITY.name in step.wrong:
             self.repeats_after = len(self.schedule)
-        self._record_violations(self._monitor.wrong_after(self.run, before, step))
-        self.pasts += [self.run.locals[p].past for p, _ in step.states]
+        for name in self._monitor.wrong_after(self.run, before, step):
+            self.violations.setdefault(name, len(self.schedule))
+        if self._on_step is not None:
+            self._on_step(self.run, before, step)
         return True
 
-    def _record_violations(self, violated: frozenset[str]) -> None:
-        for name in violated:
-            self.violations.setdefault(name, len(self.schedule))
+    def _check_delivery(self) -> None:
+        if DELIVERY.name not in self.violations and self._monitor.is_stuck(self.run):
+            self.violations[DELIVERY.name] = len(self.schedule)
 
-    def _assign_priorities(self, step: StepTaken) -> None:
-        for transit in step.transmitted:
-            self._priority[transit.number] = self._rng.random()
-            is_slow = transit.packet.to == self._biases.target and self._rng.random() < self._biases.late_to_target
-            if is_slow or self._rng.random() < self._biases.late:
-                self._late.add(transit.number)
+    def _choose_alternative(self, alternatives: Sequence[int]) -> int:
+        takes_last = len(alternatives) == 1 or self._rng.random() < self._biases.last_alternative
+        return alternatives[-1] if takes_last else self._rng.choice(alternatives)
 
-    def _try_send(self) -> bool:
-        rng, biases, locals_ = self._rng, self._biases, self.run.locals
-        if sum(local.sent for local in locals_.values()) >= biases.sends:
-            return False
-        senders = rng.sample(biases.members, len(biases.members))
-        if self._last_sender is not None and rng.random() < biases.same_sender:
-            senders.insert(0, self._last_sender)
-        elif self._last_deliverer is not None and rng.random() < biases.deliverer_sends:
-            senders.insert(0, self._last_deliverer)
-        return any(self._try_send_from(p) for p in senders for _ in range(SEND_ATTEMPTS))
+    def _may_send(self, process: int) -> bool:
+        local = self.run.locals[process]
+        return not local.down and local.sent < self.run.bounds.per_process
 
-    def _try_send_from(self, process: int) -> bool:
-        if self.run.scenario is None:
-            dests = draw_destinations(self._bounds, process, self._biases, self._rng)
-        else:
-            dests = next(iter(self.run.candidate_dests(process)), frozenset())
-        if not dests:
-            return False
-        # No run makes a call beyond the bound, so the model must not see one.
-        may_send = self.run.locals[process].sent < self._bounds.per_process
-        alternatives = self.run.send_alternatives(process, dests) if may_send else ()
-        self.has_refused_send |= may_send and not alternatives
-        alternative = self._rng.choice(alternatives or [0])
-        return self._try_event(SendEvent(process, dests, alternative))
+    def _is_late(self, transit: Transit) -> bool:
+        packet = transit.packet
+        return packet.to == self._biases.target or (packet.sender, packet.to) == self._biases.slow_channel
 
-    def _try_receive(self, late: bool) -> bool:
-        """Receive the receivable packet of highest priority, among the late packets or among the others."""
-        ready = [t for t in self.run.in_transit.values() if (t.number in self._late) == late]
-        ready.sort(key=lambda t: self._priority[t.number])
-        for transit in ready:
-            if self.run.receivable(transit):
-                receipt = self.run.build_receipt(transit, self._rng.randrange(self.run.offers(transit)))
-                if self._try_event(receipt):  # only a scenario's order of arrival can rule it out
-                    return True
-            self.refused_packets.add(transit.number)
-        return False
-
-    def _try_internal_step(self) -> bool:
-        """Take a random internal or joint step; return False if there is none."""
-        events: tuple[Event, ...] = (*self.run.enabled_internals(), *self.run.enabled_joints())
-        return bool(events) and self._try_event(self._rng.choice(events))
-
-    def _try_fault(self) -> bool:
-        faults = self.run.enabled_faults()
-        return bool(faults) and self._try_event(self._rng.choice(faults))
-
-
-def measure_overtaking(past: Past) -> tuple[int, int]:
-    """Measure how far a causal past has run ahead of its undelivered messages.
-
-    Returns the number of undelivered copies, and the largest number of processes that sent causally after one of them.
-    """
-    copies = [(s, d) for s in past.sent for d in s.message.dests if (s.id, d) not in past.delivered]
-    undelivered = {s for s, _ in copies}
-    later_senders = [{other.message.sender for other in past.sent if s in other.past.sent} for s in undelivered]
-    return len(copies), max(map(len, later_senders), default=0)
+    def _list_inbox(self, process: int) -> list[Transit]:
+        return [transit for transit in self.run.in_transit.values() if transit.packet.to == process]

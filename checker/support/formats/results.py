@@ -244,7 +244,7 @@ SEEK = Format(
             Added[int],
             "messages delivered in them; where there are none, no order of deliveries was checked",
         ),
-        "kept": (int, "runs that were kept, to be changed and run again"),
+        "kept": (int, "always 0; before 0.11, the runs that were kept, to be changed and run again"),
         "properties": (dict, "by name"),
         "properties.*.verdict": (
             Literal["violated", "incomplete"],

@@ -11,16 +11,22 @@ import pytest
 
 from precede.checker.api.check_options import CheckOptions
 from precede.checker.api.model_check import run_check
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.result import SendEvent
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.violations import is_violated_in_state
 from precede.checker.search import early_sampling
 from precede.checker.search.directed import walks
 from precede.checker.search.directed.driver import find_violations
 from precede.checker.search.dispatch import build_series, check_problem
 from precede.checker.search.histories import confirmation
+from precede.checker.search.series import SmallSearch
+from precede.checker.search.work import STATES_PER_CALL
 from precede.checker.support.errors import ModelError
+from precede.checker.support.progress import Progress
 from tests.common.fixtures.random_problems import draw_problem, explore_problem
 from tests.common.oracles.reference_explorer import TooManyStates
 from tests.common.oracles.reference_verdicts import Verdicts
@@ -37,7 +43,7 @@ def text_of(report) -> str:
 def test_a_directed_search_ends_soon_after_a_violation_and_names_what_is_left_open():
     report = run_check(CheckOptions(model=THREE_BITS, sends=8, search="directed"))
     document = report.as_json()
-    assert (document["exit_code"], document["properties"]["CausalOrder"]["run"]) == (12, 37)
+    assert (document["exit_code"], document["properties"]["CausalOrder"]["verdict"]) == (12, "violated")
     assert document["runs"] < 120 and document["properties"]["Delivery"]["verdict"] == "incomplete"
     assert f"left open after {document['runs']} runs: Delivery" in text_of(report)
 
@@ -68,7 +74,7 @@ def test_a_deep_bug_is_sampled_and_shrunk_but_not_called_shortest(model, options
     assert (result.search, result.shortest, result.complete, result.bounds.sends) == (search, False, False, sends)
     assert {p.name: p.trace_length for p in result.properties if p.verdict != "incomplete"} == {violated: steps}
     assert result.transitions < 6_000 and len(report.trace.steps) == steps
-    assert "is left open" in text_of(report) and "shortest" not in text_of(report)
+    assert "are left open" in text_of(report) and "shortest" not in text_of(report)
 
 
 @pytest.mark.slow
@@ -80,7 +86,7 @@ def test_a_deep_bug_is_not_searched_again_for_the_hint_about_own_messages(monkey
 @pytest.fixture
 def at_once(monkeypatch):
     """Let every check count as long, and sample a little."""
-    for name, value in (("HEAD_START", 0), ("LONG_WORK", 0), ("SAMPLED_STEPS", 100)):
+    for name, value in (("HEAD_START", 0), ("LONG_WORK", 0), ("ADVANCE_WORK", 200), ("MIN_PAUSE_WORK", 100)):
         monkeypatch.setattr(early_sampling, name, value)
 
 
@@ -100,8 +106,8 @@ def test_a_short_check_samples_nothing():
 
 
 @pytest.mark.slow
-def test_sampled_answers_repeat_and_keep_the_processes_of_the_bound(at_once):
-    first, second = (answer(model="null", processes=4, sends=3, workers=workers) for workers in (1, 2))
+def test_sampled_answers_repeat_and_keep_the_processes_of_the_bound():
+    first, second = (answer(model=ROOM_FOR_FOUR, processes=4, sends=6, workers=workers) for workers in (1, 2))
     assert first == second and (first["search"], first["bounds"]["processes"]) == ("directed", 4)
 
 
@@ -124,6 +130,7 @@ def test_a_check_that_samples_first_has_the_verdict_of_one_that_does_not(at_once
     monkeypatch.setattr("precede.checker.search.directed.search.STEPS_AFTER_VIOLATION", 50)
     tally = Counter()
     for seed in range(36):
+        monkeypatch.setattr("precede.checker.search.directed.search.SMALL_SENDS", seed % 4 // 3 * 2)  # 0 or 2
         drawn = draw_problem(seed)._replace(script=None)
         try:
             explorer, graph = explore_problem(drawn, 1_000)
@@ -134,12 +141,14 @@ def test_a_check_that_samples_first_has_the_verdict_of_one_that_does_not(at_once
         problem = Problem(ModelCalls(loaded, bounds), bounds, names)
         plain = check_problem(replace(problem, calls=ModelCalls(loaded, bounds))).result
         search = partial(check_problem, problem)
-        outcome = early_sampling.check_sampling_first(problem, build_series(problem), search, None, is_auto=False)
+        outcome = early_sampling.Sampler(problem, build_series(problem), is_named=seed % 2).run(search)
         assert outcome.result.verdict == plain.verdict, seed
         for found in outcome.result.properties:
             if found.witness:
                 assert Verdicts(explorer, graph).expect(found.name).verdict == "violated", seed
                 assert outcome.trace is not None
+        if seed % 2:  # each named property has its verdict
+            assert [p.verdict for p in outcome.result.properties] == [p.verdict for p in plain.properties], seed
         if outcome.result.search == "bfs":
             assert (outcome.result.properties, outcome.result.transitions) == (plain.properties, plain.transitions)
         tally[outcome.result.search, plain.verdict] += 1
@@ -156,8 +165,8 @@ def test_sampling_first_keeps_a_violation_that_the_search_has_found_already():
 
 @pytest.mark.slow
 def test_a_search_goes_on_if_it_alone_has_a_violation(monkeypatch):
-    monkeypatch.setattr(early_sampling, "_add_small_violations", lambda sampled, series: sampled)
-    report = run_check(CheckOptions(model=f"{CASES}/deep.py:RareOrder", sends=6, time_limit=15))
+    monkeypatch.setattr(early_sampling.Sampler, "_list_violations", lambda sampler: {"Delivery": None})
+    report = run_check(CheckOptions(model=f"{CASES}/deep.py:RareOrder", sends=6, time_limit=8))
     assert (report.exit_code, report.as_json()["search"]) == (12, "bfs")
 
 
@@ -167,3 +176,116 @@ def test_a_violation_that_was_costly_to_confirm_is_not_confirmed_again(monkeypat
     monkeypatch.setattr(confirmation, "_script_to_scenario", lambda *given: scripts.append(given) or convert(*given))
     report = run_check(CheckOptions(model=f"{CASES}/slots.py", processes=5, sends=5, engine="histories"))
     assert (len(scripts), len(report.trace.steps)) == (1, 12)
+
+
+class PausedSearch:
+    """Stands for an exhaustive search that never ends: it reports its work, and is then stopped by its time limit."""
+
+    def __init__(self, model, sends=4, is_named=False, **options):
+        self.problem = CheckOptions(model=str(model), sends=sends, **options).build_problem()
+        self.series, self.lines = build_series(self.problem), []
+        self.sampler = early_sampling.Sampler(self.problem, self.series, sends == "auto", is_named, self.lines.append)
+
+    def run(self, *works, violated=()):
+        def search(pause):
+            for work in works:
+                pause(Progress(work * STATES_PER_CALL, 0, 0, 0, 0.0, 0, "states", violated))
+            return check_problem(replace(self.problem, limits=Limits(states=1)))
+
+        return self.sampler.run(search).result
+
+
+def list_violated(result):
+    return [p.name for p in result.properties if p.witness]
+
+
+@pytest.fixture
+def small_model(tmp_path, monkeypatch, at_once):
+    """Delivery is violated with three sends, and CausalOrder by one rare packet with two."""
+    monkeypatch.setattr("precede.checker.search.directed.search.STEPS_AFTER_VIOLATION", 0)
+    source = (CASES / "deep.py").read_text().replace("room = 4", "room = 1")
+    (tmp_path / "small.py").write_text(source)
+    return f"{tmp_path}/small.py:RoomForFour"
+
+
+def test_the_runs_get_a_tenth_of_the_work_for_as_long_as_the_search_goes_on(at_once):
+    search, steps = PausedSearch("rst", sends=2, properties=("CausalOrder",)), []
+    for work in (1, 4_000, 12_000):
+        search.run(work)
+        stats = search.sampler._search.statistics
+        steps.append((stats.steps + stats.runs) * early_sampling.QUICK_STEP_WORK)
+    assert steps == pytest.approx([200, 400, 1_200], abs=15)
+
+
+def test_a_lost_packet_is_announced_at_once_and_ends_nothing(at_once):
+    search = PausedSearch("rst", losses=1, properties=("CausalOrder", "Delivery"))
+    result = search.run(1, 4_000)
+    assert (result.search, list_violated(result), result.exit_code) == ("bfs", ["Delivery"], 11)
+    (line,) = search.lines
+    assert line.startswith("found so far: Delivery is violated: ") and line.endswith("goes on for CausalOrder")
+
+
+@pytest.mark.parametrize(
+    ("is_named", "violated", "search"), [(False, (), "directed"), (True, (), "bfs"), (False, ("CausalOrder",), "bfs")]
+)
+def test_a_deep_violation_ends_a_check_only_if_no_verdict_is_lost(small_model, is_named, violated, search):
+    result = PausedSearch(small_model, sends=3, is_named=is_named).run(6_000, violated=violated)
+    assert (result.search, list_violated(result)) == (search, ["Delivery"])
+
+
+def test_a_sampled_answer_keeps_the_violations_of_the_small_searches(small_model):
+    search = PausedSearch(small_model, sends=3)
+    wrong = check_problem(CheckOptions(model="null", sends=2, dests="broadcast").build_problem())
+    search.series.searches.append(SmallSearch(2, "auto", None, wrong, {}))
+    result = search.run(6_000)
+    assert (result.search, list_violated(result), result.exit_code) == ("directed", ["CausalOrder", "Delivery"], 12)
+
+
+def test_a_sampled_answer_has_the_counts_that_programs_read(small_model):
+    document = PausedSearch(small_model, sends=3).run(6_000).as_json()
+    steps = document["properties"]["Delivery"]["trace_length"]
+    assert (steps, document["distinct_states"], document["pairs"], document["packets"]) == (9, 10, 6, 6)
+    assert document["judged"] == {"sends": 3, "deliveries": 5, "steps": 9} and document["local_states"] == 12
+    assert document["sending"]["allowed"] == document["sending"]["reached"] == 3 and not document["warnings"]
+
+
+def test_the_bound_of_sends_auto_has_room_for_a_refused_send(tmp_path, at_once, monkeypatch):
+    monkeypatch.setattr(early_sampling, "_is_next_bound_long", lambda series: True)
+    (tmp_path / "window.py").write_text(
+        "from precede.models.catalog import CATALOG\n"
+        "class Window(CATALOG['null']):\n"
+        "    def send(self, state, message): return super().send(state, message) if message.number <= 3 else None\n"
+    )
+    search = PausedSearch(f"{tmp_path}/window.py:Window", "auto", processes=2, properties=("SendProgress",))
+    result = search.run(6_000)
+    run = Run(ModelCalls(search.problem.calls.loaded, result.bounds), result.bounds)
+    for event in result.properties[0].witness.schedule:
+        run.take(event)
+    assert result.bounds.sends == 4 and is_violated_in_state(run, "SendProgress")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("properties", [(), ("CausalOrder", "Delivery")], ids=["default", "named"])
+def test_a_long_check_with_a_loss_goes_on_to_the_wrong_order(properties):
+    report = run_check(CheckOptions(model=f"{CASES}/trigger.py", losses=1, properties=properties))
+    document = report.as_json()
+    assert (list_violated(report.result), report.exit_code) == (["CausalOrder", "Delivery"], 12)
+    counts = ("judged", "sending", "distinct_states", "transitions", "depth", "local_states", "packets", "pairs")
+    assert [name for name in counts if document[name] is None] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("held", "sends"), [(1, 4), (1, "auto"), (5, 7)], ids=["trial", "auto", "sampled"])
+def test_the_time_limit_names_the_call_that_it_has_broken_off(held, sends, tmp_path, monkeypatch):
+    monkeypatch.setattr("precede.checker.core.limits.GRACE_SECONDS", 0.1)
+    monkeypatch.setattr("precede.checker.search.deepening.SECONDS_AFTER_STOP", 0)
+    for name in ("HEAD_START", "LONG_WORK"):
+        monkeypatch.setattr(early_sampling, name, 0 if held == 5 else 10**9)
+    lines = (CASES / "deep.py").read_text().splitlines()
+    loop = lines.index("        out = []")
+    lines.insert(loop, f"        while len(s['held']) > {held}: pass")
+    (tmp_path / "loops.py").write_text("\n".join(lines))
+    options = CheckOptions(model=f"{tmp_path}/loops.py:Right", sends=sends, time_limit=4, answer_limit=60, workers=1)
+    result = run_check(options).result
+    place = f"the last call of the model was broken off ({tmp_path}/loops.py, line {loop + 1})"
+    assert (result.auto_stopped or result.stopped).endswith(f"the time limit of 4 s was reached; {place}")

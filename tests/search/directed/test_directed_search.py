@@ -196,7 +196,7 @@ def test_a_violation_is_seen_at_the_step_that_makes_it(model: str, reading: str,
 
 def run_walk(calls: ModelCalls, bounds: Bounds, properties: tuple[str, ...], seed: int) -> Walk:
     choose = Random(seed)
-    walk = Walk(calls, bounds, Monitor(properties), draw_biases(bounds, choose), choose)
+    walk = Walk(Run(calls, bounds), Monitor(properties), draw_biases(bounds, choose), choose)
     walk.execute()
     return walk
 

@@ -194,7 +194,9 @@ def test_a_hanging_model_is_stopped_at_the_time_limit() -> None:
     calls = ModelCalls(LoadedModel("never", NeverAnswers(), {}, False), bounds)
     result = explore(calls, bounds, ("CausalOrder",), limits=Limits(seconds=0.5))
     assert (result.verdict, result.distinct_states) == ("incomplete", 1)
-    assert result.stopped == "the time limit of 0.5 s was reached; the last call of the model was broken off"
+    loop = NeverAnswers.send.__code__.co_firstlineno + 1
+    reason = "the time limit of 0.5 s was reached; the last call of the model was broken off"
+    assert result.stopped in [f"{reason} ({__file__}, line {line})" for line in (loop, loop + 1)]
 
 
 def test_paused_time_does_not_count_against_the_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -422,7 +422,8 @@ def test_the_time_limit_ends_a_model_that_hangs_in_a_worker(monkeypatch) -> None
     log = force_workers(monkeypatch)
     run_check("rst", 1, engine="states")  # loads the kernels
     alone, shared = (run_check("models.py:Hangs", n, time_limit=3, engine="states")[0] for n in (1, 2))
-    assert alone["stopped"] == shared["stopped"] and "broken off" in str(shared["stopped"])
+    reason, _, place = str(alone["stopped"]).partition(" (")  # the line that a worker runs is not known
+    assert reason == shared["stopped"] and "broken off" in reason and "models.py, line" in place
     assert log.pids and not log.survivors()
 
 

@@ -212,7 +212,7 @@ class SymmetrySearch(HashCompactionSearch):
         from ...directed.search import GuidedSearch
 
         bounds, properties = self.space.bounds, tuple(self.monitor.by_name.values())
-        sampler = GuidedSearch(self.space.calls.loaded, bounds, properties, mutates=False)
+        sampler = GuidedSearch(self.space.calls.loaded, bounds, properties)
         renamings = cycle([0, *(images + 1).tolist()] for images in self.permutations.process[1:])
         for walk, renaming in zip(sampler.take_runs(SAMPLE_WALKS, self.watch, False), renamings, strict=False):
             is_new = walk.violations.keys() - self.watch.violated

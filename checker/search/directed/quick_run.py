@@ -1,0 +1,101 @@
+"""A run with cheap steps, for the sampler: its causal pasts are bit masks, and it checks only the deliveries.
+
+It decides no verdict. A run in which it sees a violation is taken again with the reference semantics.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import MessageId, Past, Sent, id_of
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY
+from precede.checker.core.protocols import AtomicDelivery
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.local_steps import Effect, LocalState, Transit
+from precede.checker.support.errors import ModelError
+from precede.models import Message, Packet, Step
+
+QUICK_PROPERTIES = frozenset((CAUSAL_ORDER.name, DELIVERY.name, INTEGRITY.name))
+
+
+def allows_quick_runs(calls: ModelCalls, properties: Iterable[object]) -> bool:
+    """Return whether a `QuickRun` without a scenario takes the same steps as a `Run`, and sees the same violations."""
+    bounds = calls.bounds
+    reuses_numbers = bounds.restarts and not calls.recovers
+    is_special = calls.program or calls.model.semantic or bounds.channel == "rendezvous" or reuses_numbers
+    return not is_special and all(isinstance(item, str) and item in QUICK_PROPERTIES for item in properties)
+
+
+class QuickRun(Run):
+    """A run whose local states and packets have empty causal pasts. Each message has one bit in the masks instead."""
+
+    def __init__(self, calls: ModelCalls, bounds: Bounds) -> None:
+        super().__init__(calls, bounds)
+        self._sends: dict[MessageId, tuple[Sent, int, int]] = {}
+        """For each message: its send, its bit, and the mask of the messages sent in its causal past."""
+        self._known = dict.fromkeys(self.processes, 0)  # the messages sent in the causal past of each process
+        self._owed = dict.fromkeys(self.processes, 0)  # the messages that it has yet to deliver
+        self._answers: dict[Any, tuple[Any, Any]] = {}
+        """The answers of the model and the state that each is for, since a step is first offered and then taken."""
+
+    def undelivered(self) -> tuple[tuple[MessageId, int], ...]:
+        """Return the same as `Run.undelivered`, but not sorted."""
+        live = [p for p, local in self.locals.items() if not local.down]
+        return tuple(
+            (message, p)
+            for p in live
+            if self._owed[p]
+            for message, (_, bit, _) in self._sends.items()
+            if self._owed[p] & bit and (not self.bounds.cuts_sends or any(self._known[q] & bit for q in live))
+        )
+
+    def _send_steps(self, process: int, dests: frozenset[int]) -> tuple[Step, ...]:
+        local = self.locals[process]
+        if (key := (id(local), dests)) not in self._answers:
+            self._answers[key] = super()._send_steps(process, dests), local
+        steps: tuple[Step, ...] = self._answers[key][0]
+        return steps
+
+    def _receive_steps(self, transit: Transit, local: LocalState | None = None) -> tuple[Step, ...]:
+        local = self.locals[transit.packet.to]
+        if (key := (id(local), transit.number)) not in self._answers:
+            self._answers[key] = super()._receive_steps(transit), local
+        steps: tuple[Step, ...] = self._answers[key][0]
+        return steps
+
+    def _after_send(self, local: LocalState, step: Step, message: Message, *options: bool) -> Effect:
+        sender, bit = message.sender, 1 << len(self._sends)
+        self._sends[id_of(message)] = Sent(message, Past()), bit, self._known[sender]
+        self._known[sender] |= bit
+        for process in message.dests:
+            self._owed[process] |= bit
+        return self._after_internal(local._replace(sent=message.number), sender, step)
+
+    def _after_receive(self, local: LocalState, step: Step, transit: Transit, batches: bool = True) -> Effect:
+        return self._after_internal(local, transit.packet.to, step)
+
+    def _after_internal(self, local: LocalState, process: int, step: Step, batches: bool = True) -> Effect:
+        delivered = [self._find_send(message) for message in step.delivered]
+        violated, is_atomic = set(), type(step.delivered) is AtomicDelivery
+        together = sum({bit for _, bit, _ in delivered}) if is_atomic else 0
+        for _, bit, past in delivered:
+            if not self._owed[process] & bit:
+                violated.add(INTEGRITY.name)
+            elif past & self._owed[process] & ~together:
+                violated.add(CAUSAL_ORDER.name)
+            self._owed[process] &= ~bit
+            self._known[process] |= past | bit
+        transits = tuple(
+            Transit(packet, self._find_send(packet.message)[0] if isinstance(packet, Packet) else None)
+            for packet in sorted(step.packets, key=lambda packet: packet.to)
+        )
+        after = LocalState(step.state, sent=local.sent, last=transits)
+        return Effect(after, transits, tuple(sent.message for sent, _, _ in delivered), frozenset(violated), is_atomic)
+
+    def _find_send(self, message: Message) -> tuple[Sent, int, int]:
+        if id_of(message) not in self._sends:
+            raise ModelError(f"message {message.sender}.{message.number} was never sent")
+        return self._sends[id_of(message)]
