@@ -286,9 +286,10 @@ class ModelCalls(RepeatedCalls):
     def is_mutable(self, value: bool) -> None:
         self._pure.is_mutable = value
 
-    def expect_decoded_arguments(self) -> None:
-        """Remember nothing about further results, since none of these objects will be an argument."""
-        self._pure.reuses_results = False
+    def expect_argument(self, state: State) -> None:
+        """Note that a state which the last call has returned is kept, to be the argument of later calls."""
+        if self._single:
+            self._single.expect_argument(state)
 
     def forget_marks(self) -> None:
         """Reset the label coverage counts."""

@@ -53,8 +53,6 @@ class PureModel:
     def __init__(self, model: Model) -> None:
         self.model = model
         self.is_mutable = False
-        self.reuses_results = True
-        """Whether results come back as arguments. In a worker process they do not: it gets decoded values."""
         self._is_trusted = is_trusted(model)
         self._result_count = 0
         self._inspection_interval = 1 if checks_every_call() else INSPECTION_INTERVAL

@@ -128,7 +128,9 @@ class SingleCaller:
         self._immutable: dict[int, Any] = {}
         """Recent arguments that need no copy, by address. Holding a value keeps its address taken."""
         self._copiers: dict[int, tuple[Callable[[Any], Any], Any]] = {}
-        """(function that copies it, value) for the other recent arguments and results, by address."""
+        """(function that copies it, value) for the other recent arguments, by address."""
+        self._last_snapshot: tuple[Callable[[Any], Any], Any] = copy_value, None
+        """The same for the latest snapshot that has a layout."""
 
     def _save_variables(self, reachable: ReachableObjects, may_change: bool, assigns_attributes: bool) -> None:
         """Choose the variables to compare after each call (`_live`), and keep copies of them (`_saved`)."""
@@ -220,6 +222,12 @@ class SingleCaller:
         self._copiers[id(value)] = copier, value
         return copier(value)
 
+    def expect_argument(self, value: Any) -> None:
+        """If `value` is the latest snapshot, remember how to copy it. That saves its inspection as an argument."""
+        if value is self._last_snapshot[1]:
+            self._limit_caches()
+            self._copiers[id(value)] = self._last_snapshot
+
     def _limit_caches(self) -> None:
         if len(self._immutable) + len(self._copiers) >= MAX_CACHED:
             self._immutable.clear()
@@ -274,9 +282,7 @@ class SingleCaller:
         layout, form = match
         snapshot = value if is_unreachable else layout.copy(value)
         remember_form(snapshot, form)
-        if self._pure.reuses_results:  # that saves a second inspection
-            self._limit_caches()
-            self._copiers[id(snapshot)] = layout.copy, snapshot
+        self._last_snapshot = layout.copy, snapshot
         return snapshot
 
 

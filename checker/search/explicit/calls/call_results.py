@@ -131,6 +131,7 @@ class ResultStore:
         identity = self.calls.identity  # its keys cannot be decoded either, so such a model has no workers
         state_key, copy_key = (identity.freeze_state, identity.freeze_packet) if identity else (encode, encode)
         self.states: ValueTable[State] = ValueTable(state_key, self.codec, states, keeps_values)
+        self.states.on_kept = self.calls.expect_argument
         self.copies: ValueTable[Packet | Signal] = ValueTable(copy_key, self.codec, copies, keeps_values)
         self.messages: ValueTable[Message] = ValueTable(encode, self.codec, (), keeps_values)
         self.max_alternatives = self.max_delivered = self.max_transmitted = 1
@@ -292,7 +293,6 @@ class ResultStore:
 
     def for_block(self, states: Sequence[Any], copies: Sequence[Any]) -> ResultStore:
         """Return an empty store for one block of calls on the values with these keys. Never flush it."""
-        self.calls.expect_decoded_arguments()
         store = shallow_copy(self)
         store._start_tables(states, copies, keeps_values=False)
         store.defers_failures = False  # the main process repeats a block in which a call raises

@@ -42,6 +42,8 @@ class ValueTable(Sequence[Value]):
         self.keys = list(keys)  # by number, like `_values`
         self._values: list[Any] = [_NOT_DECODED] * len(keys)
         self._numbers = {key: number for number, key in enumerate(keys)}
+        self.on_kept: Callable[[Value], None] | None = None
+        """Is called with each new value that `intern` keeps."""
 
     def __len__(self) -> int:
         return len(self.keys)
@@ -68,6 +70,8 @@ class ValueTable(Sequence[Value]):
         if number == len(keys):
             keys.append(key)
             self._values.append(value if self._keeps else _NOT_DECODED)
+            if self._keeps and self.on_kept:
+                self.on_kept(value)
         return number
 
     def intern_keys(self, keys: list[Any]) -> Array:
