@@ -25,7 +25,7 @@ from precede.checker.support.errors import EnvironmentProblem, PrecedeError, Usa
 from precede.checker.support.formats import BENCH
 from precede.checker.support.progress import format_bytes
 from precede.checker.support.stop_reason import raise_if_interrupted
-from precede.checker.support.subprocesses import run_measured
+from precede.checker.support.subprocesses import Usage, run_measured
 from precede.checker.support.verdicts import Verdict
 from precede.checker.support.version import VERSION
 
@@ -79,6 +79,10 @@ class Timing:
     """The name of a case of the benchmark suite, or of the model."""
     tool: str = "precede"
     ratio: float | None = None
+    cpu_seconds: float | None = None
+    """The processor time of the tool's processes, which other jobs on the machine disturb less."""
+    compile_cpu_seconds: float | None = None
+    """The processor time to build SPIN's verifier, if that is not part of the other times."""
 
     @classmethod
     def from_child(cls, child: ChildResult) -> Timing:
@@ -86,7 +90,8 @@ class Timing:
         result = child.output
         # The default engine may count only the states of single processes, and no global states. A proof has neither.
         states = result.get("distinct_states") or result.get("local_states")
-        return cls(result["verdict"], states, round(child.seconds, 3), child.peak_memory_bytes, result["stopped"])
+        usage = round(child.seconds, 3), child.peak_memory_bytes
+        return cls(result["verdict"], states, *usage, result["stopped"], cpu_seconds=child.cpu_seconds)
 
     @property
     def is_decided(self) -> bool:
@@ -103,11 +108,21 @@ class ChildFailed(PrecedeError):
 
 
 class ChildResult(NamedTuple):
-    """A finished child process: its JSON output, its wall-clock seconds and its peak memory in bytes."""
+    """A finished child process: its JSON output, its wall-clock seconds, its peak memory and its processor time."""
 
     output: dict[str, Any]
     seconds: float
     peak_memory_bytes: int
+    cpu_seconds: float | None = None
+
+
+def run_with_cpu_time(command: Sequence[str], **options: Any) -> tuple[Usage, float | None]:
+    """Like `run_measured`; also return the processor seconds of the command's processes, or None as on Windows."""
+    before = os.times()
+    usage = run_measured(command, **options)
+    after = os.times()
+    seconds = after.children_user + after.children_system - before.children_user - before.children_system
+    return usage, round(seconds, 3) or None
 
 
 def describe_machine() -> dict[str, Any]:
@@ -162,13 +177,13 @@ def run_child(command: Sequence[str], complete: bool = True, **options: Any) -> 
 
 def _run_timed(command: Sequence[str], **options: Any) -> ChildResult:
     with TemporaryFile() as output, TemporaryFile("w+", errors="backslashreplace") as errors:
-        code, seconds, peak = run_measured(command, stdout=output, stderr=errors, **options)
+        (code, seconds, peak), cpu_seconds = run_with_cpu_time(command, stdout=output, stderr=errors, **options)
         output.seek(0)
         errors.seek(0)
         text, lines = output.read(), errors.read().splitlines()
     with suppress(ValueError):
         if isinstance(result := json.loads(text), dict):
-            return ChildResult(result, seconds, peak)
+            return ChildResult(result, seconds, peak, cpu_seconds)
     line = lines[-1].removeprefix("precede: ") if lines else f"the measured process ended with {code}"
     raise ChildFailed(line, code if code > 0 else EnvironmentProblem.exit_code)
 

@@ -100,9 +100,9 @@ class ToolBenchmark(BenchReport):
             yield from self._format_tools()
 
     def _format_suite(self) -> Iterator[object]:
-        yield from format_table(benchmark_suite.table_rows(self.timings), right=range(3, 7))
+        yield from format_table(benchmark_suite.table_rows(self.timings), right=range(3, 8))
         median = f", the median of {self.suite.rounds} rounds" if self.suite.rounds > 1 else ""
-        yield f"\n  seconds: wall clock of the whole process{median}"
+        yield f"\n  seconds: wall clock of the whole process{median}; CPU seconds: of all its processes"
         yield "  ratio: a tool's time divided by that of precede; peak memory: of the largest process"
         for timing in self.timings:
             if timing.tool == "precede":
@@ -112,6 +112,9 @@ class ToolBenchmark(BenchReport):
             if timing.note:
                 yield f"    {timing.tool}: {timing.note}"
         yield ""
+        if len(beside_spin := benchmark_suite.compare_with_spin(self.timings)) > 1:
+            yield from format_table(beside_spin, right=range(1, 6))
+            yield "\n  CPU seconds; speed-up: SPIN's time divided by that of precede, so below 1 SPIN is faster\n"
 
     def _format_tools(self) -> Iterator[object]:
         yield from format_table(benchmark.table_rows(self.measurements, self.default_timings), right=range(2, 9))

@@ -2,21 +2,24 @@
 
 The folder `promela/` has the algorithms in SPIN's language Promela, and `system.pml` with the network and the
 properties. This module writes the bounds as C macros, lets SPIN generate its verifier `pan.c`, compiles and runs that,
-and parses its output. The time counts only if SPIN has found exactly as many states and transitions as precede.
+and parses its output. The time counts only if SPIN has found exactly as many states as precede, and transitions too
+if precede has just counted them.
 """
 
 from __future__ import annotations
 
 import re
 import shutil
+from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.portable import free_memory
-from precede.checker.support.subprocesses import Usage, run_measured
-from .measurement import Measurement, Timing
+from precede.checker.support.subprocesses import Usage
+from .measurement import Measurement, Timing, run_with_cpu_time
 
 PROMELA_FOLDER = Path(__file__).with_name("promela")
 MODELS = ("ks", "rst")
@@ -63,27 +66,67 @@ def generate_bound_header(bounds: Bounds) -> str:
     )
 
 
-def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
-    """Measure SPIN on the problem that precede solved in `reference`, which also sizes SPIN's hash table.
+class SpinRun(NamedTuple):
+    """The output of SPIN's verifier, and what its search and its compilation took. A processor time may be unknown."""
 
-    Raises EnvironmentProblem if SPIN or the compiler fails, or if SPIN's verdict or counts differ from precede's.
+    text: str
+    search: Usage
+    cpu_seconds: float | None
+    compile_seconds: float
+    compile_cpu_seconds: float | None
+
+    @property
+    def tool(self) -> str:
+        """SPIN's name with its version."""
+        version = re.search(r"Spin Version ([\d.]+)", self.text)
+        return f"SPIN {version[1]}" if version else "SPIN"
+
+    @property
+    def states(self) -> int:
+        """The number of states. Raises EnvironmentProblem if the output lacks it."""
+        return _parse_count(self.text, "states, stored")
+
+    @property
+    def transitions(self) -> int:
+        """The number of transitions, without the initial state, which SPIN counts as one."""
+        return _parse_count(self.text, "transitions") - 1
+
+
+def run_spin(model: str, bounds: Bounds, states: int, transitions: int | None) -> SpinRun:
+    """Run SPIN on a problem with so many `states`, which also sizes its hash table, and `transitions`, if known.
+
+    Raises EnvironmentProblem if SPIN or the compiler fails, or if SPIN finds a violation or other counts.
     """
-    hash_bits = max(12, reference.distinct_states.bit_length() + 1)
-    text, build_time, search = _build_and_search(reference.model, bounds, "-O3", hash_bits)
-    text = text.replace("reached -DMEMLIM bound", "out of memory")
+    run = _build_and_search(model, bounds, "-O3", hash_bits=max(12, states.bit_length() + 1))
+    text = run.text.replace("reached -DMEMLIM bound", "out of memory")
     if problem := re.search(r"^pan:(?:\d+:)? (assertion violated|invalid end state|out of memory)", text, re.M):
         raise EnvironmentProblem(f"SPIN did not explore the whole bound: {problem[1]}")
-    states, transitions = _parse_count(text, "states, stored"), _parse_count(text, "transitions")
-    # SPIN prints eight digits, and counts the initial state as a transition
-    if (states, transitions) != (float(f"{reference.distinct_states:.8g}"), float(f"{reference.transitions + 1:.8g}")):
-        raise EnvironmentProblem(
-            f"SPIN found {states:,} states and {transitions - 1:,} transitions, but precede "
-            f"{reference.distinct_states:,} and {reference.transitions:,}, so their times cannot be compared"
-        )
-    version = re.search(r"Spin Version ([\d.]+)", text)
-    tool, seconds = f"SPIN {version[1]}" if version else "SPIN", max(0.001, round(search.seconds, 3))
-    numbers = states, transitions - 1, seconds, search.peak_memory_bytes
-    return Measurement(reference.model, tool, *numbers, compile_seconds=round(build_time, 3))
+    found = f"{run.states:,} states and {run.transitions:,} transitions"
+    has_transitions = transitions is None or run.transitions + 1 == _round_as_spin(transitions + 1)
+    if run.states != _round_as_spin(states) or not has_transitions:
+        expected = f"{states:,}" if transitions is None else f"{states:,} and {transitions:,}"
+        raise EnvironmentProblem(f"SPIN found {found}, but precede {expected}, so their times cannot be compared")
+    return run
+
+
+def _round_as_spin(count: int) -> int:
+    """SPIN prints eight digits."""
+    return int(float(f"{count:.8g}"))
+
+
+def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
+    """Measure SPIN on the problem that precede solved in `reference`. Raises the errors of `run_spin`."""
+    run = run_spin(reference.model, bounds, reference.distinct_states, reference.transitions)
+    numbers = run.states, run.transitions, max(0.001, round(run.search.seconds, 3)), run.search.peak_memory_bytes
+    return Measurement(reference.model, run.tool, *numbers, compile_seconds=round(run.compile_seconds, 3))
+
+
+def time_spin(model: str, bounds: Bounds, states: int, transitions: int | None) -> Timing:
+    """Time SPIN's search, and its compilation apart. The arguments and errors are those of `run_spin`."""
+    run = run_spin(model, bounds, states, transitions)
+    note = f"{run.tool} uses one core, and took another {run.compile_seconds:.1f} s to compile"
+    timing = Timing("holds", run.states, max(0.001, round(run.search.seconds, 3)), run.search.peak_memory_bytes, note)
+    return replace(timing, cpu_seconds=run.cpu_seconds, compile_cpu_seconds=run.compile_cpu_seconds)
 
 
 def time_spin_to_bug(model: str, bounds: Bounds) -> Timing:
@@ -91,15 +134,19 @@ def time_spin_to_bug(model: str, bounds: Bounds) -> Timing:
 
     The compiler does not optimise, since that would take longer than it saves. Raises EnvironmentProblem.
     """
-    text, build_time, search = _build_and_search(model, bounds, "-O0", hash_bits=20)
-    if not re.search(r"^pan:(?:\d+:)? assertion violated", text, re.M):
+    run = _build_and_search(model, bounds, "-O0", hash_bits=20)
+    if not re.search(r"^pan:(?:\d+:)? assertion violated", run.text, re.M):
         raise EnvironmentProblem("SPIN found no violation")
-    seconds, note = round(build_time + search.seconds, 3), f"with {build_time:.1f} s to compile"
-    return Timing("violated", _parse_count(text, "states, stored"), seconds, search.peak_memory_bytes, note)
+    seconds, note = round(run.compile_seconds + run.search.seconds, 3), f"with {run.compile_seconds:.1f} s to compile"
+    cpu_seconds = _add_cpu_seconds(run.compile_cpu_seconds, run.cpu_seconds)
+    return Timing("violated", run.states, seconds, run.search.peak_memory_bytes, note, cpu_seconds=cpu_seconds)
 
 
-def _build_and_search(model: str, bounds: Bounds, optimisation: str, hash_bits: int) -> tuple[str, float, Usage]:
-    """Return the output of SPIN's verifier, the seconds to build it, and the usage of its search."""
+def _add_cpu_seconds(*parts: float | None) -> float | None:
+    return round(sum(part or 0 for part in parts), 3) or None
+
+
+def _build_and_search(model: str, bounds: Bounds, optimisation: str, hash_bits: int) -> SpinRun:
     with temporary_folder("precede-spin-") as name:
         folder = Path(name)
         for file in PROMELA_FOLDER.glob("*.pml"):
@@ -108,9 +155,11 @@ def _build_and_search(model: str, bounds: Bounds, optimisation: str, hash_bits: 
         (folder / "bound.h").write_text(generate_bound_header(bounds))
         memory_limit = f"-DMEMLIM={free_memory() >> 20}"  # it then stops, instead of swapping
         compiler = "gcc", optimisation, *COMPILER_OPTIONS, memory_limit, "-o", "pan", "pan.c"
-        build_time = sum(_run_program(folder, *words)[1].seconds for words in (("spin", "-a", "system.pml"), compiler))
-        text, search = _run_program(folder, str(folder / "pan"), "-n", f"-w{hash_bits}")
-    return text, build_time, search
+        _, generation, generation_cpu = _run_program(folder, "spin", "-a", "system.pml")
+        _, compilation, compilation_cpu = _run_program(folder, *compiler)
+        searched = _run_program(folder, str(folder / "pan"), "-n", f"-w{hash_bits}")
+    build_seconds = generation.seconds + compilation.seconds
+    return SpinRun(*searched, build_seconds, _add_cpu_seconds(generation_cpu, compilation_cpu))
 
 
 def _parse_count(text: str, label: str) -> int:
@@ -120,10 +169,10 @@ def _parse_count(text: str, label: str) -> int:
     return int(float(found[1]))
 
 
-def _run_program(folder: Path, *command: str) -> tuple[str, Usage]:
-    """Run a program in `folder`, and return its output and usage. Raises EnvironmentProblem if it fails."""
+def _run_program(folder: Path, *command: str) -> tuple[str, Usage, float | None]:
+    """Run a program in `folder`, and return its output, usage and processor time. Raises EnvironmentProblem."""
     with (folder / "output").open("w+", errors="backslashreplace") as output:
-        usage = run_measured(command, cwd=folder, stdout=output, stderr=output)
+        usage, cpu_seconds = run_with_cpu_time(command, cwd=folder, stdout=output, stderr=output)
         output.seek(0)
         text = output.read()
     if usage.exit_code:
@@ -131,4 +180,4 @@ def _run_program(folder: Path, *command: str) -> tuple[str, Usage]:
         raise EnvironmentProblem(
             f"{Path(command[0]).name} ended with {usage.exit_code} ({first_line}); --against tlc leaves SPIN out"
         )
-    return text, usage
+    return text, usage, cpu_seconds

@@ -2,8 +2,8 @@
 
 Absolute times depend on the machine, so a case is run in turns with other *tools*, and the ratio is reported. A tool is
 precede with other arguments, another installation of it (the *baseline*), or a *peer* that visits all global states:
-precede's engine "states", or the model checkers SPIN and TLC. In `CASES`, ks, rst and the like are built-in algorithms,
-and the files are those of `USER_FILES`.
+precede's engine "states", or the model checkers SPIN and TLC. One more peer is the `plain_checker`. In `CASES`, ks, rst
+and the like are built-in algorithms, and the files are those of `USER_FILES`.
 """
 
 from __future__ import annotations
@@ -41,6 +41,9 @@ class Case:
     state engine and SPIN, and with `with_tlc` also TLC, answer the same question. `first_use` runs the job with an
     empty cache, so that precede must first compile its inner loops (kernels). `bug` is a wrong Promela model and its
     bounds, in which SPIN seeks the same mistake. `forces_engines` compares the default engine with the `ENGINES`.
+
+    `states` is the number of global states that the state engine finds for `peers`, so that SPIN can run even if that
+    engine is stopped. `plain` is the model and the sends for the `plain_checker`.
     """
 
     arguments: str
@@ -51,8 +54,11 @@ class Case:
     bug: tuple[str, Bounds] | None = None
     forces_engines: bool = False
     subcommand: Literal["check", "prove", "tlc"] = "check"
+    states: int | None = None
+    plain: tuple[str, int] | None = None
 
 
+ONE_WORKER = "one worker"
 ENGINES = ("--engine states", "--engine histories")
 STYLES = {
     "matrix": "buffers.py:Matrix --sends 4",
@@ -95,17 +101,23 @@ def _program_option(*words: str) -> str:
 CASES = {
     "own-model": Case("my_ks.py:KS --sends 5", variant=("the built-in ks", "ks --sends 5")),
     "four-processes": Case(
-        "ks --processes 4 --sends 4", variant=("one worker", "ks --processes 4 --sends 4 --workers 1")
+        "ks --processes 4 --sends 4", variant=(ONE_WORKER, "ks --processes 4 --sends 4 --workers 1")
     ),
     "own-four": Case("my_ks.py:KS --processes 4 --sends 4"),
-    "rst": Case("rst --sends 5", peers=("rst", Bounds(3, 5))),
-    "ks": Case("ks --sends 5", peers=("ks", Bounds(3, 5))),
-    "six-sends": Case("ks --sends 6", peers=("ks", Bounds(3, 6)), with_tlc=True),
+    "rst": Case("rst --sends 5", peers=("rst", Bounds(3, 5)), states=2_789_328),
+    "ks": Case("ks --sends 5", peers=("ks", Bounds(3, 5)), states=2_789_328),
+    "six-sends": Case("ks --sends 6", peers=("ks", Bounds(3, 6)), states=50_456_316, with_tlc=True),
     "buffer": Case(
         "buffers.py:Matrix --sends 5",
         variant=("its direct twin", "buffers.py:DirectMatrix --sends 5"),
         peers=("buffer", Bounds(3, 5)),
+        states=7_587_117,
     ),
+    "vector": Case("ordinary.py:Vector --sends 5", peers=("vector", Bounds(3, 5, dests="broadcast")), states=496_580),
+    "plain-vector": Case("ordinary.py:Vector --sends 5 --workers 1", plain=("ordinary:Vector", 5)),
+    "plain-graph": Case("ordinary.py:DotGraph --sends 5 --workers 1", plain=("ordinary:DotGraph", 5)),
+    "nearest": Case("ordinary.py:Nearest", variant=("the check of ks", "ks")),
+    "gk": Case("gk", variant=("the check of ks", "ks")),
     "buffer-four": Case(
         "buffers.py:Matrix --processes 4 --sends 4",
         variant=("its direct twin", "buffers.py:DirectMatrix --processes 4 --sends 4"),
@@ -142,6 +154,7 @@ USER_FILES = {
     "buffers.py": Path(__file__).with_name("models") / "buffers.txt",
     "deep.py": Path(__file__).with_name("models") / "deep.txt",
     "deep_bugs.py": Path(__file__).with_name("models") / "deep_bugs.txt",
+    "ordinary.py": Path(__file__).with_name("models") / "ordinary.txt",
     "protocols.py": Path(__file__).with_name("models") / "protocols.txt",
     "clocks.py": Path(__file__).with_name("models") / "readme.txt",
     "my_algorithm.py": Path(__file__).with_name("models") / "tutorial.txt",
@@ -167,7 +180,7 @@ class Suite:
     baseline: Sequence[str] = ()
     on_text: Callable[[str], None] = lambda _: None
     _reference: Measurement | None = field(default=None, init=False)
-    """The counts of the latest run of precede, if it was complete. SPIN needs them."""
+    """The counts of the latest run of precede, if it was complete. SPIN must find the same."""
 
     def measure(self, name: str) -> list[Timing]:
         """Return the median timing of each tool on the case `name`, precede's default first.
@@ -209,14 +222,19 @@ class Suite:
             yield "SPIN", partial(_run_spin_to_bug, *case.bug)
         if case.subcommand == "tlc":
             yield "TLC", lambda: _run_plain_tlc(case, folder)
+        if plain := case.plain:
+            yield "plain checker", partial(_run_plain_checker, *plain, folder)
         if peers := case.peers:
+            if self.workers > 1:
+                yield ONE_WORKER, lambda: self._run(Case(f"{case.arguments} --workers 1"), folder)
             yield "--engine states", lambda: self._run(Case(f"{case.arguments}{workers} --engine states"), folder)
-            yield "SPIN", lambda: self._run_spin(*peers)
+            yield "SPIN", lambda: self._run_spin(*peers, case.states)
             if case.with_tlc:
                 yield "TLC", lambda: self._run_tlc(*peers)
 
     def _run(self, case: Case, folder: Path, command: Sequence[str] = PRECEDE) -> Timing:
         """Run the job once, with the installation of precede that `command` starts."""
+        self._reference = None
         arguments = [*shlex.split(case.arguments), "--time-limit", f"{self.seconds:g}", "--json", "-"]
         command = [*command, case.subcommand, *arguments]
         with temporary_folder(parent=folder) as cache:
@@ -228,15 +246,14 @@ class Suite:
             self._reference = found if result["complete"] else None
         return Timing.from_child(child)
 
-    def _run_spin(self, model: str, bounds: Bounds) -> Timing:
-        """Run SPIN directly after the state engine, whose counts size its hash table and must equal its own."""
-        if self._reference is None:
-            return Timing(verdict="skipped", note="the state engine did not finish")
+    def _run_spin(self, model: str, bounds: Bounds, states: int | None) -> Timing:
+        """Run SPIN directly after the state engine, whose counts it must find. If that was stopped, `states` counts."""
         if missing := spin.find_missing_program():
             return Timing(verdict="skipped", note=missing)
-        found = spin.measure_spin(replace(self._reference, model=model), bounds)
-        note = f"{found.tool} uses one core, and took another {found.compile_seconds:.1f} s to compile"
-        return Timing("holds", found.distinct_states, found.seconds, found.peak_memory_bytes, note)
+        if self._reference:
+            return spin.time_spin(model, bounds, self._reference.distinct_states, self._reference.transitions)
+        assert states is not None, "a case with peers has a number of states"
+        return spin.time_spin(model, bounds, states, transitions=None)
 
     def _run_tlc(self, model: str, bounds: Bounds) -> Timing:
         result = run_tlc_on(model, bounds, self.workers, time_limit=self.seconds)
@@ -246,6 +263,11 @@ class Suite:
 def _run_spin_to_bug(model: str, bounds: Bounds) -> Timing:
     missing = spin.find_missing_program()
     return Timing(verdict="skipped", note=missing) if missing else spin.time_spin_to_bug(model, bounds)
+
+
+def _run_plain_checker(model: str, sends: int, folder: Path) -> Timing:
+    command = [sys.executable, "-m", f"{__package__}.plain_checker", model, str(sends)]
+    return Timing.from_child(run_child(command, complete=False, cwd=folder))
 
 
 def _run_plain_tlc(case: Case, folder: Path) -> Timing:
@@ -278,12 +300,19 @@ def combine_rounds(runs: Sequence[Timing], first_tool: Sequence[Timing]) -> Timi
         seconds=round(median(run.seconds or 0 for run in runs), 3),
         peak_memory_bytes=max(run.peak_memory_bytes or 0 for run in runs) or None,
         ratio=round(median(ratios), 3) if ratios else None,
+        cpu_seconds=_median_if_known([run.cpu_seconds for run in runs]),
+        compile_cpu_seconds=_median_if_known([run.compile_cpu_seconds for run in runs]),
     )
+
+
+def _median_if_known(seconds: Sequence[float | None]) -> float | None:
+    known = [value for value in seconds if value is not None]
+    return round(median(known), 3) if known else None
 
 
 def table_rows(timings: Sequence[Timing]) -> list[list[str]]:
     """Return the rows that `precede bench` prints for the suite."""
-    rows = [["case", "tool", "verdict", "states", "seconds", "ratio", "peak memory"]]
+    rows = [["case", "tool", "verdict", "states", "seconds", "ratio", "peak memory", "CPU seconds"]]
     for t in timings:
         is_first = t.tool == "precede"
         rows.append([
@@ -294,5 +323,21 @@ def table_rows(timings: Sequence[Timing]) -> list[list[str]]:
             "" if t.seconds is None else f"{t.seconds:.1f}",
             "" if is_first or t.ratio is None else f"{'' if t.is_decided else '> '}{t.ratio:.2f}",
             "" if t.peak_memory_bytes is None else format_bytes(t.peak_memory_bytes),
+            "" if t.cpu_seconds is None else f"{t.cpu_seconds:.1f}",
         ])  # fmt: skip
+    return rows
+
+
+def compare_with_spin(timings: Sequence[Timing]) -> list[list[str]]:
+    """Return a table of processor times with one core each, for the cases that both precede and SPIN have finished."""
+    rows = [["one core each", "precede", "SPIN", "its compilation", "speed-up", "with compilation"]]
+    by_tool = {(timing.case, timing.tool): timing for timing in timings}
+    for peer in timings:
+        if peer.cpu_seconds is None or peer.compile_cpu_seconds is None:
+            continue
+        own = by_tool.get((peer.case, ONE_WORKER)) or by_tool[peer.case, "precede"]  # the second with `--workers 1`
+        if own.is_decided and own.cpu_seconds:
+            seconds = own.cpu_seconds, peer.cpu_seconds, peer.compile_cpu_seconds
+            ratios = peer.cpu_seconds / own.cpu_seconds, (peer.cpu_seconds + peer.compile_cpu_seconds) / own.cpu_seconds
+            rows.append([peer.case, *(f"{value:.1f}" for value in seconds), *(f"{ratio:.2f}" for ratio in ratios)])
     return rows

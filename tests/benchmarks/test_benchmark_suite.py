@@ -3,6 +3,7 @@
 import json
 import re
 import shlex
+import sys
 from dataclasses import replace
 from pathlib import Path
 
@@ -84,8 +85,50 @@ def test_a_small_case_runs_every_tool_on_the_same_question(monkeypatch, capsys):
     monkeypatch.setitem(CASES, "ks", Case("my_ks.py:KS --sends 2", peers=("ks", Bounds(3, 2))))
     assert run(["bench", "--case", "ks", "--baseline", shlex.join(PRECEDE), "--json", "-"]) == 0
     rows = json.loads(capsys.readouterr().out)["timings"]
-    assert [t["tool"] for t in rows] == ["precede", "baseline", "--engine states", "SPIN"]
-    assert {t["verdict"] for t in rows} == {"holds"} and [t["states"] for t in rows[2:]] == [484, 484]
+    assert [t["tool"] for t in rows] == ["precede", "baseline", "one worker", "--engine states", "SPIN"]
+    assert {t["verdict"] for t in rows} == {"holds"} and [t["states"] for t in rows[3:]] == [484, 484]
+
+
+@pytest.mark.parametrize(("workers", "precede_seconds"), [("1", 4), ("2", 5)])
+def test_spin_runs_although_the_state_engine_was_stopped(workers, precede_seconds, monkeypatch, capsys):
+    """The comparison is with the run that has one worker."""
+
+    def run_child(command, complete, cwd, env):
+        is_complete = "states" not in command
+        result = {"model": "ks", "verdict": "holds" if is_complete else "incomplete", "complete": is_complete}
+        counts = {"stopped": None, "distinct_states": 7, "transitions": 9}
+        return ChildResult(result | counts, 1, 9, precede_seconds if "--workers 1" in shlex.join(command) else 99)
+
+    def time_spin(model, bounds, states, transitions):
+        assert (model, states, transitions) == ("ks", 2_789_328, None)
+        return Timing("holds", states, 1, cpu_seconds=2, compile_cpu_seconds=8)
+
+    monkeypatch.setattr(benchmark_suite, "run_child", run_child)
+    monkeypatch.setattr(spin, "find_missing_program", lambda: None)
+    monkeypatch.setattr(spin, "time_spin", time_spin)
+    assert run(["bench", "--case", "ks", "--workers", workers]) == 0
+    row = capsys.readouterr().out.partition("one core each")[2].splitlines()[1].split()
+    assert row == [
+        "ks",
+        f"{precede_seconds}.0",
+        "2.0",
+        "8.0",
+        f"{2 / precede_seconds:.2f}",
+        f"{10 / precede_seconds:.2f}",
+    ]
+
+
+def test_every_case_with_peers_knows_its_states():
+    assert [name for name, case in CASES.items() if case.peers and not case.states] == []
+
+
+@pytest.mark.slow
+def test_the_plain_checker_is_a_tool_of_a_case(monkeypatch, capsys):
+    monkeypatch.setitem(CASES, "ks", Case("ordinary.py:DotGraph --sends 2", plain=("ordinary:DotGraph", 2)))
+    assert run(["bench", "--case", "ks", "--json", "-"]) == 0
+    rows = json.loads(capsys.readouterr().out)["timings"]
+    assert [(t["tool"], t["verdict"]) for t in rows] == [("precede", "holds"), ("plain checker", "holds")]
+    assert sys.platform == "win32" or all(t["cpu_seconds"] > 0 for t in rows)
 
 
 @pytest.mark.external

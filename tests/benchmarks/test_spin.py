@@ -67,6 +67,17 @@ def test_spin_counts_the_states_of_the_model_with_a_buffer(tmp_path):
 
 @needs_spin
 @pytest.mark.external
+def test_spin_counts_the_states_of_the_vector_clock(tmp_path):
+    (file := tmp_path / "ordinary.py").write_text(USER_FILES["ordinary.py"].read_text())
+    bounds = Bounds(3, 3, dests="broadcast")
+    measured = measure_with_precede(f"{file}:Vector", bounds)
+    assert spin.time_spin("vector", bounds, measured.distinct_states, measured.transitions).states == 2024
+    with pytest.raises(EnvironmentProblem, match="SPIN found 2,024 states"):
+        spin.time_spin("vector", bounds, 2025, transitions=None)
+
+
+@needs_spin
+@pytest.mark.external
 @pytest.mark.parametrize("condition", ["DELIV(j, k) + 1 >=", "DELIV(j, k) >"], ids=["too early", "too late"])
 def test_spin_detects_a_mutated_delivery_condition(condition, tmp_path, monkeypatch):
     broken = shutil.copytree(spin.PROMELA_FOLDER, tmp_path / "promela") / "rst.pml"

@@ -31,7 +31,8 @@ def bench(json_target: str | None, **values: Any) -> int:
     """Run the benchmark suite, time precede, TLC and SPIN on one problem, or time the engines on growing bounds.
 
     Without a model or a bound, it runs the suite, and then compares the tools on ks. The suite's cases are own-model,
-    four-processes, own-four, rst, ks, six-sends, buffer, buffer-four, buffer-six, buffer-objects, buffer-dicts,
+    four-processes, own-four, rst, ks, six-sends, buffer, vector, plain-vector, plain-graph, nearest, gk, buffer-four,
+    buffer-six, buffer-objects, buffer-dicts,
     deep-counter, deep-buffer, deep-auto, deep-five, deep-matrix, style-matrix, style-objects, style-dicts, style-list,
     style-broker, style-gossip, style-reliable, style-flood, style-retrying, style-lossy, style-waiting, style-stable,
     losses, acknowledgements, program, crashes, echo, echo-loop, echo-acks, echo-both, echo-merged, first-check,

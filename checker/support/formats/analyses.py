@@ -59,6 +59,14 @@ BENCH = Format(
             float | None,
             "seconds divided by those of precede in the same round, the median; null if not compared",
         ),
+        "timings[].cpu_seconds": (
+            Added[float | None],
+            "processor time of all the tool's processes, the median of the rounds; null for TLC and on Windows",
+        ),
+        "timings[].compile_cpu_seconds": (
+            Added[float | None],
+            "processor time to build SPIN's verifier, if the other times leave that out; else null",
+        ),
         "timings[].note": (str | None, "why the tool stopped, or what its time leaves out; else null"),
     },
 )
