@@ -43,6 +43,8 @@ Property = str | UserProperty
 
 MAX_SCRIPTS = 24
 """The most scripts to explore for one property bit, or for the marks that random runs missed."""
+SCRIPTS_BEFORE_DOUBT = 2
+"""A real violation is mostly confirmed by one of the first scripts."""
 MAX_TIE_STATES = 1_000_000
 """Once a violation is confirmed, no further script is begun after this many global states, about a second."""
 MAX_RANDOM_RUNS = 40
@@ -58,12 +60,13 @@ MAX_SHORTENING_STATES = 50_000
 
 
 def confirm_violation(
-    closure: BaseClosure, bit: int, item: Property, watch: LimitMonitor
+    closure: BaseClosure, bit: int, item: Property, watch: LimitMonitor, is_refuted: Callable[[int], bool] | None = None
 ) -> tuple[Counterexample | None, int]:
     """Return a real run that violates the `bit` of the property `item`, or None; and the number of scripts explored.
 
     The candidates are tried in the order of their *cost*, the number of events in their causal pasts, which estimates
-    the length of their runs. Among candidates of equal cost, the shortest run within `MAX_TIE_STATES` wins.
+    the length of their runs. Among candidates of equal cost, the shortest run within `MAX_TIE_STATES` wins. If the
+    first scripts fail, `is_refuted(bit)` may show in another way that no run is a violation, which ends the search.
     """
     # `bit` is a mask with one bit set, and the log of violations is indexed by the position of that bit.
     position, violations, scenario = bit.bit_length() - 1, closure.violations, closure.space.scenario
@@ -78,6 +81,8 @@ def confirm_violation(
         if script in searched:
             continue
         if len(searched) == MAX_SCRIPTS or watch.is_interrupted():
+            break
+        if best is None and len(searched) == SCRIPTS_BEFORE_DOUBT and is_refuted and is_refuted(bit):
             break
         searched.add(script)
         found, size = _find_counterexample(closure.space.calls, _script_to_scenario(script, scenario), bit, item, watch)

@@ -55,6 +55,8 @@ from .transmission_closure import TransmissionClosure
 
 CONFIRMATION_SECONDS = 10.0
 """Seconds allowed for confirming violations after the closure was stopped early."""
+MAX_DOUBTED_PAIRS = 10_000
+"""After a closure with at most so many pairs, one with full pasts costs less than exploring all scripts in vain."""
 LABEL_COUNTS_NOTE = (
     "each labelled step that was executed is taken in a real run, but its count may include calls that no run makes"
 )
@@ -111,13 +113,13 @@ class HistoriesCheck:
 
     def _try_levels(self, levels: tuple[int, ...]) -> Attempt:
         for level in levels[:-1]:
-            attempt = self._try_level(level)
+            attempt = self._try_level(level, is_last=False)
             if self._is_conclusive(attempt):
                 return attempt
             del attempt  # frees its tables for the next one
-        return self._try_level(levels[-1])
+        return self._try_level(levels[-1], is_last=True)
 
-    def _try_level(self, level: int) -> Attempt:
+    def _try_level(self, level: int, *, is_last: bool) -> Attempt:
         """Compute the closure at one abstraction level, and confirm its violations."""
         attempt = self._compute(self._new_closure(level), level)
         if attempt.closure.may_miss_runs:
@@ -130,8 +132,16 @@ class HistoriesCheck:
         if attempt.failure is None:
             if not attempt.closure.passes_symmetry_test():
                 raise SymmetryRefused("does not apply: the model behaves differently when its processes are renamed")
-            self._confirm(attempt)
+            is_small = attempt.closure.complete and attempt.closure.pairs <= MAX_DOUBTED_PAIRS
+            may_refute = is_small and not is_last and self.watch.limits.states is None  # a limit would count both
+            self._confirm(attempt, self._is_refuted_by_full_pasts if may_refute else None)
         return attempt
+
+    def _is_refuted_by_full_pasts(self, bit: int) -> bool:
+        """Return whether a closure with full pasts covers all runs, and has no violation of a property bit."""
+        closure = self._compute(self._new_closure(FULL), FULL).closure
+        covers_all_runs = closure.complete and not closure.may_miss_runs and closure.passes_symmetry_test()
+        return covers_all_runs and not closure.get_violated_bits(bit)
 
     def _is_conclusive(self, attempt: Attempt) -> bool:
         """Return whether more detailed pasts could not give a better answer."""
@@ -181,7 +191,7 @@ class HistoriesCheck:
             return Attempt(closure, level, failure=error)
         return Attempt(closure, level)
 
-    def _confirm(self, attempt: Attempt) -> None:
+    def _confirm(self, attempt: Attempt, is_refuted: Callable[[int], bool] | None) -> None:
         """Look for real runs with the violations found; only for a few seconds if the closure was stopped."""
         watch = self._select_confirmation_watch()
         violated = self._find_violated(attempt.closure)
@@ -189,7 +199,7 @@ class HistoriesCheck:
         try:
             with self.calls.marks_apart():
                 for bit, item in violated.items():
-                    run, attempt.searched[bit] = confirm_violation(attempt.closure, bit, item, watch)
+                    run, attempt.searched[bit] = confirm_violation(attempt.closure, bit, item, watch, is_refuted)
                     if run is not None:
                         attempt.counterexamples[bit] = run
         except (Aborted, MemoryError):  # what was found so far stays

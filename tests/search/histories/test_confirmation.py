@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 
+from precede.checker.benchmarks.suite import USER_FILES
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
@@ -214,6 +215,27 @@ def test_counterexamples_with_more_sends_and_fewer_steps_are_found(
     run(["check", *asked])
     said = capsys.readouterr().out
     assert "4 steps" in said and "shortest" not in said
+
+
+def test_full_pasts_end_a_confirmation_that_would_be_in_vain(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (file := tmp_path / "ordinary.py").write_text(USER_FILES["ordinary.py"].read_text())
+    bounds, scripts, explore_script = Bounds(3, 4, dests="broadcast"), [], confirmation._find_counterexample
+    monkeypatch.setattr(
+        confirmation, "_find_counterexample", lambda *args: scripts.append(args) or explore_script(*args)
+    )
+    result = explore_histories(ModelCalls(load_model(f"{file}:Nearest"), bounds), bounds, ("CausalOrder",))
+    assert (result.verdict, result.pasts, result.local_states, len(scripts)) == ("holds", "full", 1569, 2)
+
+
+def test_a_real_violation_is_still_confirmed_after_a_doubt(monkeypatch: pytest.MonkeyPatch) -> None:
+    def check_null():
+        result = explore_histories(ModelCalls(load_model("null"), bounds), bounds, ("CausalOrder",))
+        return result.verdict, result.pasts, result.properties
+
+    bounds = Bounds(3, 2)
+    without_doubt = check_null()
+    monkeypatch.setattr(confirmation, "SCRIPTS_BEFORE_DOUBT", 0)
+    assert check_null() == without_doubt and without_doubt[:2] == ("violated", "light")
 
 
 def test_light_pasts_are_refused_for_minimality() -> None:
