@@ -89,7 +89,9 @@ def test_a_trace_replays_with_the_parameters_that_it_was_recorded_with(trace, ca
 @since_39dc329b
 def test_an_audit_of_sequence_numbers_keeps_its_fields_and_values():
     new = run_for_json("audit", "sequence.ndjson", "--sequence", "offset", "--key", "key")
-    assert find_changed_fields(json.loads(Path("sequence-result.json").read_text()), new) <= FREE_FIELDS
+    old = json.loads(Path("sequence-result.json").read_text())
+    old["answer"] += ", compared for each `key`"  # the line for people has named the grouping since 0.11
+    assert find_changed_fields(old, new) <= FREE_FIELDS
 
 
 @since_f77ba0f7

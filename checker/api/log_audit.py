@@ -10,7 +10,7 @@ import math
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from precede.checker.audit.handlers.handler_order import OrderRules
     from precede.checker.audit.output.report import AuditResult
     from precede.checker.audit.readers.sources import ReadOptions
+    from precede.checker.audit.sequences.advice import Setup, Variant
     from precede.checker.audit.sequences.rules import SequenceRules
 
 LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry", "Jaeger", "Zipkin"]
@@ -317,6 +318,22 @@ class AuditOptions(SparkOptions):
                     words += [flag_of(self, name)] if one is True else [flag_of(self, name), str(one)]
         return format_command(*words)
 
+    def apply_variant(self, variant: Variant) -> Setup:
+        """Return the setup of an audit with --sequence whose options differ so from these. Raises UsageError."""
+        from precede.checker.audit.readers.parquet_logs import FRAME_NAME
+        from precede.checker.audit.sequences.advice import Setup
+
+        fields = tuple(dict.fromkeys([*self.fields, *variant.fields]))
+        options = replace(self, key=variant.key or self.key, fields=fields)
+        if variant.order:  # sorting needs the whole log
+            logs = self.logs or ("-",)
+            options = replace(options, order=variant.order, logs=logs, follow=False, window=AuditOptions.window)
+        command = options.format_command()
+        if self.logs and Path(self.logs[0]).name == FRAME_NAME:  # no command can name a DataFrame
+            changes = {"key": variant.key, "field": list(fields) if variant.fields else None, "order": variant.order}
+            command = f"audit(..., {', '.join(f'{name}={value!r}' for name, value in changes.items() if value)})"
+        return Setup(options.build_read_options(), options.build_sequence_rules(), command)
+
 
 def run_audit(
     options: AuditOptions, progress: ProgressLine | None = None, on_line: Callable[[str], None] | None = None,
@@ -332,6 +349,7 @@ def run_audit(
     from precede.checker.audit.output.report import AuditResult
     from precede.checker.audit.readers.sources import locate_logs
     from precede.checker.audit.replay.conformance import ModelChoice
+    from precede.checker.audit.sequences.advice import find_alternative
     from precede.checker.audit.sequences.report import SequenceResult
     from precede.checker.audit.sequences.runner import audit_sequences
     from precede.checker.spark.storage import parse_storage_path
@@ -351,7 +369,7 @@ def run_audit(
             rules = options.build_sequence_rules()
             cluster = Cluster(options.master, options.memory, options.spark, options.frame)
             outcome = audit_sequences(paths, read_options, rules, text_callback(progress), cluster)
-            return SequenceResult(outcome, options.format_command())
+            return SequenceResult(outcome, options.format_command(), find_alternative(outcome, options.apply_variant))
         request = runner.AuditRequest(
             paths=paths,
             read_options=read_options,
@@ -394,9 +412,9 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
     name, chunks = ("stdin", stream_stdin()) if log == "-" else (log, stream_file(Path(log)))
     if options.sequence:
         reading, rules = options.build_read_options(), options.build_sequence_rules()
-        command = options.format_command()
-        exit_code, templates = follow_sequences(chunks, name, reading, rules, options.window, add_line, command)
-        return AuditResult(exit_code, None, lines, templates=templates)
+        configure = options.apply_variant
+        exit_code, advice = follow_sequences(chunks, name, reading, rules, options.window, add_line, configure)
+        return AuditResult(exit_code, None, lines, **advice)
     exit_code = follow(chunks, name, options.build_read_options(), options.window, add_line, options.build_rules())
     return AuditResult(exit_code, None, lines)
 

@@ -14,9 +14,9 @@ KEY, ALLOW = {"key": "key"}, {"allow_repeats": True}
 PARSER = {"parser": r"n=(?<seq>\d+)"}
 ADVICE = [
     # The log, with "|" between its lines; the first options; the advice; the options that follow it; the exit code.
-    ("seq,key|2,a|1,b|3,a", {}, "add --key key", KEY, 0),
+    ("seq,key|2,a|1,b|3,a", {}, "--sequence seq --key key", KEY, 0),
     ("seq,key|1,a|1,a|2,a", {}, "add --allow-repeats", ALLOW, 0),
-    ("seq,time|3,30|2,20|1,10", {}, "add --order time", {"order": "time"}, 0),
+    ("seq,time|3,30|2,20|1,10", {}, "--sequence seq --order time", {"order": "time"}, 0),
     ("seq,time|1,30|2,20|3,40", {}, "give --order lines", {"order": "lines"}, 0),
     ("seq,time|1,30|2,20|3,40", {}, "or --order time", {"order": "time"}, 12),
     ("seq,key|1,a|2,b", KEY, "give another --key, or none", {"key": None}, 0),

@@ -160,3 +160,11 @@ def test_a_late_repeat_after_an_unknown_status_is_doubted(spark, without_python)
 def test_a_late_repeat_after_an_error_line_is_doubted(spark):
     options = {"sequence": "seq", "parser": r"number: (?<seq>\d+)", "allow_repeats": True}
     assert assert_same(CASES / "servicebus-handler.log", spark, **options)["exit_code"] == 3
+
+
+@pytest.mark.external
+def test_the_advice_on_the_grouping_is_the_same(spark, tmp_path):
+    log = tmp_path / "a.ndjson"
+    log.write_text("".join(json.dumps({"seq": seq, "source": "ab"[seq % 2]}) + "\n" for seq in (1, 2, 4, 3)))
+    report = assert_same(log, spark, sequence="seq")
+    assert (report["grouping"], report["alternative"]["verdict"]) == (["source"], "violated")

@@ -251,8 +251,9 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
     yield Text(format_headline(result), style=style)
     if trace := headline_trace(result):
         yield from (Text(), *draw_text(chart_of(trace)))
+    label = "also" if result.exit_code == INCOMPLETE else "not fully checked"  # only the headline has a verdict
     for reason in list_further_reasons(result)[:MAX_SHOWN]:
-        yield Text(printable(f"incomplete: {reason}"), style="yellow")
+        yield Text(printable(f"{label}: {reason}"), style="yellow")
     headline_has_command = result.exit_code != VIOLATED and _find_key_finding(result) is not None
     if result.key_field and not headline_has_command:
         yield Text(f"if only messages with the same key must be in order: {format_key_command(result)}")
@@ -476,10 +477,12 @@ class AuditResult(JobResult):
 
     def __init__(
         self, exit_code: int, details: AuditOutcome | None, followed: Iterable[str] = (), verbose: bool = False,
-        templates: dict[str, Any] | None = None,
+        templates: dict[str, Any] | None = None, grouping: list[str] | None = None,
+        alternative: dict[str, Any] | None = None,
     ) -> None:  # fmt: skip
         self._exit_code, self.details, self._followed = exit_code, details, list(followed)
         self._verbose, self._templates = verbose, templates
+        self._groupings = {"grouping": grouping, "alternative": alternative}
 
     @property
     def exit_code(self) -> int:
@@ -522,6 +525,6 @@ class AuditResult(JobResult):
             answer = lines[-1] if lines else ""
             return FOLLOWED_AUDIT.document(
                 verdict=verdict, outcome=verdict, exit_code=self.exit_code, answer=answer, lines=lines,
-                templates=self._templates,
+                templates=self._templates, **self._groupings,
             )  # fmt: skip
         return build_json_report(self.details)

@@ -9,6 +9,7 @@ remarks, repeated headers, or records inside cells. So it gets only the *regular
 from __future__ import annotations
 
 import csv
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
@@ -36,6 +37,8 @@ MAX_HEADER_VARIANTS = 2
 """Joined exports may have two headers. More rows that differ only beside the known names are a log of `name: value`."""
 IRREGULAR_CHARACTERS = "{=\r\0\x1b\x1a\ufeff"
 """The signs of a record inside a cell, and the characters that the reader of lines removes."""
+RULE_LINE = r"(?m)^ *\|? *:?-+:? *(?:\| *:?-+:? *)+\|? *$"
+"""Matches the line below the header of a Markdown table."""
 
 
 class CsvHeader(NamedTuple):
@@ -89,7 +92,7 @@ def _normalise_spaces(line: str, separator: str) -> str:
 
 
 def read_csv_entries(header: CsvHeader, lines: Iterable[Line], words: Vocabulary) -> Iterator[Entry]:
-    """Yield the rows below the header, ignoring titles above it, empty rows and repeated headers."""
+    """Yield the rows below the header, ignoring titles above it, empty rows, rule lines and repeated headers."""
     width = len(header.names)
     for row_lines, cells in _read_rows(header, lines):
         (number, text), *continuation = row_lines
@@ -105,7 +108,7 @@ def read_csv_entries(header: CsvHeader, lines: Iterable[Line], words: Vocabulary
             yield number, Skipped(f"{len(cells)} cells below {width} names; quote a cell that holds the separator")
         elif filled == 1 or text.startswith("# "):  # a remark between the rows
             yield number, skip_line(text, words)
-        elif filled and cells != header.names:
+        elif filled and cells != header.names and not re.match(RULE_LINE, text):
             yield number, unwrap_record(dict(zip(header.names, cells, strict=False)), words)
 
 
@@ -166,6 +169,8 @@ def _has_plain_quotes(block: str, separator: str) -> bool:
 def _parse_with_arrow(block: str, header: CsvHeader) -> pa.Table | None:
     is_ambiguous = header.separator == " " or len(set(header.names)) < len(header.names)
     if is_ambiguous or any(character in block for character in IRREGULAR_CHARACTERS):
+        return None
+    if header.separator == "|" and pc.match_substring_regex(block, RULE_LINE).as_py():
         return None
     try:
         table = arrow_csv.read_csv(

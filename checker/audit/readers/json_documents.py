@@ -116,7 +116,11 @@ def _scan_values(path: LogPath, text: str, first_line: int, skip_broken_lines: b
 
 def read_entries(path: LogPath, layout: FieldLayout) -> list[Entry]:
     """Return the records of a file. If several share a line, number them from 1 in place of line numbers."""
-    values = list(read_json_values(path))
+    return list_entries(path, list(read_json_values(path)), layout)
+
+
+def list_entries(path: LogPath, values: list[tuple[int, Any]], layout: FieldLayout) -> list[Entry]:
+    """Like `read_entries`, for some of the outermost values of a file."""
     events = values if layout.sought_in_lists else list_events(path, values)
     entries = list(open_lists(((line, read_item(event, layout.words)) for line, event in events), layout))
     if len({line for line, _ in entries}) < len(entries):

@@ -78,15 +78,21 @@ def _open_parquet(path: LogPath) -> Iterator[parquet.ParquetFile]:
             yield source
 
 
-def read_first_records(path: LogPath, count: int) -> list[Record]:
-    """Return the first `count` rows, and some of the last, as records. Raises EnvironmentProblem."""
+def read_first_rows(path: LogPath, count: int) -> list[Record]:
+    """Return the first `count` rows as records. Raises EnvironmentProblem."""
     with _open_parquet(path) as source:
         batch = next(source.iter_batches(count), None)
-        rows = [] if batch is None else batch.to_pylist()
+        return _convert_rows([] if batch is None else batch.to_pylist(), source.schema_arrow)
+
+
+def read_first_records(path: LogPath, count: int) -> list[Record]:
+    """Return the first `count` rows, and some of the last, as records. Raises EnvironmentProblem."""
+    records = read_first_rows(path, count)
+    with _open_parquet(path) as source:
         last = source.num_row_groups - 1
         if source.metadata.num_rows > count and source.metadata.row_group(last).num_rows <= 2 * BATCH_ROWS:
-            rows += source.read_row_group(last)[-count // 4 :].to_pylist()
-        return _convert_rows(rows, source.schema_arrow)
+            records += _convert_rows(source.read_row_group(last)[-count // 4 :].to_pylist(), source.schema_arrow)
+    return records
 
 
 def _convert_rows(rows: list[Record], schema: pa.Schema) -> list[Record]:

@@ -66,7 +66,7 @@ class Log:
     inside: bool = False  # whether it was found in a folder, and not named by the user
     original: HdfsPath | None = None  # its location on HDFS, if `path` is a copy
     events: pa.Table | None = field(default=None, compare=False)
-    """The `EVENTS` rows of a log of spans, which is read together with the others."""
+    """Its `EVENTS` rows if they are read already, as those of spans are, together with the other logs of spans."""
     current_file: str | None = None
     """If it is a part of a rotated log: the path of the part that is still being written."""
     is_unordered: bool = False
@@ -311,6 +311,8 @@ def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = l
             yield first, block
 
     entries: Iterable[Entry]
+    if log.events is not None:
+        return log.events
     if log.format == NDJSON:
         return pa.concat_tables(ndjson.parse_block(block, first, form.layout, *origin) for first, block in blocks())
     if form.header:
@@ -321,7 +323,7 @@ def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = l
     if log.format == TRACE:
         return precede_traces.read_events(log.path, *origin)
     if log.format == SPANS:
-        return EVENTS.empty_table() if log.events is None else log.events
+        return EVENTS.empty_table()
     if log.format == JSON:
         entries = json_documents.read_entries(log.path, log.form.layout)
     elif form.parser:

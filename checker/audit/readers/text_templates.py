@@ -71,8 +71,13 @@ def _is_level(token: str) -> bool:
     return bool(word.isupper() or is_usual) and holds_levels("level", [word])
 
 
+def is_redelivery_mark(name: str) -> bool:
+    """Return whether a field counts the attempts of a message, or marks a repeated one."""
+    return bool(_REDELIVERY.fullmatch(name))
+
+
 def _may_name_stream(name: str, value: str) -> bool:
-    if _REDELIVERY.fullmatch(name):
+    if is_redelivery_mark(name):
         return name.lower() == "delivered" and value.isalpha()  # NATS counts the attempts under that name
     is_own = is_consumers_own(name) and not _TAKER_NAME.search(name)
     is_known = is_own or is_level_field(name) or is_error_field(name) or _DATA_NAME.fullmatch(name)
@@ -125,6 +130,8 @@ class Templates:
     def learn(cls, lines: Sequence[Statement], words: Vocabulary) -> Templates:
         """Return the templates of a log that begins with these lines."""
         records = [one for one in lines if one.message and one.kind != SEND and (one.kind or not one.verb)]
+        has_attempts = bool(records)  # no line announces the retry of a confirmation
+        records = records or _list_lone_confirmations(lines)
         records = [one for one in records if all(one.message[: len(set(words.sought))])] or records  # with the key
         data = _find_data([one for one in lines if one.message], words)
         names = [cls(data).spell(one)[0] for one in records]
@@ -149,7 +156,7 @@ class Templates:
             certain=None if counts_all else frozenset(certain),
             candidates=frozenset(candidates | certain),
             main=frozenset(one.wording for one in records) if counts_all else frozenset(counting),
-            harmless=frozenset(plain | counting | _find_unrelated(lines, counting)),
+            harmless=frozenset(plain | counting | _find_unrelated(lines, counting if has_attempts else set())),
             has_deliveries=has_deliveries,
             has_starts=steps == {True, False} and not has_deliveries,
         )
@@ -169,6 +176,13 @@ class Templates:
         if line.verb and (line.kind in (None, SEND) or (line.kind == RECEIVE and self.has_deliveries)):
             return line.verb, True
         return "start" if self.has_starts and (line.verb or "").endswith("ing") else "", False
+
+
+def _list_lone_confirmations(lines: Sequence[Statement]) -> list[Statement]:
+    """Return the lines such as "Committed offset 7" of a log without other records, in which they are all that can
+    count. A few such lines may also stand beside records that were not recognised, and so are not returned."""
+    confirmations = [line for line in lines if line.message and line.kind != SEND]
+    return confirmations if len({line.message for line in confirmations}) >= MIN_COUNTER_VALUES else []
 
 
 def _find_plain(verbs: dict[str, str], records: set[str]) -> set[str]:

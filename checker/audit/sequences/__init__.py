@@ -10,4 +10,5 @@ belong to the message or to the consumer.
   `on_spark.sequence_windows` on Spark.
 - `runner` audits whole logs, and `follow` a growing one, with `monitor`.
 - `outcome` gives the verdict, and `report` presents it. `field_summary` and `mixed_logs` survey the logs' fields.
+- `grouping` names the fields of the ordering groups, and `advice` tries others on `samples` of the logs.
 """

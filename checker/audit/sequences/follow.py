@@ -26,13 +26,17 @@ from ..readers.nested_lists import list_known_fields
 from ..readers.read_stats import ReadStats
 from ..readers.records import build_events_table
 from ..readers.sources import Log
+from .advice import Configure, Variant, describe_groupings, find_alternative
 from .field_summary import describe_fields
+from .grouping import list_grouping_fields
 from .line_contrast import describe_templates, format_templates
 from .mixed_logs import list_stream_fields
 from .monitor import SequenceMonitor
 from .outcome import SequenceOutcome
 from .records import list_delivering_processes, note_guesses, select_records
 from .rules import REPEAT, SequenceFinding, SequenceRules
+from .runner import find_likely_key
+from .samples import MAX_ENTRIES
 
 
 def follow_sequences(
@@ -42,12 +46,11 @@ def follow_sequences(
     rules: SequenceRules,
     window: int,
     emit: Callable[[str], None],
-    command: str = "precede audit ...",
-) -> tuple[int, dict[str, Any] | None]:
-    """Monitor a log until it ends or the user interrupts. Return the exit code, and the JSON field `templates`.
+    configure: Configure,
+) -> tuple[int, dict[str, Any]]:
+    """Monitor a log until it ends or the user interrupts. Return the exit code, and the JSON fields of the advice.
 
-    `emit` receives each output line, and `command` is that of this audit. Raises UsageError for a field that the log
-    lacks.
+    `emit` receives each output line. Raises UsageError for a field that the log lacks.
     """
 
     def report(finding: SequenceFinding) -> None:
@@ -78,10 +81,18 @@ def follow_sequences(
     if monitors.has_forgotten:
         reasons.append(f"more than {window:,} keys or partitions, so the oldest were forgotten; raise --window")
     outcome.unread_reasons = [*reasons, *parser.stats.list_incomplete_reasons()]
-    templates = describe_templates(outcome, command)
-    for line in [*(format_templates(templates) if templates else ()), outcome.format_headline()]:
+    log = parser.stats.log
+    outcome.sources, outcome.named_meanings = [log], reading.fields.keys()
+    outcome.grouping = list_grouping_fields([log.form.layout], has_key=bool(rules.key))
+    outcome.key_field = find_likely_key([log], rules)
+    templates = describe_templates(outcome, configure(Variant()).command)
+    alternative = find_alternative(outcome, configure, parser.first_lines)
+    for line in format_templates(templates) if templates else ():
         emit(line)
-    return verdict_exit_code(outcome.verdict), templates
+    if alternative:
+        emit(alternative.text)
+    emit(outcome.format_headline())
+    return verdict_exit_code(outcome.verdict), {"templates": templates, **describe_groupings(outcome, alternative)}
 
 
 class _LineParser:
@@ -92,6 +103,7 @@ class _LineParser:
         self.form = detection.parser_format(reading.parser, reading) if reading.parser else None  # None until detected
         self.stats = ReadStats(Log(Path(name), number=0, form=LogFormat(NDJSON), default=""))  # how much was understood
         self.sample: list[Line] = []  # the first lines, from which the format is detected
+        self.first_lines: list[Line] = []  # for the advice: those of a sample, and one more if the log has it
         self.pending: list[Line] = []  # lines that wait for the format to be known
         self.late_fields = LateFields(reading.fields)  # watches for fields that the first lines lack
         self.first_layout: FieldLayout | None = None  # that of the first lines with a consumer's record
@@ -105,6 +117,7 @@ class _LineParser:
     def parse(self, lines: list[Line], is_last: bool = False) -> pa.Table | None:
         """Return the events of new lines; None while the format is unknown. Raises UsageError if it stays so."""
         self.pending += lines
+        self.first_lines += lines[: MAX_ENTRIES + 1 - len(self.first_lines)]
         if self.is_sampling:
             self.sample += lines
             self._refuse_whole_documents()

@@ -12,7 +12,7 @@ guess, and otherwise gives a reason why the audit is incomplete.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -24,9 +24,11 @@ from ..output.report import format_location
 from ..readers.failure_fields import has_known_outcomes
 from ..readers.fields import is_partition
 from ..readers.sequence_fields import is_counter, is_log_position
+from ..readers.sources import Log
 from ..tables import format_option, list_some, shorten
 from .extents import MAX_EXTENTS, group_extents, may_have_gap
 from .field_summary import FieldSummary
+from .grouping import KEY_MEANINGS, describe_grouping
 from .positions import explain_unusable, parse_position
 from .records import LEFT_OUT
 from .rules import (
@@ -101,6 +103,9 @@ class SequenceOutcome:
     unread_reasons: Sequence[str] = ()  # the reasons why a part of the logs was not read
     logs: list[dict[str, Any]] = field(default_factory=list)  # the entries of the JSON field `logs`
     notes: Sequence[str] = ()
+    sources: Sequence[Log] = ()  # the logs that were read
+    grouping: Mapping[str, str] = field(default_factory=dict)  # the fields of the ordering groups, with their meanings
+    named_meanings: Collection[str] = ()  # those for which the user has named a field, or none
     engine: str = LOCAL_ENGINE
     key_field: str | None = None  # without --key: the field that seems to hold keys
     time_field: str | None = None  # the field with the times of the records, be they the consumer's or the producer's
@@ -369,6 +374,12 @@ class SequenceOutcome:
         return self._select_counting(self._drop_retries(faults))
 
     @property
+    def first_violation(self) -> SequenceFinding:
+        """The first example of the worst kind that is a violation. There must be one."""
+        worst = self.violating_kinds[0]
+        return next(example for example in self._list_violations() if example.kind == worst)
+
+    @property
     def verdict(self) -> Verdict:
         """The verdict on all logs together."""
         if self.violating_kinds:
@@ -383,7 +394,7 @@ class SequenceOutcome:
 
     def list_incomplete_reasons(self) -> list[str]:
         """Return the reasons why not everything was checked, each with its remedy."""
-        counts, left_out = self.counts, self.counts.left_out
+        counts = self.counts
         reasons = [*self.unread_reasons, *self._list_grouping_reasons()]
         reasons += [*self._list_order_reasons(), *self._list_filter_reasons()]
         reasons += [*self._list_failure_reasons(), *self._list_identity_reasons()]
@@ -392,6 +403,23 @@ class SequenceOutcome:
                 "records with different positions have the same time, and the rows of a Spark DataFrame have no "
                 'order; name a finer time with field={"time": NAME}, or sort the DataFrame and give order="lines"'
             )
+        reasons += self._list_left_out_reasons()
+        if self.rules.gaps and self.shared_positions and not counts.undecided_by:
+            reasons.append(
+                "several replicas or files have the same positions, so one may hide a gap of another; if each must "
+                "have all, audit each alone, or name the field that tells them apart with --field group=NAME"
+            )
+        return reasons if reasons or self.violating_kinds else self._list_evidence_reasons()
+
+    def list_omissions(self) -> list[str]:
+        """Return the reasons for incomplete that are about records which were not compared at all.
+
+        Only these matter beside a violation. The others are choices, under each of which the violation stands.
+        """
+        return [*self.unread_reasons, *self._list_left_out_reasons()]
+
+    def _list_left_out_reasons(self) -> Iterator[str]:
+        counts, left_out = self.counts, self.counts.left_out
         for cause, remedy in LEFT_OUT_HINTS.items():
             if cause == "unusable" and (first := counts.first_unusable):
                 location = format_location({"file": self.files[first.file], "line": first.line})
@@ -399,16 +427,10 @@ class SequenceOutcome:
             if cause == "untimed" and self.fields.has_parser:
                 remedy = "give (?<time>...) in --parser, or --order lines"
             if left_out[cause]:
-                reasons.append(f"{LEFT_OUT[cause]}: {left_out[cause]:,}; {remedy}")
+                yield f"{LEFT_OUT[cause]}: {left_out[cause]:,}; {remedy}"
         if sum(left_out[cause] for cause in MAJORITY_HINTS) > counts.records:
             cause = max(MAJORITY_HINTS, key=left_out.__getitem__)
-            reasons.append(f"most records were left out: {self._list_left_out()}; {MAJORITY_HINTS[cause]}")
-        if self.rules.gaps and self.shared_positions and not counts.undecided_by:
-            reasons.append(
-                "several replicas or files have the same positions, so one may hide a gap of another; if each must "
-                "have all, audit each alone, or name the field that tells them apart with --field group=NAME"
-            )
-        return reasons if reasons or self.violating_kinds else self._list_evidence_reasons()
+            yield f"most records were left out: {self._list_left_out()}; {MAJORITY_HINTS[cause]}"
 
     def _list_evidence_reasons(self) -> list[str]:
         """Return a reason for incomplete if no two positions were compared, with its likeliest cause."""
@@ -461,19 +483,27 @@ class SequenceOutcome:
         parts = [counted(self.counts.findings[kind], kind) for kind in self.violating_kinds]
         return f"{', '.join(parts)} in {counted(self.counts.records, 'record')}"
 
+    def describe_rise(self) -> str:
+        """Return what "holds" means here, such as "`seq` rises for each `table`"."""
+        name, groups = shorten(self.rules.field), describe_grouping(list(self.grouping))
+        if not self.rules.gaps:
+            return f"`{name}` rises {groups}"
+        if self.rules.key and "key" not in self.rules.gap_columns:
+            wider = [other for other, meaning in self.grouping.items() if meaning not in KEY_MEANINGS]
+            return f"`{name}` rises {groups}, and without a gap {describe_grouping(wider)}"
+        return f"`{name}` rises without a gap {groups}"
+
     def format_headline(self) -> str:
         """Return the result in one sentence."""
-        counts = self.counts
+        counts, compared = self.counts, f"compared {describe_grouping(list(self.grouping))}"
         if self.violating_kinds:
-            example = next(one for one in self._list_violations() if one.kind == self.violating_kinds[0])
-            return f"violated: {self.format_finding(example)}; {self.format_totals()}"
+            return f"violated: {self.format_finding(self.first_violation)}; {self.format_totals()}, {compared}"
         if reasons := self.list_incomplete_reasons():
-            return printable(f"incomplete: {reasons[0]}")
-        how = "rises without a gap" if self.rules.gaps else "rises"
-        text = (
-            f"holds: `{shorten(self.rules.field)}` {how} for each consumer and {self._describe_group()}, in the "
-            f"{counted(counts.records, 'record')} of the log; {counted(counts.pairs, 'ordered pair')} compared"
-        )
+            grouping = f" (records were {compared})" if counts.findings.total() else ""
+            return printable(f"incomplete: {reasons[0]}{grouping}")
+        records = counted(counts.records, "record")
+        scope = f"in the {records} of the log" if self.grouping else f"in its {records}"
+        text = f"holds: {self.describe_rise()}, {scope}; {counted(counts.pairs, 'ordered pair')} compared"
         if counts.findings[REPEAT]:
             text += f"; {counted(counts.findings[REPEAT], 'repeat')} allowed"
             text += "" if self.fields.identity or self.fields.details else " (known only by the position)"

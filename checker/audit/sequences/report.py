@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from itertools import pairwise
 from typing import Any
 
-import pyarrow as pa
 from rich.text import Text
 
 from precede.checker.core.trace.values import printable
@@ -17,25 +14,27 @@ from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import verdict_exit_code
 from ..output.report import MAX_SHOWN, AuditResult, format_location, format_logs_read
 from ..tables import format_option, list_some, shorten
+from .advice import Alternative, describe_groupings, only_falls
 from .line_contrast import describe_templates, format_templates
 from .outcome import MAX_SHOWN_EXAMPLES, SequenceOutcome, list_fields
-from .positions import rank_positions
 from .rules import (
     GAP,
     KINDS,
     REGRESSION,
     REPEAT,
     UNDECIDED,
-    SequenceCounts,
 )
+from .samples import is_tried_whole
 
 
 class SequenceResult(AuditResult):
     """The verdict of an audit with `sequence`; true if it `holds`. `outcome.counts` has the findings."""
 
-    def __init__(self, outcome: SequenceOutcome, command: str = "precede audit ...") -> None:
+    def __init__(
+        self, outcome: SequenceOutcome, command: str = "precede audit ...", alternative: Alternative | None = None
+    ) -> None:
         super().__init__(verdict_exit_code(outcome.verdict), None, templates=describe_templates(outcome, command))
-        self.outcome = outcome
+        self.outcome, self._alternative = outcome, alternative
 
     @property
     def keys(self) -> dict[str, list[str]]:
@@ -47,9 +46,13 @@ class SequenceResult(AuditResult):
         outcome = self.outcome
         style = {VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(self.exit_code, "green")
         yield Text(outcome.format_headline(), style=style)
-        reasons = outcome.list_incomplete_reasons()
-        reasons = reasons[1:] if self.exit_code == INCOMPLETE else reasons  # the headline has the first
-        yield from (Text(printable(f"incomplete: {reason}"), style="yellow") for reason in reasons[:MAX_SHOWN])
+        if self._alternative:
+            yield Text(self._alternative.text)
+        if self.exit_code == INCOMPLETE:
+            doubts = [f"also: {reason}" for reason in outcome.list_incomplete_reasons()[1:]]  # the headline has one
+        else:
+            doubts = [f"not fully checked: {reason}" for reason in outcome.list_omissions()]
+        yield from (Text(printable(doubt), style="yellow") for doubt in doubts[:MAX_SHOWN])
         lines = list(self._format_advice())
         if self._templates:
             lines += ["", f"{self._templates['file']}:"] if outcome.files[1:] else [""]
@@ -75,12 +78,12 @@ class SequenceResult(AuditResult):
 
     def _format_advice(self) -> Iterator[str]:
         outcome, counts = self.outcome, self.outcome.counts
-        if outcome.violating_kinds and outcome.key_field:
+        if outcome.violating_kinds and outcome.key_field and not (self._alternative or is_tried_whole(outcome)):
             yield f"if only records with the same key must be in order, add {format_option('--key', outcome.key_field)}"
-        if REPEAT in outcome.violating_kinds:
+        if outcome.violating_kinds == [REPEAT]:
             yield "if the consumer ignores duplicates, add --allow-repeats"
-        if counts.findings[REGRESSION] == counts.pairs > 1 and not outcome.rules.order and _only_fall(counts):
-            remedy = "add --order time" if outcome.rules.watches_times else "reverse the lines"
+        if only_falls(counts) and not (outcome.rules.order or self._alternative):
+            remedy = "add --order time" if outcome.rules.watches_times else "save the records in the opposite order"
             yield f"every position is lower than the one before; if the newest record comes first, {remedy}"
 
     def _format_kind(self, kind: str) -> Iterator[str]:
@@ -124,18 +127,9 @@ class SequenceResult(AuditResult):
                 for one in examples
             ],
             templates=self._templates,
+            **describe_groupings(outcome, self._alternative),
             keys=self.keys,
             not_compared=dict(sorted((+counts.left_out).items())),
             notes=list(outcome.notes),
             logs=outcome.logs,
         )
-
-
-def _only_fall(counts: SequenceCounts) -> bool:
-    """Return whether each regression is lower than the one before it in its ordering group, among the examples."""
-    regressions = [one for one in counts.examples if one.kind == REGRESSION]
-    ranks, _ = rank_positions(pa.chunked_array([[one.value for one in regressions]], pa.string()))
-    groups = defaultdict(list)
-    for one, rank in zip(regressions, ranks, strict=True):
-        groups[one.consumer, one.stream, one.key].append(rank)
-    return all(first > second for group in groups.values() for first, second in pairwise(group))

@@ -20,6 +20,7 @@ from ..readers.rotation import order_logs
 from ..readers.sources import Log, ReadOptions, detect_logs, iterate_entries, read_all, read_spans, skip_if_unreadable
 from .check import check_records
 from .field_summary import describe_fields
+from .grouping import list_grouping_fields
 from .mixed_logs import list_field_reasons, share_stream_fields
 from .outcome import SequenceOutcome
 from .records import HOUR, list_delivering_processes, note_guesses, select_records
@@ -53,7 +54,7 @@ def _audit_with_late_fields(
     progress: Callable[[str], None],
     cluster: Cluster | None,
 ) -> SequenceOutcome:
-    outcome = _audit_logs(logs, reading, rules, progress, cluster)
+    outcome = check_logs(logs, reading, rules, progress, cluster)
     # A late field could show that a message which comes again (`copies`) is a retry, or another message.
     if REGRESSION in outcome.violating_kinds or not outcome.counts.copies:
         return outcome
@@ -61,7 +62,7 @@ def _audit_with_late_fields(
     long_logs = {log.number for log, read in zip(logs, outcome.logs, strict=True) if read["events"] > SAMPLE_LINES}
     extended, unsearched = _add_late_fields(logs, reading)
     if any(new.form.layout.fields != old.form.layout.fields for new, old in zip(extended, logs, strict=True)):
-        outcome = _audit_logs(extended, reading, rules, progress, cluster)
+        outcome = check_logs(extended, reading, rules, progress, cluster)
     return replace(outcome, may_miss_fields=bool(long_logs & unsearched))
 
 
@@ -84,7 +85,7 @@ def _add_late_fields(logs: Sequence[Log], reading: ReadOptions) -> tuple[list[Lo
     return extended, unsearched
 
 
-def _audit_logs(
+def check_logs(
     logs: Sequence[Log],
     reading: ReadOptions,
     rules: SequenceRules,
@@ -157,8 +158,6 @@ def build_outcome(survey: LogSurvey, rules: SequenceRules, counts: SequenceCount
     files = [reading.name(log.path) for log in survey.logs]
     read = [stats for stats in survey.stats if stats.log.path not in reading.left_out]
     reasons = [reason for stats in read for reason in stats.list_incomplete_reasons()]
-    likely_keys = (name for log in survey.logs for name in log.form.layout.fields.get("key", ()))
-    likely_keys = (name for name in likely_keys if not is_partition(name))  # these are compared apart anyway
     return SequenceOutcome(
         rules,
         counts,
@@ -166,7 +165,16 @@ def build_outcome(survey: LogSurvey, rules: SequenceRules, counts: SequenceCount
         unread_reasons=[*reasons, *list_field_reasons(read, rules), *reading.doubts],
         logs=[stats.as_json(files[stats.log.number]) for stats in survey.stats],
         notes=reading.notes,
+        sources=[stats.log for stats in read],
+        grouping=list_grouping_fields([stats.log.form.layout for stats in read], has_key=bool(rules.key)),
+        named_meanings=reading.fields.keys(),
         fields=describe_fields(read, reading),
-        key_field=None if rules.key else next(likely_keys, None),
+        key_field=find_likely_key(survey.logs, rules),
         time_field=next((name for log in survey.logs for name in log.form.layout.sampled_fields("time")), None),
     )
+
+
+def find_likely_key(logs: Sequence[Log], rules: SequenceRules) -> str | None:
+    """Without --key: return the field that is named like a key, if any. Partitions are compared apart anyway."""
+    names = (name for log in logs for name in log.form.layout.fields.get("key", ()) if not is_partition(name))
+    return None if rules.key else next(names, None)

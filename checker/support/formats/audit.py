@@ -296,6 +296,19 @@ _TEMPLATE_FIELDS = {
     "templates.as_separate_streams": (str | None, "the command that sets lines apart if they differ; or null"),
 }
 
+_GROUPING_FIELDS = {
+    "grouping": (
+        Added[list[str] | None],
+        "the fields for each of whose values the positions must rise; empty for the whole log; null without --sequence",
+    ),
+    "alternative": (Added[dict | None], "another grouping or order of the records that may change the answer; or null"),
+    "alternative.grouping": (list[str], "its fields, as in `grouping`"),
+    "alternative.verdict": (Outcome, "its verdict on the sample"),
+    "alternative.sampled_records": (int | None, "on how many of the first records it was tried; null for all"),
+    "alternative.command": (str, "the command that audits the logs in that way"),
+    "alternative.text": (str, "its line in the report"),
+}
+
 SEQUENCE_AUDIT = Format(
     "precede-sequence-audit",
     1,
@@ -329,6 +342,7 @@ SEQUENCE_AUDIT = Format(
         "findings[].other_file": (str, "the log with that position"),
         "findings[].other_line": (int, "its line"),
         **_TEMPLATE_FIELDS,
+        **_GROUPING_FIELDS,
         "keys": (dict[str, list[str]], "for each kind of finding, at most 100,000 keys in alphabetical order"),
         "not_compared": (
             dict[str, int],
@@ -351,5 +365,6 @@ FOLLOWED_AUDIT = Format(
         "answer": (str, "the last line of the report: the verdict with its counts and reasons"),
         "lines": (list[str], "the last 1,000 lines of the report at most: the findings, and then the answer"),
         **_TEMPLATE_FIELDS,
+        **_GROUPING_FIELDS,
     },
 )

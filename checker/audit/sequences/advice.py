@@ -1,0 +1,288 @@
+"""Find another grouping or order of the records under which an audit with --sequence would answer otherwise.
+
+The audit groups records by the names of their fields. So two healthy streams are "violated" if their field has an
+unknown name, and one counter that runs backwards "holds" if a field happens to be called `source`. The log cannot say
+which grouping is meant. The verdict therefore stays, and the report adds the command for the other grouping. Each
+command has been tried on a `Sample`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from itertools import pairwise
+from typing import Any, NamedTuple
+
+import pyarrow as pa
+
+from precede.checker.core.trace.values import printable
+from precede.checker.support.errors import PrecedeError
+from precede.checker.support.progress import counted
+from precede.checker.support.verdicts import Verdict
+from ..readers.detection import ReadOptions
+from ..readers.encodings import Line
+from ..readers.fields import normalise_inner_name, to_string
+from ..readers.sequence_fields import is_consumer_group, is_offset
+from ..readers.text_templates import is_redelivery_mark
+from ..readers.times import parse_times
+from ..tables import shorten
+from .grouping import KEY_MEANINGS, STREAM_MEANINGS, describe_grouping
+from .outcome import SequenceOutcome
+from .positions import rank_positions
+from .rules import GAP, REGRESSION, REPEAT, UNDECIDED, SequenceCounts, SequenceFinding, SequenceRules
+from .samples import Sample, can_regroup, read_sample
+
+MAX_TRIED_FIELDS = 3
+"""Of each sort. A trial takes some hundredths of a second, and the likeliest fields come first."""
+MIN_EPOCH_TIME = 1e9
+"""A field without the name of a time is taken for one only if its values are dates since 2001, in any unit."""
+NO_KEY_MEANINGS = ("sequence", "leading", "subposition", "epoch", "time", "kind", "status", "possible_status")
+"""Grouping by a status, say, would hide each retry, but no counter runs for each status."""
+
+
+class Variant(NamedTuple):
+    """A change of the options: another --key, further values of --field, and another --order."""
+
+    key: str | None = None
+    fields: tuple[str, ...] = ()
+    order: str | None = None
+
+
+class Setup(NamedTuple):
+    """The options of an audit, and the command that has them."""
+
+    reading: ReadOptions
+    rules: SequenceRules
+    command: str
+
+
+Configure = Callable[[Variant], Setup]
+"""Applies a variant to the user's options. Raises UsageError if they conflict."""
+
+
+class Alternative(NamedTuple):
+    """Another way to audit the logs, with its result on the sample. The fields are those of the JSON."""
+
+    grouping: list[str]
+    verdict: Verdict
+    sampled_records: int | None  # None if the sample has all records
+    command: str
+    text: str
+
+
+def find_alternative(
+    outcome: SequenceOutcome, configure: Configure, first_lines: Sequence[Line] = ()
+) -> Alternative | None:
+    """Return the likeliest alternative with another answer. Give `first_lines` if the log cannot be read again."""
+    logs = outcome.sources
+    if not (outcome.counts.records and all(map(can_regroup, logs))):
+        return None
+    if not (outcome.counts.findings.total() or _list_guessed_fields(outcome)):
+        return None
+    with suppress(PrecedeError, OSError):  # the audit itself is finished, and stands without advice
+        sample = Sample.of_lines(logs[0], first_lines) if first_lines else read_sample(logs)
+        return next(_Search(outcome, configure, sample).list_alternatives(), None)
+    return None
+
+
+def describe_groupings(outcome: SequenceOutcome, alternative: Alternative | None) -> dict[str, Any]:
+    """Return the JSON fields `grouping` and `alternative`."""
+    return {"grouping": list(outcome.grouping), "alternative": alternative._asdict() if alternative else None}
+
+
+def only_falls(counts: SequenceCounts) -> bool:
+    """Return whether each position is lower than the one before it in its group, as far as the examples show."""
+    if not counts.findings[REGRESSION] == counts.pairs > 1:
+        return False
+    regressions = [example for example in counts.examples if example.kind == REGRESSION]
+    ranks, _ = rank_positions(pa.chunked_array([[example.value for example in regressions]], pa.string()))
+    groups = defaultdict(list)
+    for example, rank in zip(regressions, ranks, strict=True):
+        groups[example.consumer, example.stream, example.key].append(rank)
+    return all(first > second for group in groups.values() for first, second in pairwise(group))
+
+
+def _list_guessed_fields(outcome: SequenceOutcome) -> dict[str, str]:
+    """Return the grouping fields that only their names suggest, with their meanings.
+
+    An offset counts within its topic and partition by definition, and a consumer group is no part of the data.
+    """
+    guessed = {}
+    for name, meaning in outcome.grouping.items():
+        is_stream = meaning == "partition" or "topic" in normalise_inner_name(name)
+        is_certain = (is_stream and is_offset(outcome.rules.field)) or is_consumer_group(name)
+        if not (is_certain or meaning in KEY_MEANINGS or meaning in outcome.named_meanings):
+            guessed[name] = meaning
+    return guessed
+
+
+def _count_faults(outcome: SequenceOutcome) -> int:
+    return outcome.counts.count_disorder(outcome.rules.allow_repeats) + outcome.counts.findings[GAP]
+
+
+def _rises(outcome: SequenceOutcome) -> bool:
+    return outcome.counts.pairs > 0 and not _count_faults(outcome)
+
+
+class _Search:
+    """Tries variants of the options on a sample. `base` is the outcome of the sample with the user's own options."""
+
+    def __init__(self, outcome: SequenceOutcome, configure: Configure, sample: Sample) -> None:
+        self.outcome, self.configure, self.sample = outcome, configure, sample
+        self.records = sample.list_records()
+        self.base = outcome
+        if not sample.is_whole:
+            reading, rules, _ = configure(Variant())
+            self.base = sample.audit(reading, rules, detects_fields=False)
+
+    def list_alternatives(self) -> Iterator[Alternative]:
+        """Yield the alternatives, the likeliest first."""
+        if self.outcome.verdict == Verdict.HOLDS:
+            yield from self._reveal_faults()
+        elif only_falls(self.base.counts):
+            yield from self._sort_by_times()
+        elif _count_faults(self.base):
+            yield from self._fill_gaps()
+            yield from self._add_keys()
+
+    def _try(self, variants: Sequence[Variant]) -> Iterator[tuple[SequenceOutcome, str]]:
+        """Yield the outcome and the command of each variant that can be given, and that compares all records."""
+        for variant in variants:
+            try:
+                reading, rules, command = self.configure(variant)
+                trial = self.sample.audit(reading, rules)
+            except PrecedeError:
+                continue
+            if trial.counts.records >= self.base.counts.records:
+                yield trial, command
+
+    def _describe(
+        self, trial: SequenceOutcome, command: str, result: str, condition: str = "that grouping is right"
+    ) -> Alternative:
+        sampled = None if self.sample.is_whole else trial.counts.records
+        scope = f"in the first {counted(sampled, 'record')}, " if sampled else ""
+        text = printable(f"{scope}{result}; if {condition}: {command}")
+        return Alternative(list(trial.grouping), trial.verdict, sampled, command, text)
+
+    # Fewer grouping fields
+
+    def _leave_out_fields(self) -> Iterator[tuple[SequenceOutcome, str]]:
+        """Yield the outcome and the command without each guessed field."""
+        guessed = _list_guessed_fields(self.outcome)
+        for name in [name for name in guessed if len(self._count_values(name)) > 1][:MAX_TRIED_FIELDS]:
+            fields = (f"{guessed[name]}=",)
+            variants = [Variant(fields=fields)]
+            if self.outcome.rules.has_statements:  # the field would otherwise still tell the lines apart
+                variants.append(Variant(fields=(*fields, "text=")))
+            yield from self._try(variants)
+
+    def _reveal_faults(self) -> Iterator[Alternative]:
+        rising = []
+        for trial, command in self._leave_out_fields():
+            if trial.verdict == Verdict.VIOLATED:
+                yield self._describe(trial, command, _describe_fault(trial))
+            elif trial.verdict == Verdict.HOLDS:
+                rising.append(self._describe(trial, command, f"{trial.describe_rise()} too"))
+        if not self.sample.is_whole:  # that is a sign of one counter, whose later faults the audit would have missed
+            yield from rising
+
+    def _fill_gaps(self) -> Iterator[Alternative]:
+        """Joining groups can remove gaps, but no other fault."""
+        if _count_faults(self.base) == self.base.counts.findings[GAP]:
+            for trial, command in self._leave_out_fields():
+                if _rises(trial):
+                    yield self._describe(trial, command, trial.describe_rise())
+
+    # One more grouping field
+
+    def _add_keys(self) -> Iterator[Alternative]:
+        for name in self._list_possible_keys()[:MAX_TRIED_FIELDS]:
+            for trial, command in self._try(self._list_key_variants(name)):
+                if _rises(trial):
+                    yield self._describe(trial, command, trial.describe_rise())
+                elif self._settles_doubt(trial):
+                    yield self._describe(trial, command, _describe_fault(trial))
+
+    def _settles_doubt(self, trial: SequenceOutcome) -> bool:
+        """Return whether a trial explains all the repeats that left the audit incomplete, and has a fault instead."""
+        before, after = (sum(each.counts.findings[kind] for kind in (REPEAT, UNDECIDED)) for each in (self.base, trial))
+        is_settled = self.outcome.verdict == Verdict.INCOMPLETE and trial.verdict == Verdict.VIOLATED
+        return is_settled and before > 0 and after == 0
+
+    def _list_key_variants(self, name: str) -> list[Variant]:
+        """Return ways to add a field. With --key, a position that is no offset counts across partitions and topics,
+        unless they are a part of the key. And the gaps of offsets are sought in partitions, whatever the key."""
+        rules, grouping = self.outcome.rules, self.outcome.grouping
+        key = [rules.key, name] if rules.key else [name]
+        streams = [other for other, meaning in grouping.items() if meaning in STREAM_MEANINGS and other != name]
+        variants = [Variant(key=",".join(key))]
+        if streams:
+            variants.append(Variant(key=",".join([*streams, *key])))
+        if rules.gaps and "partition" not in grouping.values():
+            variants.append(Variant(fields=(f"partition={name}",)))
+        return variants
+
+    def _list_possible_keys(self) -> list[str]:
+        """Return the recurring fields that may remove the faults. That which forms the fewest groups comes first."""
+        faults = self._list_faults_to_remove()
+        by_line = defaultdict(list)
+        for head, line, record in self.records:
+            by_line[head, line].append(record)
+
+        def separates(name: str, fault: SequenceFinding) -> bool:
+            pair = [*by_line[fault.file, fault.line], *by_line[fault.other_file, fault.other_line]]
+            return len({to_string(record.get(name)) for record in pair}) > 1
+
+        groups = {}
+        for name in self._list_free_fields():
+            if faults and all(separates(name, fault) for fault in faults):
+                counts = self._count_values(name)
+                # If only one value recurs, the others more likely mark exceptions than name streams.
+                if sum(count > 1 for count in counts.values()) > 1 or name == self.outcome.key_field:
+                    groups[name] = len(counts)
+        return sorted(groups, key=lambda name: (name != self.outcome.key_field, groups[name]))
+
+    def _list_faults_to_remove(self) -> list[SequenceFinding]:
+        """Return the examples whose two records a further key must separate. Each is compared with an earlier one."""
+        kinds = {REGRESSION, UNDECIDED, GAP} | (set() if self.outcome.rules.allow_repeats else {REPEAT})
+        faults = [example for example in self.base.counts.examples if example.kind in kinds]
+        repeats = [fault for fault in faults if fault.value == fault.other_value]
+        return repeats if repeats and self.outcome.verdict == Verdict.INCOMPLETE else faults
+
+    def _list_free_fields(self) -> list[str]:
+        """Return the fields that could be added to the key. As a key, a guessed one such as `node` is no guess."""
+        layouts = [head.log.form.layout for head in self.sample.heads]
+        used = {name for layout in layouts for meaning in NO_KEY_MEANINGS for name in layout.fields.get(meaning, ())}
+        used.update(name for name, meaning in self.outcome.grouping.items() if meaning in KEY_MEANINGS)
+        examples: dict[str, Any] = {name: value for layout in layouts for name, value in layout.examples.items()}
+        names = (name for name, value in examples.items() if not isinstance(value, dict | list | float))
+        names = (name for name in names if not is_redelivery_mark(name.rpartition(".")[2]))
+        return [name for name in names if name not in used and not name.startswith("(")]
+
+    def _count_values(self, name: str) -> Counter[str]:
+        return Counter(to_string(record[name]) for _, _, record in self.records if name in record)
+
+    # Another order
+
+    def _sort_by_times(self) -> Iterator[Alternative]:
+        """A log whose positions only fall probably has its newest record first. Any time in it can undo that."""
+        if self.outcome.rules.order:
+            return
+        known = self.outcome.time_field
+        variants = [Variant(order="time")] if known else []
+        for name in list(filter(self._holds_times, self._list_free_fields()))[:MAX_TRIED_FIELDS]:
+            variants.append(Variant(fields=(f"time={name}",), order="time"))
+        for trial, command in self._try(variants):
+            if _rises(trial):
+                result = f"{trial.describe_rise()} in the order of `{shorten(trial.time_field or 'time')}`"
+                yield self._describe(trial, command, result, "the newest record comes first")
+
+    def _holds_times(self, name: str) -> bool:
+        values = [value for value in self._count_values(name) if value.isprintable()]
+        times = parse_times(pa.chunked_array([values], pa.string())).to_pylist()
+        return len(times) > 1 and all(time is not None and time >= MIN_EPOCH_TIME for time in times)
+
+
+def _describe_fault(trial: SequenceOutcome) -> str:
+    return f"{describe_grouping(list(trial.grouping))}, {trial.format_finding(trial.first_violation)}"
