@@ -15,6 +15,8 @@ theme:
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
       toggle: { icon: material/weather-sunny, name: Switch to light mode }
+plugins:
+  - search: { separator: '(?:[\s,.:;=()"/\[\]]|--)+' } # a flag such as --partial-sends is one word
 markdown_extensions:
   - toc: { permalink: true }
   - pymdownx.highlight
@@ -22,6 +24,7 @@ markdown_extensions:
   - pymdownx.snippets: { check_paths: true, base_path: [!relative $config_dir] }
   - pymdownx.tabbed: { alternate_style: true }
 extra_css: [site.css]
+extra_javascript: [site.js]
 hooks: [docs/site_hooks.py]
 exclude_docs: |
   site_hooks.py

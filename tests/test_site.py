@@ -41,9 +41,11 @@ def test_the_search_finds_a_flag_and_nothing_is_loaded_from_another_host(browser
     from selenium.webdriver.support.wait import WebDriverWait
 
     requested_urls(browser)
-    browser.get(f"{site}?q=--partial-sends")
-    links = WebDriverWait(browser, 120).until(lambda _: find(browser, ".md-search-result__link"))
-    assert any("model-interface.html" in link.get_attribute("href") for link in links)
+    browser.get(site)
+    find(browser, ".md-search__input")[0].send_keys("--partial-sends")
+    WebDriverWait(browser, 120).until(
+        lambda _: find(browser, '.md-search-result__link[href*="interface.html?h=partial"]')
+    )
     assert [url for url in requested_urls(browser) if not url.startswith((site, "data:"))] == []
 
 
