@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from precede.checker.core.property_records import AGREEMENT, TOTAL_ORDER, index_records
+from precede.checker.core.property_records.meanings import has_common_pair
 from precede.checker.core.property_records.record import (
     RUN_PARAMETERS,
     STATE_PARAMETERS,
@@ -18,6 +19,7 @@ from precede.checker.core.property_records.record import (
     PropertyRecord,
 )
 from precede.checker.core.semantics.violations import READERS
+from precede.models import Message
 
 WITH_NEW_RECORDS = Path(__file__).parents[1] / "cases" / "check" / "new_records.py"
 PARTS = {field.name: getattr(TOTAL_ORDER, field.name) for field in fields(PropertyRecord)}
@@ -64,6 +66,12 @@ def test_a_record_with_an_unusable_part_is_refused(change):
 def test_a_property_of_quiescent_states_needs_a_precondition():
     with pytest.raises(TypeError, match="precondition"):
         index_records(replace(AGREEMENT, kind=Kind.AT_QUIESCENCE))
+
+
+def test_total_order_is_put_to_the_test_only_by_two_common_messages():
+    first, second = (Message(sender, 1, frozenset({3, 4})) for sender in (1, 2))
+    assert not has_common_pair(((), (), (first, second), (first,)))
+    assert has_common_pair(((), (), (first, second), (first, second)))
 
 
 def test_a_run_offers_every_parameter_that_a_meaning_may_have():

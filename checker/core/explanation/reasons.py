@@ -21,6 +21,7 @@ from .deciding_tests import find_admission, find_last_test, find_passing_over, f
 from .evaluations import DECISIONS, Evaluation
 from .listing import build_listing, list_assigned
 from .lost_dependency import find_lost_dependency
+from .missed_delivery import find_missed_delivery
 from .parts import Path, format_part, name_part, parts_of
 from .run_log import Call, RunLog, has_internal_steps
 
@@ -70,7 +71,7 @@ class _ReasonFinder:
         offered = copies or [transit for transit in refused if transit.message is None]
         if offered and (reason is None or reason.kind == "untested") and (call := self.run.offer(process, offered[0])):
             return self._build_reason("refused", message, call, find_refusal(call.log))
-        return reason
+        return reason and reason._replace(missed=find_missed_delivery(self.run, reason, self._id_in_model(message)))
 
     def _explain_buffering(self, message: MessageId, process: int) -> Reason | None:
         """Go back through the calls that may have scanned the buffer, from `internal` in the last state."""

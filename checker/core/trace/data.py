@@ -219,8 +219,10 @@ class Condition(NamedTuple):
 
 
 class MissedDelivery(NamedTuple):
-    """Only in traces before 0.10: a buffered message passes its `tests` in the final state, and has done so since
-    `method` ran in step `step`. `places` are where that call last looked at the message, or else where it returned."""
+    """A buffered message passes its `tests` in the final state, and has done so since `method` ran in step `step`.
+
+    `places` are where that call last looked at the message, or else where it returned.
+    """
 
     step: int
     method: str

@@ -170,7 +170,7 @@ TRACE = Format(
         "reasons[].is_retested": (Added[bool], "whether the first test has run again since"),
         "reasons[].missed": (
             NotRequired[dict],
-            "only before 0.10: present if the buffered message could be delivered in the final state",
+            "present if the buffered message is known to be deliverable in the final state",
         ),
         "reasons[].missed.step": (int, "the step since which it could"),
         "reasons[].missed.method": (str, "the method that was called in that step"),

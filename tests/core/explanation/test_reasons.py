@@ -15,7 +15,9 @@ from precede.checker.core.explanation.evaluations import Log
 from precede.checker.core.explanation.probed_calls import ProbedModel
 from precede.checker.core.explanation.reason_text import explain_messages, explanation_lines
 from precede.checker.core.loading import load_model
-from precede.checker.core.trace import write_trace
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import Counterexample
+from precede.checker.core.trace import record_trace, write_trace
 from precede.checker.core.trace.text import PAPER_NUMBERING, format_trace
 from precede.checker.papers.counterexample_files import FOLDER
 from precede.checker.support.errors import EnvironmentProblem
@@ -73,6 +75,29 @@ def test_a_change_after_the_last_test_is_given_with_both_steps(model, tested, ch
         reason.is_retested,
     )
     assert found == (tested, changed, is_retested)
+
+
+def test_an_assignment_of_the_old_value_is_no_change():
+    (reason, *_) = checked("late_max.py:LateMax", "Delivery").trace.reasons
+    (change,) = reason.changes
+    assert re.fullmatch(r"changed clock\[\d\] from 0 to 1", change.value)
+
+
+@pytest.mark.parametrize(
+    ("model", "place"),
+    [
+        ("missed_deliveries.py:NeverDrained", (23, "is returned without a test of the message")),
+        ("missed_deliveries.py:DiscardsCopies", (40, "is returned without a test of the message")),
+        ("missed_deliveries.py:WrongDrain", None),
+        ("late_max.py:LateMax", (21, "is not repeated")),
+    ],
+)
+def test_a_missing_test_of_a_deliverable_message_is_told_from_a_wrong_one(model, place, tmp_path):
+    trace = check(f"{CASES}/{model}", processes=2, sends=2, property="Delivery", engine="states").trace
+    write_trace(trace, tmp_path / "run.json")
+    missed = read_trace(tmp_path / "run.json").reasons[0].missed
+    assert (missed and (missed.places[0].line, missed.places[0].outcome)) == place
+    assert not missed or (missed.step, missed.method, missed.tests[0].depth) == (4, "receive", 0)
 
 
 def test_a_list_of_a_users_model_is_indexed_from_0():
@@ -223,3 +248,12 @@ def test_every_stored_counterexample_to_order_or_delivery_quotes_lines_of_its_mo
     assert len(chain) > 500
     for one in chain:
         assert re.match(r"\W*(\w*)", one.text)[1] in (models / one.file).read_text().splitlines()[one.line - 1], one
+
+
+def test_a_missed_delivery_is_written_as_version_0_9_wrote_it():
+    folder = Path(__file__).parents[2] / "released" / "adc1aefa"
+    old = read_trace(folder / "buffered-trace.json")
+    calls = ModelCalls(load_model(str(folder / "buffered.py")), old.bounds)
+    witness = Counterexample(old.schedule, old.violation.explanation, old.violation.process, old.violation.message)
+    new = record_trace(calls, old.bounds, old.schedule, property="Delivery", witness=witness)
+    assert new.reasons[0].missed == old.reasons[0].missed is not None

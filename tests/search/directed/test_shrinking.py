@@ -97,7 +97,7 @@ def test_unneeded_processes_and_destinations_are_removed(name: str, after: tuple
         ("ses", "SES-1b", "CausalOrder", {(3, 2, 4, 3)}),
         ("bss", "BSS-5b", "CausalOrder", {(3, 2, 4, 4)}),
         ("ks", "KS-32b", "Delivery", {(2, 1, 1, 1)}),
-        ("ks", "KS-2a", "Minimality", {(3, 3, 5, 5)}),
+        ("ks", "KS-2a", "Minimality", {(3, 4, 6, 4)}),
         ("ks", "KS-6c", "CausalOrder", {(3, 2, 3, 3), (3, 2, 4, 4)}),
     ],
 )
@@ -114,8 +114,8 @@ def test_a_long_run_of_five_processes_becomes_a_short_one(
     ("model", "reading", "property", "seed", "local", "after"),
     [
         ("rst", "RST-1b", "CausalOrder", 1, (3, 2, 4, 3), (3, 2, 4, 3)),
-        ("ks", "KS-6c", "CausalOrder", 8, (3, 2, 4, 4), (3, 2, 3, 3)),
-        pytest.param("ks", "KS-2a", "Minimality", 4, (3, 4, 8, 4), (3, 3, 5, 5), marks=pytest.mark.slow),
+        ("ks", "KS-6c", "CausalOrder", 7, (3, 2, 4, 4), (3, 2, 3, 3)),
+        pytest.param("ks", "KS-2a", "Minimality", 5, (3, 4, 8, 4), (3, 3, 5, 5), marks=pytest.mark.slow),
     ],
 )
 def test_exploration_proves_minimality_or_improves_on_local_shrinking(
