@@ -23,7 +23,7 @@ import pytest
 pytest.register_assert_rewrite("tests.common")  # before its first import, so that its assertions show their values
 
 from precede.checker.core.bounds import Bounds  # noqa: E402
-from tests.common.support import sampling, shared_spark, tiers  # noqa: E402
+from tests.common.support import platforms, sampling, shared_spark, tiers  # noqa: E402
 from tests.common.support.browser import start_browser, unavailable_reason  # noqa: E402
 
 if TYPE_CHECKING:
@@ -36,6 +36,9 @@ os.environ["PRECEDE_GITHUB_API"] = "none:"  # no test may download from the real
 signal.signal(signal.SIGINT, signal.default_int_handler)
 """Commands that are started in the background ignore Ctrl-C, and so would all that tests start."""
 
+if os.name == "nt":
+    platforms.use_utf_8()
+
 DEFAULT_MARK_EXPRESSION = "not sweep"
 """The mark expression that pyproject.toml sets."""
 SWEEP_KINDS = ("slow", "external", "fuzz")
@@ -46,6 +49,7 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     """Add our plugins, --shard and --validate-json."""
     pluginmanager.register(tiers)
     pluginmanager.register(sampling)
+    pluginmanager.register(platforms)
     parser.addoption("--validate-json", action="store_true", help="validate every JSON document that a test builds")
     parser.addoption("--shard", metavar="K/N", help="run only the K-th of N parts of the selected tests")
 

@@ -75,7 +75,8 @@ def test_nothing_in_the_project_uses_an_alias():
     found = {
         (path.name, name)
         for path in files
-        if path.suffix in (".py", ".md", ".toml") and not re.search("released|compat", str(path.relative_to(ROOT)))
+        if path.suffix in (".py", ".md", ".toml")
+        and not re.search("released|compat", path.relative_to(ROOT).as_posix())
         for name in re.findall(r"precede\.(?:checker|proofs)\.\w+", path.read_text())
         if name in old
     }

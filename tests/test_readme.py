@@ -30,7 +30,7 @@ ROOT = Path(__file__).parent.parent
 TOP_FOLDERS = ("models", "checker", "tla", "proofs")
 WRITTEN_BY_PRECEDE = (ROOT / "models/papers/README.md",)
 PAGES = {
-    str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
+    path.relative_to(ROOT).as_posix(): path.read_text(encoding="utf-8")
     for path in (
         ROOT / "README.md",
         ROOT / "models" / "pseudocode.md",

@@ -17,6 +17,7 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.support.version import VERSION
 from precede.models.catalog import CATALOG
+from tests.common.support.platforms import needs_linux
 
 SMALL = ("--processes", "3", "--sends", "2")
 SCENARIOS = Path(__file__).parents[1] / "scenarios"
@@ -207,7 +208,7 @@ def test_a_broken_pipe_is_quiet():
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not Path("/dev/full").exists(), reason="no full device here")
+@needs_linux
 def test_a_full_disk_is_one_line():
     with open("/dev/full", "w") as full:
         done = subprocess.run(

@@ -19,6 +19,7 @@ from precede.checker.output import demo
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.stop_reason import INTERRUPTED
+from tests.common.support.platforms import SIGHUP, needs_posix
 
 VIOLATING_CHECK = ("check", "rst", "--sends", "2", "--reading", "RST-1b")
 MODEL = """
@@ -131,7 +132,8 @@ def test_a_closed_stream_is_no_bug(closed, arguments, code):
     assert done.returncode == code and "Traceback" not in done.stderr and "bug" not in done.stderr
 
 
-@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
+@needs_posix
+@pytest.mark.parametrize("number", [signal.SIGTERM, SIGHUP])
 def test_sigterm_and_sighup_act_like_ctrl_c(number):
     code = (
         "import os, signal, precede.checker.cli as c, precede.checker.core.loading as l\n"

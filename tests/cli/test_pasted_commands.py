@@ -6,7 +6,6 @@ import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -23,7 +22,7 @@ ROOT = Path(__file__).parents[2]
 CLOCKS = re.search(r"```python\n(# clocks.py\n.*?)```", (ROOT / "README.md").read_text("utf-8"), re.DOTALL)[1]
 AWKWARD = "it's $HOME; (a) *"
 
-pytestmark = pytest.mark.skipif(not shutil.which("sh"), reason="needs a POSIX shell")
+pytestmark = pytest.mark.skipif(os.name != "posix", reason="needs a POSIX shell")
 
 
 @pytest.fixture(autouse=True)

@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.common.support.platforms import SIGKILL, needs_linux
+
 RELEASED = Path(__file__).parents[1] / "released" / "39dc329b"
 COMMANDS = {
     "study": ["study", "jang", "--out", "out"],
@@ -41,12 +43,13 @@ def wait_until(condition) -> bool:
     return time.monotonic() < deadline
 
 
+@needs_linux
 @pytest.mark.parametrize(
     ("command", "moment", "number"),
     [
         ("study", "script", signal.SIGINT),
         ("study", "java", signal.SIGTERM),
-        ("study", "java", signal.SIGKILL),
+        ("study", "java", SIGKILL),
         ("study", "workers", signal.SIGTERM),
         ("audit", "java", signal.SIGINT),
         ("query", "java", signal.SIGTERM),

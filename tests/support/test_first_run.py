@@ -21,6 +21,7 @@ from precede.checker import cli
 from precede.checker.support.native import compiler, disk_cache, kernels
 from precede.checker.support.native.disk_cache import KernelCache, list_cache_folders
 from precede.checker.support.native.runtime import Kernel
+from tests.common.support.platforms import needs_posix
 
 
 def double(number):
@@ -150,12 +151,13 @@ def test_two_first_runs_at_once_give_the_usual_result_and_a_third_compiles_nothi
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("send", [os.kill, os.killpg], ids=["process", "terminal"])
-def test_ctrl_c_during_compilation_leaves_a_usable_cache(send: Any, tmp_path: Path) -> None:
+@needs_posix
+@pytest.mark.parametrize("send", ["kill", "killpg"], ids=["process", "terminal"])
+def test_ctrl_c_during_compilation_leaves_a_usable_cache(send: str, tmp_path: Path) -> None:
     process = start("ks --workers 2", tmp_path)
     while len(list(tmp_path.rglob("*.kernel"))) < 3 and process.poll() is None:
         time.sleep(0.01)
-    send(process.pid, signal.SIGINT)
+    getattr(os, send)(process.pid, signal.SIGINT)
     assert finish(process)["verdict"] == "incomplete" and process.returncode == 3
     assert finish(start("ks --sends 2", tmp_path)) == finish(start("ks --sends 2", None))
 

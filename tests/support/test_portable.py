@@ -223,3 +223,15 @@ def test_memory_is_measured_without_the_proc_folder(monkeypatch, tmp_path):
     with_it = portable.current_memory()
     monkeypatch.setattr(portable, "Path", lambda name: tmp_path / "missing")
     assert portable.current_memory() == pytest.approx(with_it, rel=0.25)
+
+
+@needs_linux
+@pytest.mark.slow
+def test_elsewhere_a_test_is_skipped_only_for_what_the_system_lacks(tmp_path):
+    bodies = ("os.sched_getaffinity(0)", "open('/proc/self/stat')", "open('missing')", "portable.no_such_function()")
+    tests = "".join(f"def test_{number}():\n    {body}\n" for number, body in enumerate(bodies))
+    (tmp_path / "test_some.py").write_text(f"import os\nfrom precede.checker.support import portable\n{tests}")
+    program = (
+        f"import sys, pytest; sys.path.append({str(ROOT)!r}); pytest.main(['-p', 'tests.common.support.platforms'])"
+    )
+    assert "2 failed, 2 skipped" in run_python("macOS", tmp_path, "-c", program).stdout

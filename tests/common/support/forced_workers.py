@@ -1,9 +1,12 @@
 """A patch that makes even small searches share their model calls with worker processes, on any machine."""
 
 import os
+import sys
 import threading
 import time
 from dataclasses import dataclass, field
+
+import pytest
 
 from precede.checker.core.model_calls import portability
 from precede.checker.search.explicit.calls import parallel_calls
@@ -27,6 +30,8 @@ class WorkerLog:
 
 def force_workers(monkeypatch, start="fork", block_size=8, processors=2):
     """Report `processors`, share every batch, and start workers by "fork" or "spawn". Return a `WorkerLog`."""
+    if start == "fork" and sys.platform != "linux":
+        pytest.skip("precede forks workers only on Linux")
     log, existing_threads = WorkerLog(), set(threading.enumerate())  # Spark or a browser may have left idle threads
     monkeypatch.setattr(threading, "active_count", lambda: 1 + len(set(threading.enumerate()) - existing_threads))
     for module in (portable, parallel_calls):

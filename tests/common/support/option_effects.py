@@ -119,7 +119,7 @@ class Trial:
         for written in set(self.inputs.iterdir()) - before:
             for path in [written, *written.rglob("*")]:
                 if not {"__pycache__", "runs"} & set(path.parts):  # caches
-                    name = self._clean(str(path.relative_to(self.inputs)))
+                    name = self._clean(path.relative_to(self.inputs).as_posix())
                     is_text = path.suffix in TEXT_SUFFIXES and path.is_file()
                     files[name] = self._clean(path.read_text("utf-8")) if is_text else ""
             shutil.rmtree(written) if written.is_dir() else written.unlink()

@@ -27,6 +27,7 @@ from tests.common.fixtures.schedules import (
     triangle_trace,
     write_user_model,
 )
+from tests.common.support.platforms import needs_linux
 
 
 @pytest.fixture
@@ -136,6 +137,7 @@ def test_a_full_disk_leaves_the_old_file_and_nothing_half_written(tmp_path, monk
     assert path.read_text() == "old" and [p.name for p in tmp_path.iterdir()] == ["t.json"]
 
 
+@needs_linux
 def test_a_full_device_is_an_environment_error():
     with pytest.raises(EnvironmentProblem, match="No space left"):
         write_trace(random_trace("rst", Bounds(3, 3), 4), "/dev/full")

@@ -33,6 +33,7 @@ from precede.checker.support.process_pool import ProcessPool, Task
 from precede.models import Model
 from tests.common.support import forced_workers
 from tests.common.support.forced_workers import force_workers
+from tests.common.support.platforms import SIGKILL, needs_posix
 
 MODELS = """
 import collections, dataclasses, enum, functools, os, sys, time
@@ -399,7 +400,8 @@ def test_a_model_that_ends_python_is_reported_as_in_one_process(start) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("start", ["fork", "spawn"])
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+@needs_posix
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, SIGKILL])
 def test_a_signal_ends_a_hanging_model_as_in_one_process_and_leaves_no_worker(start, number) -> None:
     outcomes = []
     for workers in "12":

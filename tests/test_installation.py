@@ -1,0 +1,107 @@
+"""The README's two commands find wheels on the systems that it names, and tell an older Python what is wrong."""
+
+import ast
+import os
+import shutil
+import subprocess
+import sys
+import tomllib
+from itertools import product
+from pathlib import Path
+
+import pytest
+from packaging.requirements import Requirement
+
+from tests.common.support.platforms import needs_posix
+
+ROOT = Path(__file__).parent.parent
+LOCK = ROOT / ".ci/constraints.txt"
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+FIRST_COMMAND = PROJECT["dependencies"]
+SECOND_COMMAND = FIRST_COMMAND + PROJECT["optional-dependencies"]["test"]
+
+SYSTEMS = {
+    "Windows, x64": ("x86_64-pc-windows-msvc", "win32", "AMD64"),
+    "macOS 13, ARM": ("aarch64-apple-darwin", "darwin", "arm64"),
+    "macOS 13, Intel": ("x86_64-apple-darwin", "darwin", "x86_64"),
+    "Debian 12, ARM": ("aarch64-manylinux_2_36", "linux", "aarch64"),
+    "Debian 12, x86-64": ("x86_64-manylinux_2_36", "linux", "x86_64"),
+}
+"""uv's name, `sys_platform` and `platform_machine`. Later systems, such as Ubuntu 24.04, take the same wheels."""
+PYTHONS = ("3.11", "3.12", "3.13", "3.14")
+PYSPARK_NEEDS = ["grpcio-status", "zstandard"]
+"""What `pyspark[connect]` adds. PySpark itself is pure Python, and has no wheel anywhere."""
+TOO_OLD = "precede needs Python 3.11 or newer, and this is Python 3.9"
+
+
+@pytest.fixture(scope="module")
+def uv(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("uv")
+    subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--target", folder, "uv"], check=True)
+    return shutil.which("uv", path=folder / "bin")
+
+
+def resolve(uv, requirements, system, python, *options):
+    """Return the versions that uv chooses."""
+    command = [uv, "pip", "compile", "-", "--quiet", "--no-annotate", "--no-header", "--python", sys.executable]
+    command += ["--python-platform", SYSTEMS[system][0], "--python-version", python, *options]
+    text = "\n".join(line for line in requirements if not line.startswith("pyspark"))
+    variables = os.environ | {"MACOSX_DEPLOYMENT_TARGET": "13.0"}
+    ended = subprocess.run(command, input=text, env=variables, capture_output=True, text=True)
+    assert ended.returncode == 0, ended.stderr
+    return ended.stdout.split()
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("python", PYTHONS)
+@pytest.mark.parametrize("system", SYSTEMS)
+def test_both_commands_find_wheels(uv, system, python):
+    """pip takes the newest version that fits, with or without a wheel. So choose first, and then demand wheels."""
+    for requirements, options in ((FIRST_COMMAND, ()), (SECOND_COMMAND + PYSPARK_NEEDS, ("-c", LOCK))):
+        chosen = resolve(uv, requirements, system, python, *options)
+        assert resolve(uv, chosen, system, python, "--no-deps", "--only-binary", ":all:") == chosen
+
+
+def select(lines, system, python):
+    _, platform, machine = SYSTEMS[system]
+    markers = {"sys_platform": platform, "platform_machine": machine}
+    markers |= {"python_version": python, "python_full_version": f"{python}.9"}
+    return [need for need in lines if need.marker is None or need.marker.evaluate(markers)]
+
+
+def test_every_system_gets_one_locked_version_of_all_but_three_packages():
+    needs = [*map(Requirement, SECOND_COMMAND)]
+    locked = [Requirement(line) for line in LOCK.read_text("utf-8").splitlines() if not line.startswith("#")]
+    missing = set()
+    for system, python in product(SYSTEMS, PYTHONS):
+        selected, pins = select(needs, system, python), select(locked, system, python)
+        for need in selected:
+            (pin,) = (specifier for pin in pins if pin.name == need.name for specifier in pin.specifier)
+            assert pin.version in need.specifier, (system, python, need)
+        missing |= {(name, system, python) for name in {n.name for n in needs} - {n.name for n in selected}}
+    assert missing == {
+        ("llvmlite", "macOS 13, Intel", "3.14"),
+        *(("numba", "macOS 13, Intel", python) for python in PYTHONS),
+        *(("uvloop", "Windows, x64", python) for python in PYTHONS),
+    }
+
+
+def test_the_build_backend_refuses_an_older_python_before_it_imports_what_that_lacks():
+    source = (ROOT / ".ci/build_backend.py").read_text("utf-8")
+    ast.parse(source, feature_version=(3, 7))
+    older = "import sys; sys.version_info, sys.version, sys.modules['tomllib'] = (3, 9), '3.9.6 (default)', None\n"
+    ended = subprocess.run([sys.executable, "-c", older + source], capture_output=True, text=True)
+    assert (ended.returncode, ended.stderr.count("\n")) == (1, 1) and TOO_OLD in ended.stderr
+
+
+@needs_posix
+@pytest.mark.external
+@pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs an older Python")
+def test_python_and_pip_as_old_as_those_of_macos_say_what_is_wrong(tmp_path):
+    channel = ("--override-channels", "--channel", "conda-forge")
+    subprocess.run(["micromamba", "create", "-yq", "-p", tmp_path / "old", *channel, "python=3.9", "pip"], check=True)
+    for version in ("23.0.1", "21.2.4"):
+        install = [tmp_path / "old/bin/python", "-m", "pip", "install"]
+        subprocess.run([*install, "--quiet", f"pip=={version}"], check=True)
+        ended = subprocess.run([*install, "-e", ROOT], capture_output=True, text=True)
+        assert ended.returncode == 1 and TOO_OLD in ended.stderr and "Traceback" not in ended.stderr
