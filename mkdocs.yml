@@ -25,7 +25,7 @@ markdown_extensions:
   - pymdownx.tabbed: { alternate_style: true }
 extra_css: [site.css]
 extra_javascript: [site.js]
-hooks: [docs/site_hooks.py]
+hooks: [docs/site_hooks.py, docs/playground/hook.py]
 exclude_docs: |
   site_hooks.py
   reference_pages.py

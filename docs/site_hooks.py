@@ -25,7 +25,11 @@ from precede.checker.output.viewer.highlighting import TlaLexer
 ROOT = Path(__file__).parent.parent
 LINK = re.compile(r"(?<=\]\()(?![a-z]+:|#)[^)#\s]+")
 """The path of a relative Markdown link."""
-PLAYABLE = {"course": ("teach",), "examples": ("trace", "examples"), "gallery": ("trace", "gallery")}
+PLAYABLE = {
+    "course": ("teach", "--playground", "../playground/index.html"),
+    "examples": ("trace", "examples"),
+    "gallery": ("trace", "gallery"),
+}
 """The command that writes each folder of playable pages."""
 REFERENCES = runpy.run_path(str(ROOT / "docs/reference_pages.py"))["build_pages"]()
 """The texts that replace the placeholders of the generated pages."""

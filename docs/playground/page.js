@@ -1,0 +1,196 @@
+// The page: examples, buttons and the report. The build defines EXAMPLES (`list_examples` in build.py).
+// Sources and reports only ever become text nodes. The page of a counterexample gets a sandboxed frame.
+
+import { html, replace } from "../../checker/output/viewer/app/dom.js";
+import { Editor } from "./editor.js";
+import { decode, encode, load, save } from "./projects.js";
+import { Runner } from "./runner.js";
+
+// The usual bound of four sends can take minutes here, so Check deepens for ten seconds, unless an option says how far
+// or how to search.
+const CHOOSES_SEARCH = /(^|\s)(--(sends|scenario|sizes|silence)([\s=]|$)|--search[\s=]+(random|directed)|--engine[\s=]+z3)/;
+const LOCATION = /(\b\w+\.py(?::|, line )\d+)/;
+const VERDICTS = { 3: ["open", "No verdict"], 11: ["bad", "Violated"], 12: ["bad", "Violated"], 13: ["bad", "Violated"] };
+const INTRODUCTION = "Check tries every run of this model up to a bound, and draws a run that goes wrong. Prove covers any number of processes and messages. Both run in your browser, and your code stays there.";
+const FROM_LINK = "This model came with a link. Read it before you press Check or Prove: only then does its code run.";
+
+const element = (id) => document.getElementById(id);
+const editor = new Editor(element("editor"), element("tabs"), onEdit);
+const runner = new Runner(showProgress, (text) => showResult({ code: null, text }));
+let example;
+let isRunning = false;
+let hasRunLink = false;
+
+const readProject = () => ({ files: editor.files, arguments: element("arguments").value.trim() });
+const isSame = (first, second) => JSON.stringify([first.files, first.arguments]) === JSON.stringify([second.files, second.arguments]);
+
+// The command of a button. A whole command in the field, such as `precede list`, is taken as it is.
+function buildCommand(verb) {
+  const typed = readProject().arguments;
+  if (/^precede(\s|$)/.test(typed)) return typed;
+  const words = ["precede", verb];
+  if (/^(-|$)/.test(typed)) words.push(Object.keys(editor.files)[0]);
+  // An exercise's bound would only slow a proof down, or be refused by it.
+  words.push(verb === "prove" && example.exercise && typed === example.arguments ? typed.split(" ")[0] : typed);
+  if (verb === "check" && !CHOOSES_SEARCH.test(typed)) words.push("--sends auto", !typed.includes("--time-limit") && "--time-limit 10");
+  return [...words, "--open"].filter(Boolean).join(" ");
+}
+
+async function run(verb) {
+  if (isRunning || location.protocol === "file:") return;
+  const [project, line, started] = [readProject(), buildCommand(verb), example];
+  hasRunLink ||= !EXAMPLES.includes(example);
+  clearResult();
+  showCommand(line);
+  setRunning(true);
+  replace(element("status"), verb === "check" ? "Checking…" : "Proving…");
+  element("status").scrollIntoView({ block: "nearest" });
+  const result = await runner.run(project.files, line);
+  setRunning(false);
+  if (example !== started) return;
+  showResult(result, line, verb === "check" && project.arguments === example.arguments);
+  element("report").classList.toggle("outdated", !isSame(project, readProject()));
+}
+
+// No line ends inside a word, such as after the dashes of an option.
+function showCommand(line) {
+  replace(element("command"), line.split(/( )/).map((word) => (word === " " ? word : html("span", {}, word))));
+}
+
+function setRunning(value) {
+  isRunning = value;
+  // Unlike `disabled`, this keeps the keyboard's focus on the button.
+  for (const id of ["check", "prove"]) element(id).setAttribute("aria-disabled", value);
+  element("stop").setAttribute("aria-disabled", !value);
+}
+
+function showProgress(text, share) {
+  element("activity").hidden = text === null;
+  element("progress").textContent = text;
+  if (share === undefined) element("bar").removeAttribute("value");
+  else element("bar").value = share;
+}
+
+function clearResult() {
+  for (const id of ["status", "report", "run"]) replace(element(id));
+  element("report").classList.remove("outdated");
+  element("run").hidden = true;
+}
+
+function describeVerdict(code, line, text) {
+  if (code === null) return ["open", "Incomplete"];
+  if (code !== 0) return VERDICTS[code] ?? ["bad", "Error"];
+  if (/^proved /m.test(text) && /^precede\s+prove/.test(line)) return ["good", "Proved"];
+  return /^holds /m.test(text) ? ["good", "Holds within the bound"] : ["", "Done"];
+}
+
+function showResult({ code, text, page }, line, isExampleCheck) {
+  const [kind, verdict] = describeVerdict(code, line, text);
+  const isSolved = example.exercise && isExampleCheck && code === 0;
+  const next = EXAMPLES[EXAMPLES.indexOf(example) + 1];
+  replace(
+    element("status"),
+    html("span", { class: kind }, isSolved ? "Solved: the check holds" : verdict),
+    isSolved && next && html("button", { class: "plain", onclick: () => (location.hash = `example=${next.id}`) }, "Next exercise"),
+    page && html("button", { class: "plain", onclick: () => element("run").firstChild.focus() ?? element("run").scrollIntoView() }, "Step through the run ↓"),
+  );
+  replace(element("report"), html("div", {}, text.split(LOCATION).map((part, index) => (index % 2 ? linkToLine(part) : part))));
+  replace(element("run"), page && html("iframe", { title: "The counterexample, step by step", sandbox: "allow-scripts allow-downloads", srcdoc: page }));
+  element("run").hidden = !page;
+}
+
+function linkToLine(place) {
+  const [name, number] = place.split(/:|, line /);
+  return name in editor.files ? html("button", { class: "plain", onclick: () => editor.goToLine(name, Number(number)) }, place) : place;
+}
+
+function onEdit() {
+  const project = readProject();
+  if (!save(example.id, isSame(project, example) ? null : project)) replace(element("status"), "This browser does not keep your edits. Share gives you a link to them.");
+  else if (!isRunning && element("report").hasChildNodes()) replace(element("status"), html("span", { class: "muted" }, "Changed since this report"));
+  element("report").classList.add("outdated");
+  element("sharing").hidden = true;
+  if (!isRunning) showCommand(buildCommand("check"));
+}
+
+// Text in which `code` stands between backticks.
+const prose = (text) => text.split("`").map((part, index) => (index % 2 ? html("code", {}, part) : part));
+
+function describeExample() {
+  if (!example.exercise) return html("p", {}, EXAMPLES.includes(example) ? INTRODUCTION : FROM_LINK);
+  const { lesson, task, hint } = example.exercise;
+  return [
+    html("h2", {}, example.title),
+    html("p", {}, prose(task)),
+    html("p", {}, "Press Check to see what goes wrong, and mend the model until the check holds. ", html("a", { href: `../course/lesson-${lesson}.html` }, `Lesson ${lesson}`), " has the idea."),
+    html("details", {}, html("summary", {}, "Hint"), prose(hint)),
+  ];
+}
+
+function openExample(chosen) {
+  runner.stop();
+  if (hasRunLink) runner.start(); // its code may have changed precede itself
+  hasRunLink = false;
+  example = chosen;
+  const project = load(example.id) ?? example;
+  editor.open(project.files);
+  element("arguments").value = project.arguments;
+  showCommand(buildCommand("check"));
+  element("sharing").hidden = true;
+  const listed = [...new Set([...EXAMPLES, example])];
+  const options = (group) => listed.filter((item) => item.group === group).map((item) => html("option", { value: item.id, selected: item === example }, item.title));
+  replace(element("examples"), [...new Set(listed.map((item) => item.group))].map((label) => html("optgroup", { label }, options(label))));
+  replace(element("about"), describeExample());
+  clearResult();
+}
+
+// The fragment is `example=ID` or `model=...`. Edits are stored under the id, which for a link is its whole text.
+async function openAddress() {
+  const fragment = new URLSearchParams(location.hash.slice(1));
+  const model = fragment.get("model");
+  if (model === null) return openExample(EXAMPLES.find(({ id }) => id === fragment.get("example")) ?? EXAMPLES[0]);
+  try {
+    openExample({ ...(await decode(model)), id: model, group: "From a link", title: "The shared model" });
+  } catch {
+    openExample(EXAMPLES[0]);
+    replace(element("about"), html("p", { role: "alert" }, "The model in this link cannot be read. Perhaps a part of the link was cut off."));
+  }
+}
+
+async function share() {
+  element("sharing").hidden = false;
+  element("link").value = "";
+  try {
+    element("link").value = new URL(`#model=${await encode(readProject())}`, location.href);
+  } catch (error) {
+    return replace(element("shared"), error.message);
+  }
+  element("link").select();
+  const isCopied = await navigator.clipboard?.writeText(element("link").value).then(() => true, () => false);
+  replace(element("shared"), `This link holds your model and its options. ${isCopied ? "It has been copied." : "Copy it:"}`);
+}
+
+function reset() {
+  if (Object.keys(editor.files).join() === Object.keys(example.files).join()) editor.overwrite(example.files);
+  else editor.open(example.files);
+  element("arguments").value = example.arguments;
+  onEdit();
+}
+
+element("check").onclick = () => run("check");
+element("prove").onclick = () => run("prove");
+element("stop").onclick = () => runner.stop();
+element("share").onclick = share;
+element("reset").onclick = reset;
+element("examples").onchange = ({ target }) => (location.hash = `example=${target.value}`);
+element("arguments").oninput = onEdit;
+onkeydown = ({ key, ctrlKey, metaKey, target }) => {
+  if (key === "Enter" && (ctrlKey || metaKey || target === element("arguments"))) run("check");
+};
+onhashchange = openAddress;
+setRunning(false);
+showProgress(null);
+openAddress().then(() => {
+  if (location.protocol !== "file:") runner.start();
+  else replace(element("status"), "A browser cannot start Python from a page on disk. Serve this folder, as with `python -m http.server --bind 127.0.0.1`.");
+});

@@ -1,0 +1,48 @@
+// The Web Worker in which precede runs. It gets { files, line }, and posts messages whose `kind` is one of
+// "download", "progress", "ready", "started", "tick", "result" and "failure".
+// The build defines SIZES, the bytes of each download, and LOCK, the lock file of Pyodide without any packages.
+
+import { startPrecede } from "./python.js";
+
+const folder = new URL(".", import.meta.url).href;
+const plainFetch = fetch;
+const bytes = { loaded: 0, total: Object.values(SIZES).reduce((sum, size) => sum + size) - SIZES["z3.pack"] };
+
+// `fetch`, but it reports its progress, and takes Python itself compressed: not every server would compress it.
+async function download(address) {
+  const isCompressed = String(address).endsWith(".wasm");
+  const response = await plainFetch(isCompressed ? `${address}.gzip` : address);
+  if (!response.ok) throw new Error(`${response.url}: the server answered ${response.status}`);
+  const counted = response.body.pipeThrough(new TransformStream({
+    transform(chunk, stream) {
+      bytes.loaded += chunk.length;
+      postMessage({ kind: "download", ...bytes });
+      stream.enqueue(chunk);
+    },
+  }));
+  if (!isCompressed) return new Response(counted);
+  return new Response(counted.pipeThrough(new DecompressionStream("gzip")), { headers: { "Content-Type": "application/wasm" } });
+}
+
+function fail(error) {
+  postMessage({ kind: "failure", text: String(error?.message ?? error) });
+  throw error;
+}
+
+async function read(name) {
+  if (name === "z3.pack") Object.assign(bytes, { loaded: 0, total: SIZES[name] });
+  return (await fetch(folder + name)).arrayBuffer();
+}
+
+self.fetch = (address) => download(address).catch(fail); // Pyodide would only log a failed download, and wait for ever
+const { loadPyodide } = await import(`${folder}pyodide.mjs`).catch(fail);
+const load = (options) => loadPyodide({ ...options, indexURL: folder, lockFileContents: LOCK });
+const precede = await startPrecede(load, read, () => postMessage({ kind: "tick" })).catch(fail);
+
+self.onmessage = async ({ data: { files, line } }) => {
+  await precede.prepare(line).catch(fail);
+  postMessage({ kind: "started" });
+  const result = await precede.run(files, line, (text) => postMessage({ kind: "progress", text })).catch(fail);
+  postMessage({ kind: "result", ...result });
+};
+postMessage({ kind: "ready" });

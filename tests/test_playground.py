@@ -1,0 +1,323 @@
+"""Tests of the playground (docs/playground/): its Python under Node, and its page in Chromium.
+
+They are in one file because they share one build.
+"""
+
+import json
+import os
+import re
+import runpy
+import shlex
+import shutil
+import subprocess
+import sys
+import threading
+from contextlib import contextmanager
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from precede.checker.cli import run
+from tests.common.support.browser import click, click_button, console_messages, find, overflows, phone_screen, text
+from tests.common.support.manuals import extract_files
+
+ROOT = Path(__file__).parents[1]
+BUILD = runpy.run_path(str(ROOT / "docs/playground/build.py"))
+EXAMPLES = {example["id"]: example for example in BUILD["list_examples"]()}
+THRIFTY = EXAMPLES["thrifty"]["files"]
+CIRCLE = """
+from precede.models import Model, Packet, Step
+
+class Circle(Model):
+    direct, load = False, "unicast"
+    def start(self, me, processes):
+        return me
+    def send(self, state, message):
+        return Step(state, [Packet(state, d, message, None) for d in message.dests])
+    def receive(self, state, packet):
+        return Step(state, [Packet(state, packet.sender, packet.message, None)])
+"""
+ENDLESS = CIRCLE.replace("        return me\n", "        while True:\n            pass\n")
+SMALL_CHECKS = """
+check thrifty.py --sends 2
+check clocks.py:Clocks --sends 2
+check rst --reading RST-1b --sends 2
+check loopback.py:Loopback --sends 2
+check retrying.py:Retrying --sends 1 --lose 2
+check reliable.py:Reliable --sends 2 --crash 1 --partial-sends --set bug=1
+check broker.py:Broker --sends 2
+check broker.py:Broker --sends 2 --set bug=1
+check gossip.py:Gossip --sends 2 --set bug=1
+check durable.py:Clocks --sends 2 --crash 1 --restart 1 --set bug=1
+check bss --self at-send --sends 2 --property register.py:converges
+check ks --sends 2
+check jang --sends 2
+check gk --sends 2
+check sa --sends 2
+check circle.py --sends 1
+check missing.py
+check clocks.py --sendz 2
+"""
+
+
+@pytest.fixture(scope="module")
+def built():
+    if not shutil.which("npm"):
+        pytest.skip("npm is not installed")
+    return BUILD["build_playground"]()
+
+
+def run_under_node(built, *commands):
+    """Each command is a pair of files and the line after `precede`."""
+    return BUILD["run_headless"](built, [{"files": files, "line": f"precede {line}"} for files, line in commands])
+
+
+@pytest.fixture
+def run_installed(tmp_path, monkeypatch, capsys):
+    def run_line(files, line):
+        for name, source in files.items():
+            (tmp_path / name).write_text(source, "utf-8")
+        code, printed = run(shlex.split(line)), capsys.readouterr()
+        return {"code": code, "text": printed.out + printed.err}
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    yield run_line
+    for name in ("clocks", "thrifty"):  # other tests have files of these names
+        sys.modules.pop(name, None)
+
+
+def without_times(result):
+    """Leave out the seconds, and the advice that is printed only if a check takes long."""
+    report = re.sub(r"(?m)^precede: (estimate:|.*`precede prove` may cover).*\n", "", result["text"])
+    return result["code"], re.sub(r"\d[\d.,]* s\b", "... s", report).splitlines()
+
+
+@pytest.mark.external
+def test_under_node_the_manuals_small_checks_print_what_the_installed_command_prints(built, run_installed):
+    files = {"circle.py": CIRCLE} | extract_files((ROOT / "docs/guides/checking.md").read_text("utf-8")) | THRIFTY
+    lines = SMALL_CHECKS.strip().splitlines()
+    results = run_under_node(built, *((files, line) for line in lines))
+    expected = {line: without_times(run_installed(files, line)) for line in lines}
+    assert dict(zip(lines, map(without_times, results), strict=True)) == expected
+    assert [result["code"] for result in results[-2:]] == [2, 2]
+    assert {result["code"] for result in results[:-2]} == {0, 11, 12, 13}
+
+
+@pytest.mark.external
+def test_under_node_random_models_get_the_same_verdicts_and_counts(built, run_installed):
+    files = {"random_models.py": (ROOT / "tests/common/fixtures/random_models.py").read_text("utf-8")}
+    random, lines = Random(int(os.environ.get("PRECEDE_TEST_SEED", 0))), []
+    for _ in range(20 * int(os.environ.get("PRECEDE_TEST_EFFORT", 1))):
+        model = random.choice(("Direct", "Direct", "Semantic", "Protocol", "Protocol"))
+        bounds = random.choice(("--processes 2 --sends 3", "--dests unicast --sends 2", "--dests broadcast --sends 2"))
+        if random.random() < 0.3:
+            bounds = f"--processes 2 --sends 2 {random.choice(('--lose', '--duplicate', '--crash'))} 1"
+        channel = random.choice(("unordered", "fifo"))
+        seed = random.randrange(10**6)
+        lines.append(f"check random_models.py:{model} --set seed={seed} {bounds} --channel {channel} --max-states 3000")
+    results = run_under_node(built, *((files, f"{line} --json -") for line in lines))
+
+    def summarise(result):
+        document = json.loads(re.sub(r"(?m)^precede: .*\n", "", result["text"]))
+        verdicts = {item["name"]: item["verdict"] for item in document["properties"]}
+        return result["code"], verdicts, document["states"] if result["code"] == 0 else None
+
+    expected = {line: summarise(run_installed(files, f"{line} --json -")) for line in lines}
+    assert dict(zip(lines, map(summarise, results), strict=True)) == expected
+    assert {result["code"] for result in results} >= {0, 11, 12}
+
+
+@pytest.mark.external
+def test_under_node_an_edit_counts_and_what_cannot_work_gets_one_line(built):
+    never = THRIFTY | {"clocks.py": THRIFTY["clocks.py"].replace("<=", "<")}
+    specification = {"Purse.tla": "---- MODULE Purse ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\n===="}
+    before, after, endless, unquoted, *refused = run_under_node(
+        built,
+        (THRIFTY, "check thrifty.py --sends 2 --open"),
+        (never, "check thrifty.py --sends 2 --open"),  # only the imported file has changed
+        ({"endless.py": ENDLESS}, "check endless.py --answer-limit 1"),
+        ({}, "check 'ks"),
+        (specification, "tlc Purse.tla"),
+        ({}, "tlc ks"),
+        ({}, "check --program 'node node.js'"),
+        ({}, "run ks"),
+        ({}, "step ks"),
+        ({}, "explore ks"),
+    )
+    assert (before["code"], after["code"]) == (12, 11) and "<=" in before["text"] and "<=" not in after["text"]
+    assert before["page"].startswith("<!DOCTYPE html>") and not re.search("opened|precede trace", before["text"])
+    assert endless["code"] == 75 and re.search(r"endless\.py(:|, line )[78]", endless["text"])
+    assert unquoted == {"code": 2, "text": "precede: the command cannot be read: No closing quotation\n", "page": ""}
+    for result in refused:
+        assert re.fullmatch(r"precede: .*which a browser does not have: install precede.*\n", result["text"]), result
+
+
+@pytest.mark.external
+def test_the_download_is_at_most_20_megabytes_without_z3_and_has_its_licences(built):
+    assert sum(path.stat().st_size for path in built.iterdir() if path.name not in ("z3.pack", "licences.txt")) <= 20e6
+    licences = (built / "licences.txt").read_text("utf-8")
+    for name in ("@codemirror/view", "pyodide", "numpy", "networkx", "z3-solver", "click", "rich"):
+        assert f"\n==== {name}, " in licences
+
+
+@pytest.mark.slow
+def test_without_npm_a_site_builds_and_says_what_is_missing(tmp_path):
+    pytest.importorskip("mkdocs")
+    shutil.copytree(ROOT / "docs/playground", tmp_path / "docs/playground")
+    (tmp_path / "docs/index.md").write_text("[Play](playground/index.html)")
+    settings = {"site_name": "precede", "hooks": [str(ROOT / "docs/playground/hook.py")]}
+    (tmp_path / "mkdocs.yml").write_text(json.dumps(settings))
+    command = [sys.executable, "-m", "mkdocs", "build", "--strict"]
+    subprocess.run(command, cwd=tmp_path, env=os.environ | {"PATH": ""}, check=True)
+    (page,) = (tmp_path / "site/playground").iterdir()
+    assert "Node.js and npm are not installed" in page.read_text("utf-8")
+
+
+def test_the_pins_name_no_address():
+    assert not any("://" in (ROOT / "docs/playground" / name).read_text("utf-8") for name in BUILD["PINS"])
+
+
+@contextmanager
+def serve(folder):
+    """Provide the address of a server for the folder, and the list of the paths that were requested from it."""
+    requested = []
+
+    class Handler(SimpleHTTPRequestHandler):
+        def log_message(self, *_):
+            requested.append(self.path)
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(Handler, directory=folder)) as server:
+        thread = threading.Thread(target=server.serve_forever)
+        thread.start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}", requested
+        finally:
+            server.shutdown()
+            thread.join()
+
+
+@pytest.fixture
+def page(browser, built):
+    """Each test has another port, and so an empty storage."""
+    with serve(built) as (address, requested):
+        console_messages(browser)
+        browser.get(address)
+        yield address, requested
+        browser.get("about:blank")
+
+
+def wait_for(browser, condition):
+    from selenium.webdriver.support.wait import WebDriverWait
+
+    return WebDriverWait(browser, 400, 0.3).until(lambda _: condition())
+
+
+def wait_for_verdict(browser):
+    wait_for(browser, lambda: find(browser, "#stop[aria-disabled=true]"))
+    return text(browser, "#status > span")
+
+
+def press_button(browser, name):
+    click_button(browser, name)
+    return wait_for_verdict(browser)
+
+
+def write_source(browser, source):
+    from selenium.webdriver import Keys
+
+    find(browser, ".cm-content")[0].send_keys(Keys.CONTROL, "a")
+    browser.execute_cdp_cmd("Input.insertText", {"text": source})
+    wait_for(browser, lambda: source.strip().splitlines()[-1] in text(browser, ".cm-content"))
+
+
+def write_arguments(browser, arguments):
+    find(browser, "#arguments")[0].clear()
+    find(browser, "#arguments")[0].send_keys(arguments)
+
+
+@pytest.mark.external
+def test_check_mend_prove_and_stop(browser, page):
+    from selenium.webdriver import Keys
+
+    _, requested = page
+    assert press_button(browser, "Check") == "Violated"
+    assert text(browser, "#command") == "precede check thrifty.py --sends auto --time-limit 10 --open"
+    (frame,) = find(browser, "iframe")
+    assert "allow-same-origin" not in frame.get_attribute("sandbox")
+    browser.switch_to.frame(frame)
+    assert wait_for(browser, lambda: find(browser, ".verdict .chip"))[0].text.startswith("CausalOrder")
+    browser.switch_to.default_content()
+    with phone_screen(browser):
+        assert not overflows(browser, "html")
+
+    click_button(browser, "clocks.py:")
+    assert text(browser, "#tabs [aria-pressed=true]") == "clocks.py" and "<=" in text(browser, ".cm-activeLine")
+    click(browser, "#tabs button")
+    write_source(browser, THRIFTY["thrifty.py"].replace(" * (k == message.sender)", ""))
+    browser.refresh()
+    assert "k == message.sender" not in wait_for(browser, lambda: text(browser, ".cm-content").strip())
+    write_arguments(browser, "--sends 2")
+    find(browser, ".cm-content")[0].send_keys(Keys.CONTROL, Keys.ENTER)
+    assert wait_for_verdict(browser) == "Holds within the bound" and not find(browser, "iframe")
+    assert "at most 2 broadcasts" in text(browser, "#report") and "/z3.pack" not in requested
+    assert press_button(browser, "Prove") == "Proved" and requested.count("/z3.pack") == 1
+    assert "proved for any number of processes" in text(browser, "#report")
+
+    write_arguments(browser, "ks --sends 6")
+    click_button(browser, "Check")
+    wait_for(browser, lambda: "states" in text(browser, "#progress"))
+    assert press_button(browser, "Stop") == "Incomplete"
+    click_button(browser, "Reset")
+    assert press_button(browser, "Check") == "Violated" and console_messages(browser) == []
+
+
+@pytest.mark.external
+def test_a_shared_model_runs_only_after_a_click_stays_text_and_reaches_no_other_server(browser, page, tmp_path):
+    address, requested = page
+    with serve(tmp_path) as (other, requested_from_other):
+        write_source(
+            browser,
+            f"""import js
+def fetch(address):
+    request = js.XMLHttpRequest.new()
+    request.open("GET", address, False)
+    request.send()
+fetch("{address}/style.css?ran")
+print("<img src=x>", hasattr(js, "document"), hasattr(js, "localStorage"))
+fetch("{other}/")
+""",
+        )
+        click_button(browser, "Share")
+        link = wait_for(browser, lambda: find(browser, "#link")[0].get_property("value"))
+        browser.execute_script("localStorage.clear()")
+        browser.get("about:blank")
+        browser.get(link)
+        wait_for(browser, lambda: "came with a link" in text(browser, "#about") and find(browser, "#activity[hidden]"))
+        assert "import js" in text(browser, ".cm-content") and "/style.css?ran" not in requested
+        assert press_button(browser, "Check") == "Error" and "/style.css?ran" in requested
+        assert "<img src=x> False False" in text(browser, "#report") and not find(browser, "#report img")
+        assert "line 5" in text(browser, "#report") and requested_from_other == []
+    browser.get(link[:-20])
+    wait_for(browser, lambda: "cannot be read" in text(browser, "#about"))
+    console_messages(browser)
+
+
+@pytest.mark.external
+def test_an_exercise_is_solved_by_its_own_check_and_a_model_stuck_in_native_code_is_stopped(browser, page):
+    browser.get(f"{page[0]}/#example=history")
+    wait_for(browser, lambda: "Exercise 2" in text(browser, "#about"))
+    source = EXAMPLES["history"]["files"]["history.py"]
+    write_arguments(browser, "history.py --processes 2 --sends 2")
+    assert press_button(browser, "Check") == "Holds within the bound"
+    click_button(browser, "Reset")
+    assert press_button(browser, "Check") == "Violated"
+    write_source(browser, source.replace("set(state.sent)", "state.sent | state.delivered"))
+    assert press_button(browser, "Check") == "Solved: the check holds"
+    click_button(browser, "Next exercise")
+    wait_for(browser, lambda: "Exercise 3" in text(browser, "#about"))
+    write_source(browser, "import itertools\nmax(itertools.repeat(0))")
+    assert press_button(browser, "Check") == "Incomplete" and "has not returned for 20 s" in text(browser, "#report")
