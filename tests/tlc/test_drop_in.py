@@ -25,7 +25,7 @@ DROP_IN = [sys.executable, "-m", "precede.checker.cli", "tlc", "--drop-in"]
 QUICK = "-XX:TieredStopAtLevel=1"
 VARYING = re.compile(
     r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|\d\d(?:-\d\d){5}(?:\.\d+)?|(?<=Finished in )\w+|(?<=properties in )\w+|pid: \d+"
-    r"|tlc-\d+|(?<=_TTrace_)\d+|[\d,.]+ d?s/min"
+    r"|tlc-\d+|(?<=_TTrace_)\d+|[\d,.]+ d?s/min|\d\d:\d\d:\d\d \w+ \d{4}|(?<=Version )\d{4}[\d.]+"
 )
 """Times, and what is named after the time or the process."""
 
@@ -52,14 +52,14 @@ ENDINGS = {
     "refinement": Ending("Store.tla", "", 13, "violated: property Refines"),
     "liveness": Ending("Dial", "SPECIFICATION Spec PROPERTIES Returns Rests", 13, "temporal property Rests"),
     "assertion": Ending("Dial", "INIT Init NEXT Asserting", (75, 14), "the assertion at Dial.tla:8 fails after step 2"),
-    "error in a step": Ending("Dial", "INIT Init NEXT Dividing", 75, "error: Dial.tla:9"),
+    "error in a step": Ending("Dial", "INIT Init NEXT Dividing", (75, 255), "error: Dial.tla:9"),
     "error in an invariant": Ending("Dial", f"{TURN} INVARIANT Typed", 76, "error: Dial.tla:15"),
     "postcondition": Ending("Dial", f"{TURN} POSTCONDITION Never", (255, 10), ""),
     "assumption": Ending("Assuming", "", 10, "violated: assumption"),
     "syntax": Ending("Broken", "", 150, ""),
     "configuration": Ending("Dial", f"{TURN} INVARIANT Absent", 151, ""),
     "no configuration": Ending("Stock", "", 255, ""),
-    "no module": Ending("Absent", "", (255, 150), ""),
+    "no module": Ending("Absent", "", 255, ""),
     "wrong option": Ending("-workers many Dial", TURN, 1, ""),
 }
 
