@@ -10,17 +10,27 @@ snapshot taken when the step is returned.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import re
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import Field, dataclass, field, fields
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, NamedTuple
 
 State = Any
 Fact = tuple[tuple[int, int], int]
 """((sender, number), destination): the destination must still get that message."""
+Load = Literal["unicast", "multicast", "broadcast", "groups"]
+Channel = Literal["unordered", "fifo", "fifo-delivery", "fifo-arrival", "rendezvous"]
+SelfMessages = Literal["forbidden", "network", "at-send"]
 
 
 class Message(NamedTuple):
-    """An application message. Processes are 1..n; the identity is (sender, number), numbers count from 1 per sender."""
+    """An application message. Its identity is (sender, number).
+
+    Attributes:
+        sender: The process that sends it. Processes are numbered from 1.
+        number: 1 for the sender's first message, 2 for its second, and so on.
+        dests: The processes that must deliver it.
+    """
 
     sender: int
     number: int
@@ -30,47 +40,74 @@ class Message(NamedTuple):
 class Packet(NamedTuple):
     """The copy of a message addressed to one destination, with its control information, while in transit.
 
-    `sender` is who transmits it: the message's sender, or a process that passes the message on.
+    Attributes:
+        sender: The process that transmits it: the message's sender, or a process that passes the message on.
+        to: The process that receives it.
+        message: The application's message.
+        control: Any value. The packet also carries every Message inside it, which the receiver may deliver or pass on.
     """
 
     sender: int
     to: int
     message: Message
     control: Any
-    """Any value. The packet also carries every Message inside it, which the receiver may deliver or pass on."""
 
 
 class Signal(NamedTuple):
     """A packet of the protocol itself, such as an acknowledgement, a token or a batch. Its receipt does not order
-    messages (SA-12a)."""
+    messages (SA-12a).
+
+    Attributes:
+        sender: The process that transmits it.
+        to: The process that receives it.
+        control: Any value. The signal carries every Message inside it, which the receiver may deliver or pass on.
+    """
 
     sender: int
     to: int
     control: Any
-    """Any value. The signal carries every Message inside it, which the receiver may deliver or pass on."""
 
 
 class Step(NamedTuple):
-    """What a process does in one atomic step: its new state, what it transmits, and the messages it delivers."""
+    """What a process does in one atomic step.
+
+    Attributes:
+        state: The new state of the process.
+        packets: The packets and signals that it transmits, as a list or a tuple.
+        delivered: The messages that it delivers: a list or a tuple in that order, a set atomically.
+        depends_on: Only for `Model.semantic`: the latest earlier event of this process on which this event depends,
+            counted from 1, or 0 for none. The application chooses it, so give one alternative for each choice.
+        name: What an internal step is called in a trace, such as "pass the token to 2".
+    """
 
     state: State
-    packets: tuple[Packet | Signal, ...] | Any = ()
-    """A tuple or a list. (With `Any`, type checkers accept a list, and still let code treat the field as a tuple.)"""
-    delivered: tuple[Message, ...] | Any = ()
-    """A tuple or a list: the messages are delivered in that order. A set: they are delivered atomically."""
+    packets: Sequence[Packet | Signal] = ()
+    delivered: Collection[Message] = ()
     depends_on: int | None = None
-    """Only for `Model.semantic`: the latest earlier event of this process on which this event depends, counted from 1,
-    or 0 for none. The application chooses it, so give one alternative for each choice."""
     name: str = ""
-    """What an internal step is called in a trace, such as "pass the token to 2"."""
 
 
 class Joint(NamedTuple):
-    """A step of all processes at once, such as a change of the view: its name and every process's new state."""
+    """A step of all processes at once, such as a change of the view.
+
+    Attributes:
+        name: What the step is called in a trace.
+        states: The new state of every process, that of process 1 first.
+    """
 
     name: str
     states: tuple[State, ...] | Any
 
+
+def _document_fields(*classes: type) -> None:
+    """Give each field its text from the docstring of its class, which `help` shows in place of "Alias for field"."""
+    for cls in classes:
+        attributes = (cls.__doc__ or "").partition("Attributes:")[2]
+        for _, name, text in re.findall(r"^( +)(\w+): (.*(?:\n\1 +.*)*)", attributes, re.MULTILINE):
+            getattr(cls, name).__doc__ = " ".join(text.split())
+
+
+_document_fields(Message, Packet, Signal, Step, Joint)
 
 Steps = Step | Iterable[Step] | None
 """One step, several alternatives, or None: sending is not enabled, or the paper's "wait until" does not hold yet."""
@@ -115,32 +152,39 @@ class Model:
 
     It may also define the hooks `optional`, `recover` and `peer_crashed`. A method of such a name that the model uses
     itself is taken for a helper, unless the class lists its hooks: `hooks = ("recover",)`.
+
+    Attributes:
+        load: The widest destinations that the algorithm is made for: "unicast", "multicast", "broadcast" or "groups".
+        channel: The weakest channel that it is made for: "unordered", "fifo", "fifo-delivery", "fifo-arrival" or
+            "rendezvous".
+        self_messages: The default of --self. With "network" or "at-send", a broadcast includes its sender, as in most
+            textbooks.
+        direct: True if `send` transmits one packet to each destination, and `receive` delivers its message at once.
+            The only other steps allowed are the internal events of a semantic order. Set it to False if the model has
+            signals, buffers, relays, joint steps or other internal steps.
+        semantic: Whether only messages that depend on each other are ordered (Gambhire-Kshemkalyani). Every Step then
+            says what it `depends_on`.
+        claims: The names of the properties that the paper claims. precede checks these unless the user names others.
+            It adds CausalOrder to the claims of a built-in model, also where a subclass inherits them.
+        title: One line that names the algorithm, for `precede list`.
+        source: Where it is published.
+        status: How we know it: "read in full"; "found" in public text or code; or "reconstructed" from other authors'
+            summaries.
+        assumes: What it assumes of the system, in words.
+        size: The size of the control information of one packet, as a formula.
     """
 
     title: ClassVar[str] = ""
     source: ClassVar[str] = ""
     status: ClassVar[str] = ""
-    """How we know the algorithm: "read in full"; "found" in public text or code; or "reconstructed" from other authors'
-    summaries."""
     assumes: ClassVar[str] = "reliable, asynchronous channels"
-    load: ClassVar[str] = "multicast"
-    """The widest load the algorithm is made for: unicast, multicast or broadcast."""
+    load: ClassVar[Load] = "multicast"
     size: ClassVar[str] = ""
-    """The size of the control information of one packet, as a formula."""
     claims: ClassVar[tuple[str, ...]] = ("CausalOrder", "Delivery")
-    """The names of the properties that the paper claims. precede checks these unless the user names others. It adds
-    CausalOrder to the claims of a built-in model, also where a subclass inherits them."""
-    channel: ClassVar[str] = "unordered"
-    """The weakest channel that the algorithm is made for: unordered, fifo, fifo-delivery, fifo-arrival, rendezvous."""
-    self_messages: ClassVar[str] = "forbidden"
-    """The default of --self. With "network" or "at-send", a broadcast includes its sender, as in most textbooks."""
+    channel: ClassVar[Channel] = "unordered"
+    self_messages: ClassVar[SelfMessages] = "forbidden"
     direct: ClassVar[bool] = True
-    """True if `send` transmits one packet to each destination, and `receive` delivers its message at once. The only
-    other steps allowed are the internal events of a semantic order. Set it to False if the model has signals, buffers,
-    relays, joint steps or other internal steps."""
     semantic: ClassVar[bool] = False
-    """Whether only messages that depend on each other are ordered (Gambhire-Kshemkalyani): every Step then says what
-    it `depends_on`."""
 
     @property
     def self_addressed(self) -> bool:

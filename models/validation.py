@@ -20,16 +20,12 @@ from dataclasses import MISSING, Field, fields
 from difflib import get_close_matches
 from functools import cached_property
 from itertools import chain
-from typing import Any
+from typing import Any, get_args
 
 from .attribute_uses import Use, find_use, is_built_in_class, is_read_from_class
-from .interface import Model
+from .interface import Channel, Load, Model, SelfMessages
 
-CHOICES = {
-    "load": ("unicast", "multicast", "broadcast", "groups"),
-    "channel": ("unordered", "fifo", "fifo-delivery", "fifo-arrival", "rendezvous"),
-    "self_messages": ("forbidden", "network", "at-send"),
-}
+CHOICES = {"load": get_args(Load), "channel": get_args(Channel), "self_messages": get_args(SelfMessages)}
 """The attributes that take one of a few strings, with these strings. `FLAGS` take a bool, and `TEXTS` any string."""
 FLAGS = ("direct", "semantic", "self_addressed")
 TEXTS = ("title", "source", "status", "assumes", "size")

@@ -76,12 +76,79 @@ class CompletedBound(TypedDict):
     warnings: list[str]
 
 
-class Checked(str):
+class _OtherFields:
+    """The less common JSON fields of a check or a proof, declared for type checkers.
+
+    Which of them a result has, and their types, depend on the kind of search (docs/reference/json-formats.md).
+    """
+
+    begins: Any
+    bounds: Any
+    calls: Any
+    channel: Any
+    check_defaults: Any
+    deliveries: Any
+    departures: Any
+    digest: Any
+    engine: Any
+    explanation: Any
+    explored: Any
+    forwards: Any
+    global_states: Any
+    hard: Any
+    judged: Any
+    kept: Any
+    known: Any
+    labels: Any
+    largest: Any
+    local_states: Any
+    long_runs: Any
+    lost: Any
+    notes: Any
+    obstacles: Any
+    omission_probability: Any
+    on_paper: Any
+    orbits: Any
+    order: Any
+    outside: Any
+    packets: Any
+    pairs: Any
+    pasts: Any
+    peak_memory_bytes: Any
+    process: Any
+    program: Any
+    read_states: Any
+    reduced: Any
+    rounds: Any
+    runs: Any
+    scenario: Any
+    search: Any
+    seed: Any
+    seeds: Any
+    sending: Any
+    sends: Any
+    settings: Any
+    shortest: Any
+    signals: Any
+    states: Any
+    steps: Any
+    symmetry: Any
+    to_the_end: Any
+    tool: Any
+    trace_length: Any
+    uncompared_branches: Any
+    unexecuted_steps: Any
+    values: Any
+    version: Any
+    violations: Any
+    warnings: Any
+
+
+class Checked(str, _OtherFields):
     """The result of `check`. It is true if the properties hold.
 
     As a string it is the output of the command, so `assert result.holds, result` shows the counterexample. Each field
-    of the JSON is an attribute; the fields depend on the engine and the kind of search, and only the common ones are
-    typed here.
+    of the JSON is an attribute; the fields depend on the engine and the kind of search.
     """
 
     result: Any
@@ -153,11 +220,13 @@ class Checked(str):
             verdicts = (SimpleNamespace(name=name, **item) for name, item in self.json.get("properties", {}).items())
         return {verdict.name: verdict for verdict in verdicts}
 
-    def __getattr__(self, name: str) -> Any:
-        fields = vars(self).get("json", {})
-        if name not in fields:
-            raise AttributeError(f"the result has no field {name!r}; it has {', '.join(fields)}")
-        return fields[name]
+    if not TYPE_CHECKING:  # a type checker would take it to mean that every misspelt attribute exists
+
+        def __getattr__(self, name: str) -> Any:
+            fields = vars(self).get("json", {})
+            if name not in fields:
+                raise AttributeError(f"the result has no field {name!r}; it has {', '.join(fields)}")
+            return fields[name]
 
     def __contains__(self, text: object) -> bool:
         """Return whether the text occurs, also across a line break, since long lines are wrapped to the terminal."""

@@ -12,6 +12,7 @@ from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import islice
+from typing import Any
 
 from precede.checker.core.causal_past import MessageId, id_of
 from precede.checker.core.external import Body
@@ -123,7 +124,8 @@ class ForgetfulProgram(GuessedProgram):
             if _uses_piggybacked(node_of(step)):
                 raise ModelError("the program uses a message that none of its inputs names")
             self._note_subjects(step)
-            after, packets = self._represent(node_of(step)), tuple(map(_without_multicasts, step.packets))
+            after = self._represent(node_of(step))
+            packets: tuple[Any, ...] = tuple(map(_without_multicasts, step.packets))
             steps.append(step._replace(state=self._first_nodes.setdefault(after, after), packets=packets))
         return tuple(steps)
 

@@ -265,7 +265,7 @@ class Process:
             if self._is_built_in_direct and type(result) is Step:
                 state, packets, delivered, _, _ = result
                 transmissions = self._snapshot_packets(method, packets) if packets else []
-                return Outcome(state, None, transmissions, delivered, False)
+                return Outcome(state, None, transmissions, tuple(delivered), False)
             steps = self._as_steps(method, result)
             for step in steps if self._dependency is None else self._select_dependent(steps, self._dependency):
                 return self._snapshot_step(method, step)

@@ -177,11 +177,11 @@ class ModelCalls(RepeatedCalls):
             yield send
             return
         index = next(index for index, packet in enumerate(send.packets) if packet is own)
-        others = send.packets[:index] + send.packets[index + 1 :]
+        others = (*send.packets[:index], *send.packets[index + 1 :])
         for receipt in receipts:
-            delivered = send.delivered + receipt.delivered
+            delivered = (*send.delivered, *receipt.delivered)
             delivered = atomic(delivered) if type(receipt.delivered) is AtomicDelivery else delivered
-            yield Step(receipt.state, others + receipt.packets, delivered, send.depends_on, receipt.name)
+            yield Step(receipt.state, (*others, *receipt.packets), delivered, send.depends_on, receipt.name)
 
     def receive(self, state: State, packet: Packet) -> tuple[Step, ...]:
         """Return the alternative steps that receive `packet`; none if the delivery condition does not hold yet."""

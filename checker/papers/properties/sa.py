@@ -181,7 +181,7 @@ def transmitted_by(model: SA, before: SAState, event: Any, after: SAState) -> Tr
         steps = model.receive(before, event)
     elif isinstance(event, Signal):
         steps = model.signal(before, event)
-    return next((step.packets for step in iter_steps(steps) if step.state == after), None)
+    return next((tuple(step.packets) for step in iter_steps(steps) if step.state == after), None)
 
 
 def demanded_deliveries(
