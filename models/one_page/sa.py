@@ -30,8 +30,8 @@ class SA(Model):
     load = "unicast"
     direct = False  # it sends messages of its own
 
-    # Differs: the paper has n < k <= n^2, but three processes never exceed such a threshold.
-    k: int = parameter(2, "the threshold: how many non-zero entries a process allows in its matrix")
+    # Differs: the paper has n < k <= n^2, which three processes never exceed. With 1, four sends try every step.
+    k: int = parameter(1, "the threshold: how many non-zero entries a process allows in its matrix")
 
     def start(self, me: int, processes: int) -> Process:
         """M and DELIV are zero."""
