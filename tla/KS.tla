@@ -13,6 +13,10 @@
 EXTENDS CausalSystem, KSLog
 
 VARIABLES
+    \* clock is the paper's, but no step reads it: the timestamp of a message
+    \* is its number, which NextMessage takes from the history, and which
+    \* equals clock after SND(1).
+    \* In one_page/KS.tla, clock gives the timestamp.
     clock, \* clock[j]: local counter
     SR,    \* SR[j][k]: timestamp of the last message of k delivered at j
     LOG    \* LOG[j]: entries (s, t, D): D must still get message t of s

@@ -53,7 +53,8 @@ def test_the_default_configuration_of_a_paper_has_the_triangle_of_unicasts(name)
 
 
 def test_the_configurations_in_the_folder_are_those_of_the_manifest():
-    found = {path.relative_to(FOLDER).as_posix(): path.read_text() for path in FOLDER.rglob("*.cfg")}
+    generated = set(FOLDER.rglob("*.cfg")) - set(FOLDER.glob("one_page/*.cfg"))
+    found = {path.relative_to(FOLDER).as_posix(): path.read_text() for path in generated}
     assert found == list_configurations()
     assert all(found[run.path].endswith("\nCHECK_DEADLOCK FALSE\n") for run in read_manifest())
 

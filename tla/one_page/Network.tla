@@ -1,0 +1,80 @@
+------------------------------- MODULE Network --------------------------------
+(***************************************************************************)
+(* What the four algorithms share: a network that delays and reorders      *)
+(* packets but loses none, and the definition of causal order.             *)
+(*                                                                         *)
+(* A message is [sender, number, dests].  A packet is a record with the    *)
+(* field `to', the field `msg' for its message, and whatever else the      *)
+(* algorithm attaches.                                                     *)
+(***************************************************************************)
+EXTENDS Naturals, FiniteSets, TLC
+
+CONSTANTS
+    N,          \* the number of processes
+    MaxSends    \* the number of messages that they send in all
+
+VARIABLES
+    network,    \* the set of packets in transit
+    before,     \* before[m]: the messages that precede the sent message m
+    delivered   \* delivered[i]: the messages that process i has delivered
+
+(* before and delivered only record the history.  No algorithm reads them. *)
+networkVars == <<network, before, delivered>>
+
+Proc == 1..N
+
+Sent == DOMAIN before
+
+SentBy(i) == {m \in Sent : m.sender = i}
+
+NetworkInit ==
+    /\ network = {}
+    /\ before = [m \in {} |-> {}]
+    /\ delivered = [i \in Proc |-> {}]
+
+-------------------------------------------------------------------------------
+(* The messages that the application at i may send next: to any others. *)
+Multicasts(i) ==
+    IF Cardinality(Sent) = MaxSends
+    THEN {}
+    ELSE [sender : {i},
+          number : {Cardinality(SentBy(i)) + 1},
+          dests  : (SUBSET (Proc \ {i})) \ {{}}]
+
+Unicasts(i) == {m \in Multicasts(i) : Cardinality(m.dests) = 1}
+
+(* m is sent in these packets.  Its causes precede it, and so do theirs. *)
+SendAfter(causes, m, packets) ==
+    /\ network' = network \cup packets
+    /\ before' = before @@ (m :> causes \cup UNION {before[cause] : cause \in causes})
+    /\ UNCHANGED delivered
+
+(* Happened-before: all that the sender has sent or delivered is a cause. *)
+Send(m, packets) ==
+    SendAfter(SentBy(m.sender) \cup delivered[m.sender], m, packets)
+
+(* The message of the packet is delivered, and its receiver sends packets. *)
+DeliverAndSend(packet, packets) ==
+    /\ network' = (network \ {packet}) \cup packets
+    /\ delivered' = [delivered EXCEPT ![packet.to] = @ \cup {packet.msg}]
+    /\ UNCHANGED before
+
+Deliver(packet) == DeliverAndSend(packet, {})
+
+(* A packet without a message is received.  The application sees nothing. *)
+Consume(packet) ==
+    /\ network' = network \ {packet}
+    /\ UNCHANGED <<before, delivered>>
+
+(* A behavior may end here.  To stop with packets in transit is a deadlock. *)
+Quiescent == network = {}
+
+-------------------------------------------------------------------------------
+(* With m, a process has delivered all messages to it that precede m. *)
+CausalOrder ==
+    \A i \in Proc : \A m \in delivered[i] : \A earlier \in before[m] :
+        i \in earlier.dests => earlier \in delivered[i]
+
+(* In the end, every message is delivered at all its destinations. *)
+Delivery == <>[](\A m \in Sent : \A i \in m.dests : m \in delivered[i])
+===============================================================================

@@ -1,0 +1,111 @@
+---------------------------------- MODULE SA ----------------------------------
+\* precede tlc SA.tla
+(***************************************************************************)
+(* Sanchez and Alvarez, "A lightweight asynchronous algorithm for causal   *)
+(* delivery using extra message insertion", DISC 2000, Section 3.  The     *)
+(* paper gives its steps in prose; the labels u1 to x3 are ours.           *)
+(*                                                                         *)
+(* The entry [x, y] of a matrix is the constraint that P_y has delivered   *)
+(* so many messages from P_x, extra ones included.                         *)
+(***************************************************************************)
+EXTENDS Network
+
+CONSTANT k  \* the threshold: how many non-zero entries a process allows
+
+(* Differs: the paper has N < k <= N^2, which three processes never        *)
+(* exceed.  With k = 1, four sends try every step.                         *)
+ASSUME k \in Nat
+
+VARIABLES
+    M,      \* M[i]: the matrix of P_i
+    DELIV   \* DELIV[i][x] counts the messages from x delivered to i
+
+vars == <<M, DELIV, networkVars>>
+
+Max(a, b) == IF a > b THEN a ELSE b
+
+Column(matrix, j) == [x \in Proc |-> matrix[x, j]]
+
+NonZeros(f) == Cardinality({e \in DOMAIN f : f[e] # 0})
+
+Satisfies(j, column) == \A x \in Proc : DELIV[j][x] >= column[x]
+
+Init ==
+    /\ NetworkInit
+    /\ M = [i \in Proc |-> [x, y \in Proc |-> 0]]
+    /\ DELIV = [i \in Proc |-> [x \in Proc |-> 0]]
+
+(* After P_i has sent any message to P_j, column j only counts that message. *)
+ReplaceColumn(matrix, i, j) ==
+    [x, y \in Proc |-> CASE y # j          -> matrix[x, y]
+                         [] y = j /\ x # i -> 0
+                         [] y = j /\ x = i -> matrix[i, j] + 1]
+
+(* The column with the most non-zero entries; of several, the first. *)
+Fullest(matrix) ==
+    LET Size(y) == NonZeros(Column(matrix, y))
+        Largest == {j \in Proc : \A y \in Proc : Size(j) >= Size(y)}
+    IN  CHOOSE j \in Largest : \A y \in Largest : j <= y
+
+(* The matrix of P_i once it is small enough, and the extra messages sent. *)
+(*                                                                         *)
+(* Differs: the paper does not say when or how often to test; here after   *)
+(* each user message, until the matrix is small.  Its definition of k      *)
+(* allows k entries, as here, but its example acts already at k.           *)
+RECURSIVE ClearEntries(_, _)
+ClearEntries(matrix, i) ==
+    LET j == TLCEval(Fullest(matrix))  \* TLCEval(e) = e; it only saves TLC time
+        \* Differs: this can be false only for k < N - 1.
+        SavesAnEntry == NonZeros(Column(matrix, j)) >= 2
+    IN  IF NonZeros(matrix) > k /\ SavesAnEntry                           \* x1
+        THEN LET extra == [type |-> "extra", from |-> i, to |-> j,        \* x2
+                           column |-> Column(matrix, j)]
+                 rest  == ClearEntries(TLCEval(ReplaceColumn(matrix, i, j)), i)
+             IN  [rest EXCEPT !.extras = @ \cup {extra}]
+        ELSE [matrix |-> matrix, extras |-> {}]
+
+-------------------------------------------------------------------------------
+(* P_i sends the user message m to P_j. *)
+SendUser(i, m) ==
+    LET j       == CHOOSE d \in m.dests : TRUE
+        packet  == [type |-> "user", from |-> i, to |-> j,                \* u1
+                    msg |-> m, matrix |-> M[i]]
+        cleared == ClearEntries(ReplaceColumn(M[i], i, j), i)             \* u2
+    IN  /\ Send(m, {packet} \cup cleared.extras)
+        /\ M' = [M EXCEPT ![i] = cleared.matrix]
+        /\ UNCHANGED DELIV
+
+(* P_j receives a user message from P_i.  Its own column is always zero. *)
+ReceiveUser(packet) ==
+    LET j   == packet.to
+        i   == packet.from
+        M_m == packet.matrix
+    IN  /\ Satisfies(j, Column(M_m, j))                                   \* d1
+        /\ LET merged  == [x, y \in Proc |->                              \* d2
+                              IF y = j THEN 0 ELSE Max(M_m[x, y], M[j][x, y])]
+               cleared == ClearEntries(merged, j)
+           IN  /\ DeliverAndSend(packet, cleared.extras)
+               /\ M' = [M EXCEPT ![j] = cleared.matrix]
+        /\ DELIV' = [DELIV EXCEPT ![j][i] = @ + 1]
+
+(* P_j receives an extra message.  Its matrix stays as it is (Lemma 2). *)
+ReceiveExtra(packet) ==
+    /\ Satisfies(packet.to, packet.column)                                \* x3
+    /\ Consume(packet)
+    /\ DELIV' = [DELIV EXCEPT ![packet.to][packet.from] = @ + 1]
+    /\ UNCHANGED M
+
+-------------------------------------------------------------------------------
+Receive ==
+    \E packet \in network : \/ packet.type = "user" /\ ReceiveUser(packet)
+                            \/ packet.type = "extra" /\ ReceiveExtra(packet)
+
+Next ==
+    \/ \E i \in Proc : \E m \in Unicasts(i) : SendUser(i, m)
+    \/ Receive
+    \/ Quiescent /\ UNCHANGED vars
+
+Spec == Init /\ [][Next]_vars /\ WF_vars(Receive)
+
+THEOREM Spec => []CausalOrder /\ Delivery
+===============================================================================
