@@ -15,6 +15,7 @@ import os
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from importlib.resources import files
 from pathlib import Path
 from urllib.parse import quote
 
@@ -195,6 +196,11 @@ def _paper_page(paper: PaperText, rows: Sequence[RegistryRow], parse_task: TaskP
     yield f"{_cite_paper(paper, citation)} [The first page]({OVERVIEW_FILE}) explains our method and the verdicts.\n"
     yield _bullet_list(paper.summary)
     yield "## The algorithm\n"
+    if files("precede.models").joinpath("one_page", module).is_file():
+        yield (
+            f"Read it on one page, in [Python](TOP/models/one_page/{module}) or in "
+            f"[TLA+](TOP/tla/one_page/{paper.specification}). The full versions, which follow, add the readings.\n"
+        )
     yield (
         f"{subject} assumes {paper.assumes}. The [model](TOP/models/{module}), the "
         f"[TLA+ specification](TOP/tla/{paper.specification}) and the [proof](TOP/proofs/papers/{paper.proof}) "

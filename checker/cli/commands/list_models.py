@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import textwrap
+from importlib.resources import files
 from typing import Any
 
 import click
@@ -21,6 +22,8 @@ from ..common.options import STDOUT, json_option, probe_targets, write_json
 
 VARIANT_OF = {variant: name for name, variants in VARIANTS.items() for variant in variants}
 """For each model that is a variation of another, such as ks-lookahead, the name of that one."""
+ONE_PAGE = {"ks": "KS", "jang": "Jang", "gk": "GK", "sa": "SA"}
+"""The models that are also written on one page, each with the name of its TLA+ module."""
 
 
 @click.command("list")
@@ -101,6 +104,17 @@ def _format_title(entry: dict[str, Any]) -> str:
     return f"{entry['title']} [default: {sends} sends]" if sends < DEFAULT_SENDS else str(entry["title"])
 
 
+def _source_rows(name: str) -> list[tuple[str, str]]:
+    """Return the files of a paper's algorithm: first the short ones to read and copy, then those with all readings."""
+    models, specifications, module = files("precede.models"), files("precede.tla"), f"{ONE_PAGE[name]}.tla"
+    return [
+        ("one page", str(models / "one_page" / f"{name}.py")),
+        ("", str(specifications / "one_page" / module)),
+        ("in full", str(models / f"{name}.py")),
+        ("", str(specifications / module)),
+    ]
+
+
 def _format_entry(entry: dict[str, Any]) -> list[Any]:
     from rich.text import Text
 
@@ -108,6 +122,8 @@ def _format_entry(entry: dict[str, Any]) -> list[Any]:
 
     title = f"   {entry['title']}" if entry["title"] else ""
     lines = [Text(entry["name"], style="bold").append(title, style="not bold")]
+    if entry["name"] in ONE_PAGE:
+        lines += format_table(_source_rows(entry["name"]))
     checked = f"{', '.join(entry['checked'])}, by default with {entry['default_sends']} sends"
     checked += "".join(f" and {option}" for option in entry["check_defaults"])
     keys = ("source", "status", "assumes", "load", "channel", "size")
