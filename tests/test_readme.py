@@ -28,6 +28,8 @@ from tests.common.support.manuals import (
 
 ROOT = Path(__file__).parent.parent
 TOP_FOLDERS = ("models", "checker", "tla", "proofs")
+INCLUDED_FILE = re.compile(r'^ +```\w+\n +--8<-- ".*"\n +```$', re.MULTILINE)
+"""A block in a tab, into which the site puts a file of the repository. That file has tests of its own."""
 WRITTEN_BY_PRECEDE = (ROOT / "models/papers/README.md",)
 PAGES = {
     path.relative_to(ROOT).as_posix(): path.read_text(encoding="utf-8")
@@ -92,7 +94,7 @@ def test_every_code_block_is_run_or_is_plain_text() -> None:
         assert set(extract_files(text)) <= used, page
         for kind, content in BLOCK.findall(text):
             assert kind in ("console", "text") or FILE_HEADER.match(content) or page == "README.md", page
-        outside = BLOCK.sub("", text)
+        outside = INCLUDED_FILE.sub("", BLOCK.sub("", text))
         assert "```" not in outside and not re.search(
             r"^(    |\t)\s*(precede|java|python|\$)", outside, re.MULTILINE
         ), page

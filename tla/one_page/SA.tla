@@ -41,39 +41,41 @@ ReplaceColumn(matrix, i, j) ==
                          [] y = j /\ x # i -> 0
                          [] y = j /\ x = i -> matrix[i, j] + 1]
 
-(* The column with the most non-zero entries; of several, the first. *)
+(* The column with the most non-zero entries (of several, the first), as a *)
+(* set.  Differs: it is empty if replacing a column would save nothing.    *)
+(* Above the threshold, that happens only for k < N - 1.                   *)
 Fullest(matrix) ==
     LET Size(y) == NonZeros(Column(matrix, y))
-        Largest == {j \in Proc : \A y \in Proc : Size(j) >= Size(y)}
-    IN  CHOOSE j \in Largest : \A y \in Largest : j <= y
+        Largest == {j \in Proc : /\ Size(j) >= 2
+                                 /\ \A y \in Proc : Size(j) >= Size(y)}
+    IN  {j \in Largest : \A y \in Largest : j <= y}
 
-(* The matrix of P_i once it is small enough, and the extra messages sent. *)
+(* The set of outcomes (there is one) when P_i makes its matrix small      *)
+(* enough: the new matrix, and the extra messages that this takes.         *)
 (*                                                                         *)
 (* Differs: the paper does not say when or how often to test; here after   *)
 (* each user message, until the matrix is small.  Its definition of k      *)
 (* allows k entries, as here, but its example acts already at k.           *)
 RECURSIVE ClearEntries(_, _)
 ClearEntries(matrix, i) ==
-    LET j == TLCEval(Fullest(matrix))  \* TLCEval(e) = e; it only saves TLC time
-        \* Differs: this can be false only for k < N - 1.
-        SavesAnEntry == NonZeros(Column(matrix, j)) >= 2
-    IN  IF NonZeros(matrix) > k /\ SavesAnEntry                           \* x1
-        THEN LET extra == [type |-> "extra", from |-> i, to |-> j,        \* x2
-                           column |-> Column(matrix, j)]
-                 rest  == ClearEntries(TLCEval(ReplaceColumn(matrix, i, j)), i)
-             IN  [rest EXCEPT !.extras = @ \cup {extra}]
-        ELSE [matrix |-> matrix, extras |-> {}]
+    LET Extra(j) == [type |-> "extra", from |-> i, to |-> j,              \* x2
+                     column |-> Column(matrix, j)]
+        WithExtra(j) == {[rest EXCEPT !.extras = @ \cup {Extra(j)}] :
+                            rest \in ClearEntries(ReplaceColumn(matrix, i, j), i)}
+    IN  IF NonZeros(matrix) > k /\ Fullest(matrix) # {}                   \* x1
+        THEN UNION {WithExtra(j) : j \in Fullest(matrix)}
+        ELSE {[matrix |-> matrix, extras |-> {}]}
 
 -------------------------------------------------------------------------------
 (* P_i sends the user message m to P_j. *)
 SendUser(i, m) ==
-    LET j       == CHOOSE d \in m.dests : TRUE
-        packet  == [type |-> "user", from |-> i, to |-> j,                \* u1
-                    msg |-> m, matrix |-> M[i]]
-        cleared == ClearEntries(ReplaceColumn(M[i], i, j), i)             \* u2
-    IN  /\ Send(m, {packet} \cup cleared.extras)
-        /\ M' = [M EXCEPT ![i] = cleared.matrix]
-        /\ UNCHANGED DELIV
+    \E j \in m.dests :
+        LET packet == [type |-> "user", from |-> i, to |-> j,             \* u1
+                       msg |-> m, matrix |-> M[i]]
+        IN  \E cleared \in ClearEntries(ReplaceColumn(M[i], i, j), i) :   \* u2
+                /\ Send(m, {packet} \cup cleared.extras)
+                /\ M' = [M EXCEPT ![i] = cleared.matrix]
+                /\ UNCHANGED DELIV
 
 (* P_j receives a user message from P_i.  Its own column is always zero. *)
 ReceiveUser(packet) ==
@@ -81,11 +83,11 @@ ReceiveUser(packet) ==
         i   == packet.from
         M_m == packet.matrix
     IN  /\ Satisfies(j, Column(M_m, j))                                   \* d1
-        /\ LET merged  == [x, y \in Proc |->                              \* d2
-                              IF y = j THEN 0 ELSE Max(M_m[x, y], M[j][x, y])]
-               cleared == ClearEntries(merged, j)
-           IN  /\ DeliverAndSend(packet, cleared.extras)
-               /\ M' = [M EXCEPT ![j] = cleared.matrix]
+        /\ LET merged == [x, y \in Proc |->                               \* d2
+                             IF y = j THEN 0 ELSE Max(M_m[x, y], M[j][x, y])]
+           IN  \E cleared \in ClearEntries(merged, j) :
+                   /\ DeliverAndSend(packet, cleared.extras)
+                   /\ M' = [M EXCEPT ![j] = cleared.matrix]
         /\ DELIV' = [DELIV EXCEPT ![j][i] = @ + 1]
 
 (* P_j receives an extra message.  Its matrix stays as it is (Lemma 2). *)
