@@ -291,7 +291,7 @@ def test_pluscal_is_cited_by_its_labels_and_its_advice_makes_the_property_hold(t
     weak = unfair.replace("process (Guest", "fair process (Guest")
     for text, line, advice in [(unfair, 4, "`fair process`"), (weak, 5, "`enter:+`")]:
         result = check_text(text)
-        assert [one.location for one in result.trace.why if one.expression == "Guest"] == ["Turn.tla:5 (label enter)"]
+        assert [one.location for one in result.trace.why if one.expression == "enter"] == ["Turn.tla:5 (label enter)"]
         assert [at for at, said in list_lines(result) if said.startswith(f"in PlusCal, {advice}")] == [line]
     for strong in (weak.replace("enter:", "enter:+"), unfair.replace("process (Guest", "fair+ process (Guest")):
         assert check_text(strong).verdict == "holds"

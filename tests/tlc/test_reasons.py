@@ -12,7 +12,7 @@ import precede
 from precede.checker.support.errors import SpecificationError
 from precede.checker.support.java import find_java, select_jar
 from precede.checker.tlc.specs import pluscal
-from precede.checker.tlc.specs.explanation.brief import compose
+from precede.checker.tlc.specs.explanation.brief import abridge, compose
 from precede.checker.tlc.specs.pluscal_map import AlgorithmMap
 from precede.checker.tlc.traces.findings import Finding
 from precede.checker.tlc.traces.messages import find_messages
@@ -45,18 +45,24 @@ class TestWithTlc:
     @pytest.mark.parametrize("options", [{}, {"property": "AllLeave", "deadlock": False}])
     def test_a_stuck_run_has_the_guard_that_got_furthest_and_the_lines_that_kept_it_false(self, options):
         result = check("Dock", **options)
-        guard, value, setter, kept = result.trace.reason[-4:]
-        assert [one for one in result.trace.reason if one.role] == [guard]
+        guard, value = [one for one in result.trace.reason if one.role or one.expression == "taken"][:2]
+        setter = next(one for one in result.trace.reason if one.outcome.startswith("ran in"))
+        kept = next(one for one in result.trace.reason if " kept " in one.outcome)
         assert (guard.location, guard.expression, value.text) == ("Dock.tla:10", "taken = FALSE", "`taken` is TRUE")
         assert (setter.location, setter.expression) == ("Dock.tla:12", "taken' = TRUE")
         assert "`Leave` at line 22" in kept.text.replace("Dock.tla:", "line ")
-        assert ["a guard of `Lift" in str(replace(result, verbose=flag)) for flag in (False, True)] == [False, True]
+        assert "a guard of `Lift" in str(result)
+        assert ["what assigns" in str(replace(result, verbose=flag)) for flag in (False, True)] == [False, True]
 
     def test_a_run_that_ends_has_one_sentence_and_no_word_of_an_unused_action(self):
         result = check("Phase", verbose=True)
-        assert list_reason(result) == [
+        assert list_reason(result)[:6] == [
             ("Phase.tla:5", 'no guard accepts `stage` = "spinning", which this line has set in step 2'),
+            ("Phase.tla:8", 'a guard of `Next`, `stage = "wash"`, is false'),
+            ("Phase.tla:9", 'a guard of `Next`, `stage = "rinse"`, is false'),
+            ("Phase.tla:10", 'a guard of `Next`, `stage = "spin"`, is false'),
             ("", "if a run may end here, give --no-deadlock"),
+            ("", "the conditions in step 2, `Rinse`:"),
         ]
         assert "In full:" in str(result) and "SpinGently" not in str(result)
         assert check("Phase", deadlock=False, invariant='stage # "dry"').holds
@@ -68,7 +74,8 @@ class TestWithTlc:
         ]
 
     def test_an_invariant_has_the_assignment_that_set_its_value(self):
-        location, text = list_reason(check("Audit", invariant="NobodyBroke"))[-1]
+        lines = list_reason(check("Audit", invariant="NobodyBroke"))
+        location, text = lines[lines.index(("", 'the conditions in step 2, `Transfer("bob", "ann")`:')) - 1]
         assert location == "Audit.tla:9" and text.endswith('ran in step 2, `Transfer("bob", "ann")`')
 
     def test_an_assertion_has_its_step_its_process_and_the_value_that_it_would_see(self, tmp_path):
@@ -91,7 +98,7 @@ class TestWithTlc:
 
     def test_macros_procedures_and_branches_are_cited_where_they_stand(self):
         trace = check("Turnstile").trace
-        assert [one.location for one in trace.reason if one.location] == [
+        assert [one.location for one in trace.reason if one.location and not one.depth] == [
             "Turnstile.tla:27 (label b)",
             "Turnstile.tla:14 (label i1)",
         ]
@@ -139,3 +146,12 @@ def test_a_deep_formula_keeps_its_witness_and_its_value_in_twelve_lines():
     reason = compose([*chain, Finding(30, "", "", "x", "is 1")], [], [origin])
     assert [one.expression for one in reason] == ["F0", "F5", *(f"F{n}" for n in range(22, 30)), "x", "x' = 1"]
     assert [one.depth for one in reason] == [*range(11), 0]
+
+
+def test_a_long_reason_loses_details_first_and_then_whole_guards_and_says_how_many():
+    guards = [Finding(0, "M.tla:1", f"a guard of `A{n}`", f"x{n} > y", "is false") for n in range(6)]
+    lines = [line for n, guard in enumerate(guards) for line in (guard, Finding(1, "", "", f"x{n}", "is 0"))]
+    assert abridge(lines, 12, "guard") == lines
+    assert abridge(lines, 9, "guard") == [*lines[:4], *guards[2:], Finding(outcome="left out: 4 lines of detail")]
+    last = Finding(outcome="left out: 3 guards and 5 lines of detail")
+    assert abridge(lines, 5, "guard") == [*lines[:2], *guards[1:3], last]

@@ -46,6 +46,10 @@ def test_an_action_that_only_applies_an_operator_takes_its_name(head, name):
     assert parse_coverage_entry(f"{head}: 3:15") == CoverageEntry(name, 3, 15)
 
 
+def test_an_action_that_was_never_taken_keeps_its_name_since_others_may_apply_the_same_operator():
+    assert parse_coverage_entry("<Move line 2, col 1 to line 2, col 4 of module Relay>: 0:0").action == "Move"
+
+
 def test_another_message_is_no_action():
     assert parse_coverage_entry("<TypeOK line 30, col 1 to line 30, col 6 of module RST>") is None
 

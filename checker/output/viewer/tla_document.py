@@ -18,7 +18,7 @@ from typing import Any
 
 from precede.checker.tlc.common.values import Function, Value, format_members, format_value, is_record, list_pairs
 from precede.checker.tlc.traces.changes import format_index, list_changes
-from precede.checker.tlc.traces.findings import Finding, list_set_in, split_place
+from precede.checker.tlc.traces.findings import CONDITIONS, Finding, list_set_in, split_place
 from precede.checker.tlc.traces.messages import Messages, explain_no_diagram, find_messages
 from precede.checker.tlc.traces.tla_trace import TlaTrace, changed_variables
 from precede.checker.tlc.traces.trace_text import summarize, title_findings, verdict_of
@@ -52,6 +52,7 @@ def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
             **_message_events(messages, number, process_numbers),
             "changes": [[text and _clip(text) for text in change] for change in changes[:MAX_CHANGES]],
             "sets": list_set_in(trace.brief, number),  # the parts of the violated formula that this step has set
+            "conditions": list(map(_encode_finding, trace.conditions.get(number, ()))),
             "unlisted": max(0, len(changes) - MAX_CHANGES),
             "changed": [[name, pool.intern(_encode(after[name]))] for name in changed_variables(before, after)],
         })  # fmt: skip
@@ -93,7 +94,8 @@ def _encode_finding(one: Finding) -> dict[str, Any]:
 
 def _list_decisive_variables(trace: TlaTrace) -> list[str]:
     """Return the variables whose values the reason gives; those of its last lines, on the guard, come first."""
-    texts = [one.expression for one in reversed(trace.brief) if not one.location]
+    current = takewhile(lambda one: not one.outcome.startswith(CONDITIONS), trace.brief)
+    texts = [one.expression for one in reversed(list(current)) if not one.location]
     texts = [text for text in texts if text] or [part for one in trace.brief for part in one.text.split("`")[1::2]]
     return [word for word in dict.fromkeys(WORD.findall(" ".join(texts))) if word in trace.states[0]][:MAX_DECISIVE]
 

@@ -152,6 +152,7 @@ FINDING_FIELDS = {
     "why[].step": (int | None, "the step that last changed it, 0 if none did; null if it is no part of a variable"),
 }
 REASON_FIELDS = {name.replace("why", "reason"): entry for name, entry in FINDING_FIELDS.items()}
+CONDITION_FIELDS = {name.replace("why", "steps[].conditions"): entry for name, entry in FINDING_FIELDS.items()}
 
 TLC_SPEC = Format(
     "precede-tlc-spec",
@@ -199,7 +200,7 @@ TLC_SPEC = Format(
         "violation_count": (Added[int], "how many violations TLC reported"),
         "why": (Added[list], "the lines that say why the invariant or action property is false; else empty"),
         **FINDING_FIELDS,
-        "reason": (Added[list], "the short form of `why`, in at most twelve lines"),
+        "reason": (Added[list], "the short form of `why`, with the steps that led there"),
         **REASON_FIELDS,
         "trace_length": (int | None, "steps of the counterexample, or null"),
         "distinct_states": (int | None, "as TLC last reported them, or null"),
@@ -227,9 +228,10 @@ TLA_TRACE = Format(
         **VIOLATION_FIELDS,
         "why": (NotRequired[list], "the lines that say why the invariant or action property is false"),
         **FINDING_FIELDS,
-        "reason": (NotRequired[list], "the short form of `why`, in at most twelve lines"),
+        "reason": (NotRequired[list], "the short form of `why`, with the steps that led there"),
         **REASON_FIELDS,
         "sources": (NotRequired[dict[str, list[str]]], "the lines of each file that the run cites, by its name"),
+        "lacks_end": (NotRequired[bool], "true if the invariant is false in a state that TLC has not printed"),
         "processes": (NotRequired[list[str]], "the processes of a PlusCal algorithm"),
         "action_variables": (
             NotRequired[dict[str, list[str]]],
@@ -248,6 +250,8 @@ TLA_TRACE = Format(
             "the new value of each variable that changed, as a string in TLA+ notation",
         ),
         "steps[].executed": (NotRequired[list[str]], "the lines that ran in the step, each as file:line"),
+        "steps[].conditions": (NotRequired[list], "the conditions that the step passed, with their values before it"),
+        **CONDITION_FIELDS,
         "steps[].details": (NotRequired[dict], "what TLC or Quint said about the step, beyond its states"),
         "steps[].details.actions": (
             list[str],

@@ -58,7 +58,10 @@ def parse_coverage_entry(text: str, read_source: Callable[[str], str] | None = N
         body = source_span(lines, *map(int, found["place"].split()))
     else:  # a whole definition, which ends at an empty line
         body = " ".join(takewhile(str.strip, lines[int(found["line"]) - 1 :])).partition("==")[2]
-    return CoverageEntry(applied_operator(body) or found["name"], int(found["distinct"]), int(found["taken"]))
+    name, taken = applied_operator(body) or found["name"], int(found["taken"])
+    if not taken and not found["place"]:  # other actions may have applied the same operator
+        name = found["name"]
+    return CoverageEntry(name, int(found["distinct"]), taken)
 
 
 def sum_action_counts(
@@ -103,7 +106,8 @@ def applied_operator(text: str) -> str | None:
 def format_action_counts(counts: tuple[ActionCount, ...], file: str, is_complete: bool) -> list[Text]:
     """Return a table with a row for each action of the specification in `file`, and name those that were never taken.
 
-    `is_complete` says that TLC explored all states, so that such an action can never be taken.
+    `is_complete` says that TLC explored all states, so that such an action can never be taken. TLC may have no row
+    for an action, as for those of an instance, so nothing is said about all actions.
     """
     so_far = "" if is_complete else " so far"
     if not counts:
@@ -116,7 +120,7 @@ def format_action_counts(counts: tuple[ActionCount, ...], file: str, is_complete
     return [
         Text(f"actions of {file}, counted by TLC"),
         *format_table(rows, right=range(1, len(columns) + 1)),
-        Text(f"  never taken{so_far}: {', '.join(unused)}" if unused else "  every action was taken"),
+        Text(f"  never taken{so_far}: {', '.join(unused)}" if unused else "  each action in this table was taken"),
     ]
 
 

@@ -58,10 +58,14 @@ class ActionDefinition:
 
 
 class NextAction(NamedTuple):
-    """The `text` of the next-state action, valid in the root module, and the definitions that can report calls."""
+    """The `text` of the next-state action, valid in the root module, and the `definitions` that can report calls.
+
+    `names` are those of all definitions that it applies, without the prefixes of instances.
+    """
 
     text: str
     definitions: dict[str, ActionDefinition]
+    names: frozenset[str]
 
 
 def find_next_action(tree: SyntaxTree, config: ConfigFile, workspace: Workspace) -> NextAction | None:
@@ -80,6 +84,7 @@ def find_next_action(tree: SyntaxTree, config: ConfigFile, workspace: Workspace)
         prefix, node = found
         text = prefix + read_node(workspace, node)
         reader.visit(node, ActionDefinition("", node, []))
+        reader.note_tested(node)
     # Under ENABLED an action is tested, not taken. A definition in a LET is rewritten as a part of the one around it.
     spans = {name: one.body.span for name, one in reader.definitions.items()}
     usable = {
@@ -93,7 +98,7 @@ def find_next_action(tree: SyntaxTree, config: ConfigFile, workspace: Workspace)
     for name, identifier in _iter_single_processes(tree, workspace):
         if name in usable and not usable[name].parameters and spans[name].module == identifier.span.module:
             usable[name].process = " ".join(read_node(workspace, identifier).split())
-    return NextAction(text, usable)
+    return NextAction(text, usable, frozenset(name.rpartition("!")[2] for name in reader.definitions))
 
 
 def _iter_single_processes(tree: SyntaxTree, workspace: Workspace) -> Iterator[tuple[str, Node]]:
@@ -127,6 +132,7 @@ class _Reader:
         self.tree, self.overrides = tree, config.list_overrides()
         self.definitions: dict[str, ActionDefinition] = {}
         self.tested: set[str] = set()
+        self._searched: set[Node] = set()
 
     def iter_steps(self, node: Node, prefix: str = "") -> Iterator[tuple[str, Node]]:
         """Yield A for each conjunct `[][A]_v` of a formula, with the prefix, such as "I!", of the instance it is in."""
@@ -158,10 +164,15 @@ class _Reader:
             ]
             self.definitions[name] = ActionDefinition(name, body, parameters)
             self.visit(body, self.definitions[name])
-            for node in body.iter("OpApplNode"):
-                if node.builtin == "ENABLED":
-                    self.tested |= {symbol.plain_name for symbol in node.iter_dependencies()}
+            self.note_tested(body)
         return name
+
+    def note_tested(self, formula: Node) -> None:
+        """Add the definitions under each ENABLED of a formula, also in those that it uses, as `Idle == ~ENABLED A`."""
+        parts = [part for part in (formula, *formula.iter_dependencies()) if part not in self._searched]
+        self._searched.update(parts)
+        for node in (node for part in parts for node in part.iter("OpApplNode") if node.builtin == "ENABLED"):
+            self.tested |= {symbol.plain_name for symbol in node.iter_dependencies()}
 
     def visit(self, node: Node, owner: ActionDefinition, is_whole: bool = True, is_disjunct: bool = False) -> None:
         """Record in `owner` what a part of its body does: choose among other definitions, or assign a variable.

@@ -23,8 +23,10 @@ DEFINITION = re.compile(r"^(\w+)(?:\(self\))? ==", re.MULTILINE)
 STATEMENT_START = r"(?:^|[;{})]|\b(?:begin|do|then|else|either|or))[ \t]*"
 LABEL = re.compile(STATEMENT_START + r"(?P<name>\w+)[ \t]*:(?![=:]|\s*\w+\s*\\in)(?P<sign>[+-]?)", re.MULTILINE)
 UNIT = re.compile(
-    r"(?P<fair>fair\s*\+?\s*)?\b(?:process[\s(]+(?P<process>\w+)\s*(?:=|\\in)|(procedure)\s+\w+\s*\(|algorithm\s+\w+)"
+    r"(?P<fair>fair\s*\+?\s*)?\b(?:process[\s(]+(?P<process>\w+)\s*(?:=|\\in)"
+    r"|procedure\s+(?P<procedure>\w+)\s*\(|algorithm\s+\w+)"
 )
+LOOP = re.compile(r"\bwhile\b")
 TOKEN = re.compile(r'"(?:[^"\\\n]|\\.)*"|\w+|\S')
 STATEMENT_ENDS = (";", "end", "else", "elsif", "or")
 MAPPING_PROGRAM = r"""
@@ -87,6 +89,11 @@ class AlgorithmMap:
             labels |= {label["name"]: Label(label, unit) for label in found}
             if len(found) == 1 and unit["process"]:
                 labels[unit["process"]] = Label(found[0], unit)
+        self.has_counter = bool(re.search(r"\bpc\b", translation[1]))
+        """Whether there is a variable pc. The translator omits it if each process is one loop with one label."""
+        if len(labels) == len(units) == 1 and not self.has_counter:
+            labels["Next"] = next(iter(labels.values()))
+        self._units, self._labels_by_name = units, labels
         self.labels: dict[int, Label] = {}
         """The label to whose translation a line belongs."""
         name = ""
@@ -120,6 +127,21 @@ class AlgorithmMap:
         statement = self.statements.get(line)
         origin = statement[0] if statement else label and _find_line(label, 1)
         return (origin, f" (label {label['name']})" if label else "") if origin else None
+
+    def find_step_start(self, line: int, label: str) -> int:
+        """Return the line at which a step begins, given any line of the algorithm in its action, and its label or "".
+
+        The first line of an action may come from a branch that the step did not take.
+        """
+        if label in self._labels_by_name:
+            return _find_line(self._labels_by_name[label].label, 1)
+        units = [unit for unit in self._units if _find_line(unit, 0) <= line]
+        loop = LOOP.search(self._code, units[-1].end()) if units and not self.has_counter else None
+        return _find_line(loop, 0) if loop and line <= self._code.count("\n") else line
+
+    def name_procedure(self, line: int) -> str:
+        """Return the name of the procedure from which a line of the translation comes; or ""."""
+        return (self.labels[line].unit["procedure"] or "") if line in self.labels else ""
 
     def quote_assignment(self, line: int) -> str:
         """Return the assignment, such as `x := x + 1`, from which a line of the translation comes; or ""."""

@@ -58,6 +58,7 @@ from ..common.process import (
     diagnose_incomplete,
     raise_crash_error,
 )
+from ..common.values import list_pairs
 from ..traces.messages import require_usable_hints
 from ..traces.tla_trace import NO_HINTS, SPAN, Failure, TlaTrace, locate_error, trace_from_output
 from . import pluscal, spec_errors
@@ -66,7 +67,7 @@ from .cached_arguments import CACHE_ISSUE, WITHOUT_CACHE, find_stale_argument, m
 from .checked_formulas import REDUCTIONS, CheckedFormulas
 from .checkpoints import Checkpoints
 from .explanation.passes import INCOMPLETE
-from .explanation.runner import NoExplanation, explain_violation
+from .explanation.runner import NoExplanation, NothingFalse, explain_violation
 from .known_defects import find_defects, repair_defects
 from .missing_constants import explain_missing_constants, list_missing_constants
 from .nondeterminism import explain_nondeterminism
@@ -466,11 +467,18 @@ class Session:
         warnings = self.list_messages(output, known_errors=int(is_in_verdict))
         warnings += sorted(self.tools.omissions.values())
         warnings += [divergence.warning for divergence in self.divergences]
-        if failure is not None and failure.kind == "deadlock":
+        if failure is not None and failure.kind == "deadlock" and self._may_be_meant_to_end(output):
             warnings.append("if runs are meant to end, give --no-deadlock, or write CHECK_DEADLOCK FALSE")
         if jar.is_old:
             warnings.append(f"this TLC is from {jar.built} and has known wrong answers; {HOW_TO_UPDATE}")
         return warnings
+
+    def _may_be_meant_to_end(self, output: TlcOutput) -> bool:
+        """A PlusCal algorithm says itself where it ends: with every process at the label "Done"."""
+        if not any(module.algorithm for module in self.workspace.modules.values()):
+            return True
+        counter = output.trace[-1].get("pc") if output.trace else None
+        return ({label for _, label in list_pairs(counter)} or {counter}) == {"Done"}
 
     def _find_failure(self, process: TlcProcess) -> Failure | None:
         """Return the violation or evaluation error, or None. Raise the errors that precede the search."""
@@ -568,14 +576,15 @@ class Session:
         is_old_invariant = (
             self.run.jar.is_old and failure.kind == "invariant" and "-continue" not in self.run.passed.given
         )
-        if is_exhaustive and is_old_invariant and len(output.trace) < (output.depth or 0):
+        lacks_end = is_exhaustive and is_old_invariant and len(output.trace) < (output.depth or 0)
+        if lacks_end:
             self.warnings.append(
                 f"TLC printed only {len(output.trace)} of the {output.depth} states of its counterexample, so the "
                 "invariant fails later than shown; an old TLC does that if a variable changes its type"
             )
         trace = trace_from_output(output, self.workspace.root, failure, self._locate_briefly)
         aliased, trace = trace.states, replace(trace, states=list_true_states(trace, output.trace))
-        trace = replace(trace, hints=self.run.hints)
+        trace = replace(trace, hints=self.run.hints, lacks_end=lacks_end)
         # Both start TLC, and neither needs the other's answer.
         arguments = (self.tools, self.search, lambda: self.formulas, trace, self._locate_briefly)
         probing = self.background.submit(probe_steps, *arguments)
@@ -605,7 +614,7 @@ class Session:
     def _explain(self, trace: TlaTrace, failure: Failure) -> TlaTrace:
         """Return the trace with why it is a violation. If that cannot be computed, add a note."""
         kinds = ("invariant", "deadlock", "liveness", "assertion")
-        if failure.kind not in kinds and not (failure.kind == "step" and trace.actions):
+        if trace.lacks_end or (failure.kind not in kinds and not (failure.kind == "step" and trace.actions)):
             return trace
         try:
             return explain_violation(self.tools, self.search, lambda: self.formulas, trace, self._locate_briefly)
@@ -614,7 +623,7 @@ class Session:
             subject = "the deadlock" if failure.kind == "deadlock" else f"why the {noun} is false"
             self.tools.omissions.pop(INCOMPLETE, None)
             self.warnings.append(f"there is no explanation of {subject}: {reason}")
-            return trace
+            return replace(trace, lacks_end=isinstance(reason, NothingFalse))
 
     def _locate_briefly(self, module: str, line: int) -> str:
         place = self.workspace.locate(module, line)

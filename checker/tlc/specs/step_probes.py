@@ -27,7 +27,7 @@ from ..traces.message_containers import Container, find_containers
 from ..traces.messages import NO_MESSAGES, find_messages
 from ..traces.step_actors import SELF
 from ..traces.tla_trace import Action, Locate, Member, MessageHints, StepDetails, TlaTrace
-from .action_calls import ActionDefinition, find_next_action
+from .action_calls import ActionDefinition, NextAction, find_next_action
 from .checked_formulas import CheckedFormulas
 from .probe_module import ProbeWriter, StepProbe
 from .spec_errors import explain_failed_run
@@ -131,13 +131,13 @@ def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, lo
     for probe in probes:
         answer = answers.get(probe.number)
         if answer and answer.ways:
-            paths = [_follow_choices(way, probe.name, action.definitions) for way in answer.ways]
+            paths = _list_paths(answer, actions[probe.number - 1], action)
             needed = None if _sends_to_any(unordered, numbering, probe.number) else _list_needed(probe, answer)
             tried = [member for member in sole[probe.number] if member in probe.candidates]
             # A queue's only member is thrown away unread (cleared) if the step is possible without it.
             cleared = () if needed is None else tuple(member for member in tried if member not in needed)
             names = tuple(dict.fromkeys(tuple(call.name for call in path) for path in paths if path))
-            arguments = tuple(_list_common_arguments(paths, action.definitions))
+            arguments = tuple(_list_common_arguments(paths, action.definitions)) if paths else ()
             details[probe.number] = StepDetails(names, arguments, needed, cleared)
             actions[probe.number - 1] = _name_step(actions[probe.number - 1], paths, action.definitions, locate)
     trace = replace(trace, actions=tuple(actions), details=details)
@@ -296,6 +296,16 @@ def _list_needed(probe: StepProbe, answer: _Answer) -> tuple[Member, ...] | None
     return tuple(member for trial, member in enumerate(probe.candidates, WITHOUT_FIRST) if trial not in answer.possible)
 
 
+def _list_paths(answer: _Answer, labelled: Action, action: NextAction) -> list[list[Call]]:
+    """Return the path of each way that agrees with TLC's name for a step.
+
+    There is none if that action cannot report its calls, as under ENABLED. Then TLC's name stands.
+    """
+    name = labelled.name.partition("(")[0].rpartition("!")[2]
+    ways = [way for way in answer.ways if name not in action.names or _find_call(way, name)]
+    return [_follow_choices(way, name, action.definitions) for way in ways]
+
+
 def _follow_choices(calls: Sequence[Call], label: str, definitions: Mapping[str, ActionDefinition]) -> list[Call]:
     """Return the chain of calls from the outermost one to the action after which the step is to be named.
 
@@ -303,8 +313,11 @@ def _follow_choices(calls: Sequence[Call], label: str, definitions: Mapping[str,
     never reaches a helper such as Send, whose caller assigns variables.
     """
     path = _find_call(calls, label) or list(calls[:1])
-    # TLC sees through Prepare(b) == Send(...), but the outer name says more.
-    while path[1:] and definitions[path[-2].name].parameters and not definitions[path[-2].name].is_choice:
+    # TLC sees through Prepare(b) == Send(...), but the outer name says more. That of a PlusCal process does not.
+    while path[1:]:
+        outer = definitions[path[-2].name]
+        if outer.parameters in ([], [SELF]) or outer.is_choice:
+            break
         path.pop()
     while path:
         definition = definitions[path[-1].name]
@@ -323,7 +336,7 @@ def _follow_choices(calls: Sequence[Call], label: str, definitions: Mapping[str,
 
 def _find_call(calls: Sequence[Call], name: str) -> list[Call]:
     for call in calls:
-        if call.name == name:
+        if call.name.rpartition("!")[2] == name:
             return [call]
         if inner := _find_call(call.calls, name):
             return [call, *inner]
@@ -353,11 +366,14 @@ def _name_step(
     if not names or not all(paths):
         return labelled
     if len(names) > 1:
-        return Action(" or ".join(names[:MAX_ALTERNATIVES]) + (" or ..." if names[MAX_ALTERNATIVES:] else ""))
+        more = " or ..." if names[MAX_ALTERNATIVES:] else ""
+        return labelled._replace(name=" or ".join(names[:MAX_ALTERNATIVES]) + more)
     definition, values = definitions[names[0]], dict(reversed(_list_common_arguments(paths, definitions)))
     short = {name: text for name, value in values.items() if len(text := format_value(value)) <= MAX_ARGUMENT}
     shown = [short.get(name, name) for name in definition.parameters]
+    arguments = f"({', '.join(shown)})" if shown else ""
+    name = labelled.name.partition("(")[0]
+    if name == definition.name or name.endswith(f"!{definition.name}"):
+        return labelled._replace(name=name + arguments)
     span = definition.body.span
-    is_same = labelled.name.partition("(")[0] == definition.name
-    location = labelled.location if is_same else locate(span.module, span.line)
-    return Action(definition.name + (f"({', '.join(shown)})" if shown else ""), location)
+    return Action(definition.name + arguments, locate(span.module, span.line))

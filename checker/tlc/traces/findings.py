@@ -10,9 +10,13 @@ from precede.checker.core.trace.fields import JsonFields
 
 MAX_FINDINGS = 400
 MAX_REASON = 12
-"""The most lines of the short form of an explanation."""
+"""The lines to which the formula in the short form of an explanation is shortened."""
 MAX_DEPTH = 100
 MAX_TEXT = 1000
+CONDITIONS = "the conditions in "
+"""Begins the last part of a reason, whose values are those before some step."""
+LEFT_OUT = "left out: "
+"""Begins a line that counts what a short explanation omits."""
 
 
 class Finding(NamedTuple):

@@ -76,6 +76,11 @@ class StepDetails(NamedTuple):
     needed: tuple[Member, ...] | None = None
     cleared: tuple[Member, ...] = ()
 
+    @property
+    def names_action(self) -> bool:
+        """Whether they say which action took the step. If not, only TLC's label does."""
+        return bool(self.actions or self.arguments)
+
     def as_json(self) -> dict[str, Any]:
         """Return the fields of a step in the trace file."""
         return {
@@ -126,6 +131,8 @@ class TlaTrace:
     `reason` says so in a few lines. `sources` has the lines of the files that the run cites, by their names, and
     `executed` the places, as file:line, that ran in some steps. `processes` are those of a PlusCal algorithm.
     `action_variables` has, for the names of some actions, the variables that their definitions read or change.
+    `conditions` has those that some steps passed, with their values. `lacks_end` says that the violation is not in
+    the last state, as TLC may print too few.
     """
 
     module: str
@@ -142,6 +149,8 @@ class TlaTrace:
     sources: Mapping[str, list[str]] = field(default_factory=dict)
     executed: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     processes: tuple[str, ...] = ()
+    conditions: Mapping[int, tuple[Finding, ...]] = field(default_factory=dict)
+    lacks_end: bool = False
 
     @property
     def brief(self) -> Sequence[Finding]:
@@ -167,7 +176,9 @@ class TlaTrace:
     @property
     def fails_in_last_step(self) -> bool:
         """Whether the last step is the one to mark. A failing assertion or evaluation may belong to the next."""
-        return self.failure is not None and self.loop is None and self.failure.kind not in ("assertion", "error")
+        if self.failure is None or self.loop is not None or self.lacks_end:
+            return False
+        return self.failure.kind not in ("assertion", "error")
 
     @property
     def explanation(self) -> str:
@@ -176,6 +187,8 @@ class TlaTrace:
         when = f"after step {steps}" if steps else "in the initial state"
         kind, name, location = self.failure or ("", "", "")
         place = f" at {location}" if location else ""
+        if self.lacks_end:
+            return f"{name or 'the invariant'} is false in a state that seems to be missing from TLC's run"
         if self.loop is not None:
             repeat = f"steps {self.loop + 1} to {steps} repeat" if self.loop + 1 < steps else f"step {steps} repeats"
             return f"the run stops {when} and stutters for ever" if self.stutters else f"{repeat} for ever"
@@ -191,14 +204,14 @@ class TlaTrace:
 
     def list_arguments(self, step: int) -> tuple[tuple[str, Value], ...]:
         """Return the parameters and values of a step's action. A label of TLC has only values, whose names are ""."""
-        if step in self.details:
+        if step in self.details and self.details[step].names_action:
             return self.details[step].arguments
         values = self.list_argument_values(step)
         return (("", values[0]),) if len(values) == 1 else ()  # of several, any may be the actor
 
     def list_argument_values(self, step: int) -> tuple[Value, ...]:
         """Return the values of all arguments of a step's action, even if only its label has them."""
-        if step in self.details:
+        if step in self.details and self.details[step].names_action:
             return tuple(value for _, value in self.details[step].arguments)
         text = self.actions[step - 1].name.partition("(")[2].removesuffix(")")
         try:
@@ -224,6 +237,8 @@ class TlaTrace:
             steps[number - 1]["details"] = details.as_json()
         for number, places in self.executed.items():
             steps[number - 1]["executed"] = list(places)
+        for number, findings in self.conditions.items():
+            steps[number - 1]["conditions"] = [finding._asdict() for finding in findings]
         return TLA_TRACE.document(
             module=self.module,
             source=self.source,
@@ -237,6 +252,7 @@ class TlaTrace:
             **({"sources": dict(self.sources)} if self.sources else {}),
             **({"processes": list(self.processes)} if self.processes else {}),
             **({"action_variables": dict(self.action_variables)} if self.action_variables else {}),
+            **({"lacks_end": True} if self.lacks_end else {}),
         )
 
     def write(self, path: str | Path) -> None:
@@ -371,6 +387,10 @@ def _parse_document(top: JsonFields) -> TlaTrace:
         trace = replace(trace, processes=tuple(top.strings("processes", MAX_CELLS)))
     known = ((number, one) for number, one in enumerate(steps, 1) if "executed" in one.names())
     executed = {number: tuple(one.strings("executed", MAX_CELLS)) for number, one in known}
+    passed = {number: parse_findings(step, "conditions", len(steps)) for number, step in enumerate(steps, 1)}
+    trace = replace(trace, conditions={number: findings for number, findings in passed.items() if findings})
+    if "lacks_end" in top.names():
+        trace = replace(trace, lacks_end=top.boolean("lacks_end"))
     why, reason = (parse_findings(top, name, len(steps)) for name in ("why", "reason"))
     return replace(trace, loop=loop, hints=hints, details=details, why=why, reason=reason, executed=executed)
 

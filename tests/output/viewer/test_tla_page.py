@@ -98,6 +98,15 @@ def test_the_reason_and_the_changes_are_in_sight_beside_a_tall_diagram_and_a_lar
     assert all(browser.execute_script(is_in_sight, part) for part in (".verdict", ".findings", ".latest"))
 
 
+@pytest.mark.external
+def test_a_step_shows_its_conditions_with_their_values(opened):
+    passed = (Finding(0, "M.tla:3", "", "x # <b>", "was true"), Finding(1, "", "", "x", "was 0", 0))
+    browser = opened(build_tla_document(replace(make_trace("x = 0", "x = 1", "x = 2"), conditions={1: passed})))
+    assert texts(browser, ".conditions div") == []
+    browser.find_element("css selector", ".changes button").click()
+    assert texts(browser, ".conditions div") == ["x # <b> was true M.tla:3", "x was 0 from the start"]
+
+
 def make_stuck_run():
     """The guard on line 200 reads z, the last of 31 variables, which line 2 has set."""
     trace = make_trace("; ".join([*(f"c{n} = {n}" for n in range(30)), "z = 0"]), "z = 1", "c0 = 1", actions="Set Up")

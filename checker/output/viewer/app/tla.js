@@ -38,6 +38,7 @@ class TlaPage extends TlaRun {
         html("h2", {}, step ? `The state after step ${step}` : "The initial state"),
         this.state(step, this.decisive),
         step > 0 && [html("h2", {}, `Step ${step} changes`), html("div", { class: "value latest", tabindex: "0" }, this.listChanges(step))],
+        step > 0 && this.at(step).conditions.length > 0 && [html("h2", {}, `The conditions of step ${step}`), this.findings(this.at(step).conditions, "conditions")],
         this.state(step, this.variables.map(([name]) => name).filter((name) => !this.decisive.includes(name))),
         this.hiddenVariables.size > 0 && html("p", { class: "muted hidden-variables" }, "Hidden: ", [...this.hiddenVariables].map((name) => [this.toggle(name, name, "show"), " "])),
       ],
@@ -45,10 +46,10 @@ class TlaPage extends TlaRun {
   }
 
   // The lines of an explanation. The parts of their texts between backquotes are TLA+.
-  findings(lines) {
+  findings(lines, kind = "") {
     const toSource = (location, file, line) => (this.pane.files.some(({ name }) => name === file)
       ? link(location, () => goTo({ place: { file, line } }), "to-line") : html("span", { class: "muted" }, location));
-    return html("div", { class: "findings", tabindex: "0" }, lines.map(({ depth, location, file, line, text, step, since }) =>
+    return html("div", { class: classes("findings", kind), tabindex: "0" }, lines.map(({ depth, location, file, line, text, step, since }) =>
       html("div", { place: { "margin-left": `${1.1 * depth}em` } },
         text.split("`").map((part, i) => (i % 2 ? html("code", {}, part) : part)), " ",
         since && link(since, () => goTo({ step })), location && toSource(location, file, line))));

@@ -16,8 +16,9 @@ A deadlock and a violation of liveness (`progress`) need every case of a formula
 are written again with `marks`, which TLC prints in several `passes` of one run: the next-state action by `actions`, the
 fairness conditions by `fairness`, and the property by `temporal`. Reports then add the values. `guards` words the false
 guards, and `relevance` orders them. `origins` finds the assignments from which their values come. `stuck_runs`
-chooses among all these lines, and `assertions` has those for a failed assertion. `brief` shortens any explanation to
-the few lines that are shown first.
+chooses among all these lines, and `assertions` has those for a failed assertion. `nearest_action` chooses the disjunct
+of a refinement to explain, and `step_conditions` says which conditions each step has passed. `brief` shortens any
+explanation to the lines that are shown first, and `reasons` puts these together.
 
 A *site* is a place at which a report prints, and its `Kind` says what is printed. A *mark* is printed when TLC gets to
 a part of a formula. Its `subject` says which part, and its *case* has the values of the parameters and quantified

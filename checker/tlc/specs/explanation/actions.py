@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from itertools import pairwise
+from itertools import count, pairwise
 from typing import NamedTuple
 
 from ...common.values import Value
@@ -22,6 +22,7 @@ from .sites import write_if, write_sequence
 
 EXISTS = "$BoundedExists"
 FORKS = (*DISJUNCTIONS, "$IfThenElse", "$Case")
+COMPARISONS = ("=", "/=", "<", ">", "\\leq", "\\geq", "\\in", "\\notin", "\\subseteq", "\\lnot")
 MAX_LABEL = 60
 UNKNOWN_VARIABLE = ""
 FALSE, EMPTY, UNSATISFIED = "is false", "is false: it ranges over an empty set", "cannot be satisfied"
@@ -60,11 +61,19 @@ class Branching(NamedTuple):
     branches: tuple[Node, ...]
 
 
+@dataclass(frozen=True, eq=False)
+class StepCondition:
+    """A guard, the test of an IF or CASE, or an `\\E` that a step may pass. `number` is the order of reading."""
+
+    node: Node
+    number: int
+
+
 class Guard(NamedTuple):
     """A conjunct of an action, after `rank` others, inside the IFs of `branchings`. `outcome` describes its failure.
 
     `path` has the formulas that lead to it from the next-state action, and `forks` the disjunctions, IFs and CASEs
-    among those.
+    among those. A step that runs it has passed the `conditions`.
     """
 
     label: Label
@@ -74,6 +83,7 @@ class Guard(NamedTuple):
     branchings: tuple[Branching, ...]
     path: tuple[Node, ...]
     forks: tuple[Node, ...]
+    conditions: tuple[StepCondition, ...]
     outcome: str = FALSE
 
     def list_choices(self) -> list[tuple[Node, Node]]:
@@ -135,12 +145,18 @@ class _Place(NamedTuple):
     """Whether the label is final, or a definition further down may give a better one."""
     branchings: tuple[Branching, ...] = ()
     path: tuple[Node, ...] = ()
+    conditions: tuple[StepCondition, ...] = ()
+
+    def under(self, *conditions: StepCondition) -> _Place:
+        """Return the place behind these further conditions."""
+        return self._replace(conditions=(*self.conditions, *conditions))
 
 
 class Successor(NamedTuple):
     """The `values` of the variables after an `action`, their `assignments`, and the marks printed for that step.
 
     `bindings` has the values of the quantified variables around the assignments, as in "for m = 2".
+    `conditions` has the reports on those that the step passed, if the pass asks for them.
     """
 
     action: Action
@@ -148,6 +164,7 @@ class Successor(NamedTuple):
     assignments: dict[str, Assignment]
     bindings: str
     marks: list[Mark]
+    conditions: dict[StepCondition, str]
 
 
 @dataclass
@@ -168,6 +185,7 @@ class ActionWriter:
 
     def __init__(self, marks: Marks, marks_assertions: bool = False) -> None:
         self.marks, self.companions, self.marks_assertions = marks, marks.companions, marks_assertions
+        self._numbers = count()
 
     def write_next(self, node: Node, scope: Scope) -> str:
         """Return an action that is equivalent to `node`."""
@@ -198,12 +216,9 @@ class ActionWriter:
         if node.tag == "LetInNode":
             return self.companions.write_let(node, self._write(node.body, scope, place))
         if builtin in CONJUNCTIONS:
-            conjuncts = node.flatten(CONJUNCTIONS)
-            named = [place.is_named or not self._changes_variables(one) for one in conjuncts]
-            places = (place._replace(rank=place.rank + n, is_named=flag) for n, flag in enumerate(named))
-            return write_sequence(*(self._write(one, scope, at) for one, at in zip(conjuncts, places, strict=True)))
+            return self._write_conjunction(node.flatten(CONJUNCTIONS), scope, place)
         forks = tuple(one for one in place.path if one.builtin in FORKS)
-        guard = Guard(place.label, node, scope, place.rank, place.branchings, place.path, forks)
+        guard = Guard(place.label, node, scope, place.rank, place.branchings, place.path, forks, place.conditions)
         if self.marks_assertions and marks.is_assertion(node):
             return self._write_assertion(guard)
         if node.level < Level.ACTION and not self._has_assertion(node):
@@ -215,7 +230,7 @@ class ActionWriter:
             bounds, inner = marks.write_bounds(node, scope)
             values = write_sequence(*(marks.reports.values.write_term(one) for one in sets))
             has_case = self._write_guard(f"\\E {bounds} : TRUE", guard._replace(outcome=EMPTY), values)
-            return f"({has_case} /\\ \\E {bounds} : {self._write(operands[0], inner, place)})"
+            return f"({has_case} /\\ \\E {bounds} : {self._write_case(node, inner, place)})"
         if builtin == "$IfThenElse":
             test, mark = quote(operands[0]), "TRUE"
             if operands[0].level is Level.STATE:
@@ -223,10 +238,14 @@ class ActionWriter:
                 report = marks.write_detail(marks.reports.write_condition(operands[0], CONDITION))
                 mark = write_sequence(marks.write(branching, scope, test), report)
                 place = place._replace(branchings=(branching, *place.branchings))
-            return write_sequence(mark, write_if(test, *(self._write(one, scope, place) for one in operands[1:])))
+            then = self._write_branch(operands[1], scope, place, operands[0], value=True)
+            otherwise = self._write_branch(operands[2], scope, place, operands[0], value=False)
+            return write_sequence(mark, write_if(test, then, otherwise))
         if builtin == "$Case":
             arms = (
-                f"{'OTHER' if test.tag == 'StringNode' else quote(test)} -> {self._write(result, scope, place)}"
+                f"OTHER -> {self._write(result, scope, place)}"
+                if test.tag == "StringNode"
+                else f"{quote(test)} -> {self._write_branch(result, scope, place, test, value=True)}"
                 for test, result in (arm.operands for arm in operands)
             )
             return f"(CASE {' [] '.join(arms)})"
@@ -236,8 +255,47 @@ class ActionWriter:
         # A conjunct with primes cannot be put into an IF, where it would assign nothing. So it stands between two
         # marks: the first counts as a failure, unless the second follows.
         guard = guard._replace(outcome=UNSATISFIED)
-        assignment = Assignment(guard, tuple(list_assigned(marks, node, scope.calls)), builtin == "UNCHANGED")
+        variables = () if self._is_condition(node) else tuple(list_assigned(marks, node, scope.calls))
+        assignment = Assignment(guard, variables, builtin == "UNCHANGED")
         return write_sequence(marks.write(guard, scope), quote(node), marks.write(assignment, scope))
+
+    def _write_conjunction(self, conjuncts: Sequence[Node], scope: Scope, place: _Place) -> str:
+        """The reports on the guards come last, so that TLC makes few for actions that do not take the step."""
+        guards = [StepCondition(one, next(self._numbers)) for one in conjuncts if self._is_condition(one)]
+        parts = []
+        for rank, conjunct in enumerate(conjuncts, place.rank):
+            is_named = place.is_named or not self._changes_variables(conjunct)
+            parts.append(self._write(conjunct, scope, place.under(*guards)._replace(rank=rank, is_named=is_named)))
+        passed = (self._write_passed(one, self.marks.reports.write_predicate(one.node, value=True)) for one in guards)
+        return write_sequence(*parts, *passed)
+
+    def _write_case(self, quantifier: Node, scope: Scope, place: _Place) -> str:
+        """Return the body of an `\\E`. One that only chooses constant arguments for an action is no condition."""
+        if not place.is_named and all(one.level is Level.CONSTANT for one in quantifier.sets):
+            return self._write(quantifier.operands[0], scope, place)
+        condition = StepCondition(quantifier, next(self._numbers))
+        body = self._write(quantifier.operands[0], scope, place.under(condition))
+        report = self.marks.reports.write_witness(quantifier, quote_bounds(self.marks, quantifier))
+        return write_sequence(body, self._write_passed(condition, report))
+
+    def _write_branch(self, branch: Node, scope: Scope, place: _Place, test: Node, value: bool) -> str:
+        """Return a branch that is taken if `test` has this `value`."""
+        condition = StepCondition(test, next(self._numbers))
+        action = self._write(branch, scope, place.under(condition))
+        return write_sequence(action, self._write_passed(condition, self.marks.reports.write_predicate(test, value)))
+
+    def _write_passed(self, condition: StepCondition, report: str) -> str:
+        return write_if(
+            write_sequence("PrecedeHasConditions(TRUE)", self.marks.write(condition, Scope()), report), "TRUE"
+        )
+
+    def _is_condition(self, conjunct: Node) -> bool:
+        """Return whether a conjunct may keep a step from being taken, which TRUE, Print and Assert do not."""
+        is_effect = self.companions.formulas.origin(conjunct)[0] == "TLC" or self._has_assertion(conjunct)
+        if conjunct.level is Level.ACTION:  # as PlusCal's `await x > 0` after an assignment to x
+            is_comparison = conjunct.operator is not None and conjunct.operator.name in COMPARISONS
+            return is_comparison and (conjunct.builtin not in ("=", "\\in") or conjunct.operands[0].builtin != "'")
+        return conjunct.builtin != "TRUE" and not is_effect
 
     def _write_guard(self, test: str, guard: Guard, report: str) -> str:
         failure = write_sequence(self.marks.write(guard, guard.scope), self.marks.write_detail(report), "FALSE")
@@ -298,8 +356,8 @@ class ActionWriter:
 
     def _is_choice(self, node: Node) -> bool:
         """Return whether a body chooses among other definitions, or among the arguments of one."""
-        if callee := self._find_action_callee(node):
-            return self._is_choice(callee.body)
+        if callee := self._find_action_callee(node):  # a PlusCal process with one label is only that call
+            return self.marks.is_translated(node) or self._is_choice(callee.body)
         builtin, alternatives = node.builtin, self._list_alternatives(node)
         if builtin in DISJUNCTIONS:
             return self._leads_to_call(node)
@@ -346,6 +404,13 @@ def _substitute(variable: Node, calls: Sequence[Node]) -> Node:
     return variable
 
 
+def quote_bounds(marks: Marks, quantifier: Node) -> str:
+    r"""Return a quantifier without its body, as in `\E x \in S : ...`."""
+    abridge = marks.companions.abridge
+    colons_in_sets = sum(abridge(one).count(":") for one in quantifier.sets)
+    return ":".join(abridge(quantifier).split(":")[: colons_in_sets + 1]).rstrip() + " : ..."
+
+
 def _enclose(arguments: Sequence[str | int]) -> list[str | int]:
     pieces = [piece for argument in arguments for piece in (", ", argument)]
     return ["(", *pieces[1:], ")"] if pieces else []
@@ -357,6 +422,7 @@ def read_attempts(marks: Sequence[Mark]) -> Attempts:
     # The search is depth first, so the latest assignment to a variable is the one on the way to a successor.
     latest: dict[str, Assignment] = {}
     bindings: dict[Assignment, str] = {}
+    passed: dict[StepCondition, str] = {}
     for mark in marks:
         if isinstance(mark.subject, Label):
             actions.append(mark.subject.fill(mark.case))
@@ -364,6 +430,8 @@ def read_attempts(marks: Sequence[Mark]) -> Attempts:
         elif isinstance(mark.subject, Branching):
             attempts.branchings.append((mark.subject, mark))
             reports[mark.subject] = mark.report
+        elif isinstance(mark.subject, StepCondition):
+            passed[mark.subject] = mark.report
         elif isinstance(mark.subject, Guard):
             report = "\n".join([mark.report, *(reports[one] for one in mark.subject.branchings)])
             attempts.failures.append(Failure(mark.subject, mark._replace(report=report)))
@@ -377,7 +445,9 @@ def read_attempts(marks: Sequence[Mark]) -> Attempts:
             continue
         elif mark.subject is SUCCESSOR:
             innermost = max((bindings[one] for one in latest.values()), key=len, default="")
-            attempts.successors.append(Successor(actions[-1], mark.value, latest, innermost, []))
+            around = {condition for one in latest.values() for condition in one.conjunct.conditions} & passed.keys()
+            conditions = {one: passed[one] for one in sorted(around, key=lambda one: one.number)}
+            attempts.successors.append(Successor(actions[-1], mark.value, latest, innermost, [], conditions))
         else:  # a mark on the step just found, such as that of a fairness condition
             attempts.successors[-1].marks.append(mark)
     return attempts

@@ -9,7 +9,7 @@ from ...traces.findings import Finding
 from ...traces.tla_trace import TlaTrace
 from ..syntax_tree import Level
 from .actions import Assertion, Assignment, Guard, Label
-from .brief import MIN_ENTRY, Explanation, compose
+from .brief import Explanation, compose
 from .marks import Mark, Marks
 from .origins import Origins, list_shown_variables
 from .reader import read_findings
@@ -35,7 +35,7 @@ def describe_assertion(marks: Marks, trace: TlaTrace, printed: Sequence[Mark], o
                 for name in subject.primed
                 if name in assignments and name in list_shown_variables(marks, why)
             ]
-            return Explanation(compose(why, [], [*earlier, *origins.list_setters(why)][:MIN_ENTRY]), why)
+            return Explanation(compose(why, [], [*earlier, *origins.list_setters(why)]), why, len(trace.actions))
     # One inside an expression, or in a call with primed arguments, has no mark of its own, and ends TLC.
     last = printed[-1].subject if printed else None
     if isinstance(last, Guard) and any(map(marks.is_assertion, marks.companions.formulas.walk([last.node]))):

@@ -22,7 +22,7 @@ from ..workspace import STRING, Workspace
 
 STRING_OR_LABEL = re.compile(rf"{STRING.pattern}|(?P<label>\b\w+\s*(?:\([\w\s,]*\)\s*)?::(?!=))")
 MAX_QUOTE = 110
-MAX_COMPANIONS = 500
+MAX_COMPANIONS = 800
 """Beyond this number, calls are shown with their values only, so that the modules stay quick to parse."""
 
 

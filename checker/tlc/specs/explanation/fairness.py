@@ -16,9 +16,9 @@ from ...common.values import is_same
 from ...traces.findings import Finding
 from ...traces.tla_trace import TlaTrace
 from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node
-from .actions import Action, ActionWriter, Attempts, Branching, Guard, Successor
+from .actions import Action, ActionWriter, Attempts, Branching, Guard, Successor, quote_bounds
 from .companions import Callee
-from .guards import iter_branch_findings, join_some, quote_bounds
+from .guards import iter_branch_findings, join_some
 from .marks import Case, Mark, Marks, Scope, indent
 from .sites import write_if, write_sequence
 

@@ -44,7 +44,7 @@ class FormulaReports:
 
     def write_invariant(self, body: Node) -> str:
         """Return the report on each false conjunct of an invariant, or of the `[]P` or `[][A]_v` in a property."""
-        companions, conjuncts = self.companions, self._list_operands(body, CONJUNCTIONS)
+        companions, conjuncts = self.companions, self.list_operands(body, CONJUNCTIONS)
         if body.tag == "LetInNode":
             return companions.write_let(body, self.write_invariant(body.body))
         if body.level is Level.TEMPORAL:
@@ -76,6 +76,15 @@ class FormulaReports:
     def write_predicate(self, node: Node, value: bool) -> str:
         """Return a short report on a formula that is known to have this value."""
         return self._write_formula(node, Goal(value, MAX_CASES // 2))
+
+    def write_causes(self, node: Node) -> str:
+        """Like `write_predicate` for a false formula, but without a line for the formula itself."""
+        return self._write_causes(node, Goal(False, MAX_CASES // 2))
+
+    def write_witness(self, quantifier: Node, text: str) -> str:
+        """Return a report, for use inside the body of an `\\E`, on the values that its variables have there."""
+        site = Site(Kind.FORMULA, text, self.locate(quantifier.span.module, quantifier.span.line))
+        return self.sites.write_block(site, "TRUE", self.write_bounds(quantifier)[1])
 
     def write_condition(self, node: Node, role: str) -> str:
         """Return a short report on a formula, whatever its value."""
@@ -194,7 +203,7 @@ class FormulaReports:
     def _write_junction(self, node: Node, goal: Goal) -> str:
         """The first false conjunct decides, or the first true disjunct. If there is none, all operands do."""
         is_conjunction = node.builtin in CONJUNCTIONS
-        operands = self._list_operands(node, CONJUNCTIONS if is_conjunction else DISJUNCTIONS)
+        operands = self.list_operands(node, CONJUNCTIONS if is_conjunction else DISJUNCTIONS)
         if len(operands) == 1 or (is_conjunction and goal.value):
             return write_sequence(*(self._write_operand(operand, goal) for operand in operands))
         noun = "conjunct" if is_conjunction else "disjunct"
@@ -224,7 +233,7 @@ class FormulaReports:
 
     def _write_deciding_case(self, node: Node, goal: Goal) -> str:
         """Report on the first counterexample to a `\\A`, or the first witness of an `\\E`."""
-        (body,), (bounds, bindings) = node.operands, self._write_bounds(node)
+        (body,), (bounds, bindings) = node.operands, self.write_bounds(node)
         is_nested = body.builtin == node.builtin  # its variables join those on this line
         report = write_sequence(bindings, (self._write_causes if is_nested else self._write_operand)(body, goal))
         return write_if(f"\\E {bounds} : {self._write_attempt(body, goal, report)}", "TRUE")
@@ -234,7 +243,7 @@ class FormulaReports:
 
         The counter is a register of TLC. PrecedeAdmit raises it, and is true for the first `goal.cases` cases.
         """
-        (body,), (bounds, bindings) = node.operands, self._write_bounds(node)
+        (body,), (bounds, bindings) = node.operands, self.write_bounds(node)
         if goal.cases < 2:
             return self.values.write_variables(node)
         report = self._write_operand(body, goal._replace(cases=goal.cases // 2))
@@ -246,7 +255,7 @@ class FormulaReports:
             self.sites.write_print(Site(Kind.CASE_COUNT), f"PrecedeCount({goal.cases})"),
         )
 
-    def _write_bounds(self, node: Node) -> tuple[str, str]:
+    def write_bounds(self, node: Node) -> tuple[str, str]:
         """Return the `x \\in S, y \\in T` of a quantifier, and the report that prints its variables."""
         bounds, reports = [], []
         for bound in node.iterfind("boundSymbols/bound"):
@@ -265,11 +274,11 @@ class FormulaReports:
         values = (value for symbol in symbols for value in self.companions.formulas.meanings(symbol))
         return any((one := value.operator) is None or not one.is_variable for value in values)
 
-    def _list_operands(self, node: Node, operators: tuple[str, str]) -> list[Node]:
+    def list_operands(self, node: Node, operators: tuple[str, str]) -> list[Node]:
         """Return the items of a bulleted list, or of a chain of its infix operator; else just the node."""
         (infix, _), builtin = operators, node.builtin
         if builtin not in operators:
             return [node]
         first, *others = node.operands
         is_chain = builtin == infix == first.builtin
-        return [*(self._list_operands(first, operators) if is_chain else [first]), *others]
+        return [*(self.list_operands(first, operators) if is_chain else [first]), *others]

@@ -11,7 +11,7 @@ from ...traces.findings import Finding
 from ...traces.tla_trace import State
 from ..pluscal_map import ALGORITHM
 from ..syntax_tree import Node
-from .actions import CONDITION, EMPTY, FALSE, UNSATISFIED, Action, Branching, Failure, Guard
+from .actions import CONDITION, EMPTY, FALSE, UNSATISFIED, Action, Branching, Failure, Guard, quote_bounds
 from .marks import Mark, Marks, indent
 
 PROGRAM_COUNTER = re.compile(r'(\\A self \\in ProcSet ?: )?pc(\[.*\])? = "\w+"')
@@ -25,7 +25,11 @@ NamesByReport = dict[tuple[Finding, ...], list[str]]
 
 
 def iter_guard_findings(
-    marks: Marks, failures: Sequence[Failure], states: Sequence[State], idle: Container[Action] = ()
+    marks: Marks,
+    failures: Sequence[Failure],
+    states: Sequence[State],
+    idle: Container[Action] = (),
+    max_cases: int = MAX_CASES,
 ) -> Iterator[Finding]:
     """Yield each guard with its values in the last of the `states`. Cases with the same values share their lines.
 
@@ -44,7 +48,7 @@ def iter_guard_findings(
         if is_label_test(marks, guard):  # a process is at one label, so this stops most actions
             at_other_label += [name for names in cases.values() for name in names]
         else:
-            limit = 1 if has_later_guards and not guard.rank else MAX_CASES
+            limit = 1 if has_later_guards and not guard.rank else max_cases
             yield from _iter_cases(marks, guard, _merge_single_values(cases), limit)
     if at_other_label:
         yield Finding(outcome=f"the process is at another label for {join_some(at_other_label)}")
@@ -89,13 +93,6 @@ def iter_branch_findings(
             branch = branching.branches[0 if mark.value else 1]
             if conditions.isdisjoint(branch.iter()):
                 yield marks.cite(branch, "is chosen", role="so this branch")
-
-
-def quote_bounds(marks: Marks, quantifier: Node) -> str:
-    r"""Return a quantifier without its body, as in `\E x \in S : ...`."""
-    abridge = marks.companions.abridge
-    colons_in_sets = sum(abridge(one).count(":") for one in quantifier.sets)
-    return ":".join(abridge(quantifier).split(":")[: colons_in_sets + 1]).rstrip() + " : ..."
 
 
 def is_label_test(marks: Marks, guard: Guard) -> bool:

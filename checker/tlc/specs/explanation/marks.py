@@ -23,8 +23,10 @@ from .sites import write_if
 
 MARK_DEFINITIONS = r"""PrecedeMark(p_subject, p_case, p_value) ==
   PrintT(<<"precede marks", p_subject, p_case, p_value, "precede marked">>)
-PrecedeSetDetail(p_flag) == TLCSet(80, p_flag)
+PrecedeSetDetail(p_flag) == TLCSet(80, p_flag) /\ TLCSet(81, FALSE)
 PrecedeHasDetail(p_flag) == TLCGet(80) = p_flag
+PrecedeSetConditions(p_flag) == TLCSet(81, p_flag)
+PrecedeHasConditions(p_flag) == TLCGet(81) = p_flag
 """
 PRINTED_MARK = re.compile(r'<<\s*"precede marks",(.*?),\s*"precede marked"\s*>>', re.DOTALL)
 
@@ -166,6 +168,11 @@ class Marks:
         algorithm = self._find_algorithm(node)
         label = algorithm.labels.get(node.span.line) if algorithm else None
         return (label.unit["process"] or "") if label else ""
+
+    def name_procedure(self, node: Node) -> str:
+        """Return the name of the PlusCal procedure from which a node comes; or ""."""
+        algorithm = self._find_algorithm(node)
+        return algorithm.name_procedure(node.span.line) if algorithm else ""
 
     def name_fairness(self, action: Node, formula: Node, is_weak: bool = False) -> list[Finding]:
         """Return what would make an action fair, or strongly fair if it `is_weak`, if `formula` is a translation."""

@@ -12,10 +12,11 @@ from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
 
 from ...common.values import is_same
+from ...traces.action_names import GENERIC_NAME
 from ...traces.findings import Finding
 from ...traces.tla_trace import TlaTrace
 from ..syntax_tree import CONJUNCTIONS, Level, Node
-from .actions import FORKS, Assignment, Guard, list_assignments, read_attempts
+from .actions import FORKS, Assignment, Guard, Successor, list_assignments, read_attempts
 from .guards import is_label_test, join_some
 from .marks import Marks
 from .passes import Printed
@@ -34,7 +35,7 @@ class Origins:
 
     def __init__(self, marks: Marks, trace: TlaTrace, printed: Printed) -> None:
         self._marks, self._trace = marks, trace
-        self._steps = {index + 1: step for index in printed for step in read_attempts(printed[index]).successors[:1]}
+        self._steps = read_steps(trace, printed)
         self._is_translation = any(is_label_test(marks, one) for one in marks.subjects if isinstance(one, Guard))
         conjuncts = {one.conjunct.node for one in list_assignments(marks)}
         identities = {node for node in conjuncts if IDENTITY.fullmatch(marks.companions.abridge(node))}
@@ -82,12 +83,50 @@ class Origins:
     def cite_setter(self, variable: str, step: int) -> Finding:
         """Return the line of the assignment to a variable in a step."""
         node = self._steps[step].assignments[variable].conjunct.node
-        return self._marks.cite_assignment(node, f"ran in {self._name_step(step)}")
+        return self._marks.cite_assignment(node, f"ran in {self.name_step(step)}")
 
     def list_setters(self, findings: Sequence[Finding]) -> list[Finding]:
         """Return the assignments that have set the values among some findings, the latest first."""
         setters = sorted(dict.fromkeys(filter(None, map(self.find_setter, findings))), key=lambda one: -one[1])
         return [self.cite_setter(*one) for one in setters if not (self._is_translation and one[0] == "pc")]
+
+    def find_last_setter(self, findings: Sequence[Finding]) -> int:
+        """Return the latest step that has set a value among some findings; 0 if none is known."""
+        return max((step for _, step in filter(None, map(self.find_setter, findings))), default=0)
+
+    def cite_last_assignments(self, value: Finding, reader: int) -> list[Finding]:
+        """Return what last assigned a value that the step `reader` has read, even if that changed nothing.
+
+        Of a part of a variable, such an assignment may have been to another part. So the last change is cited too.
+        """
+        variable = re.split(r"[\[.']", value.expression)[0]
+        if value.step is not None:  # it may be written as Len(x)
+            variable = next(iter(list_shown_variables(self._marks, [value])), "")
+        if value.location or variable not in self._marks.tree.variables:
+            return []
+        before = reader + (value.step == reader or value.expression == f"{variable}'")
+        assigned = [n for n, one in self._find_executed(variable).items() if n < before and not self._keeps(one)]
+        last, change = max(assigned, default=0), value.step or 0
+        is_idle = last > change and not self._changes(last, variable)
+        if value.step is None or (is_idle and value.expression == variable):
+            steps = [last]
+        else:
+            steps = [last, change] if is_idle else [change]
+        return [self._cite_run(variable, step) for step in steps if step in assigned]
+
+    def list_last_updates(self, findings: Sequence[Finding]) -> list[Finding]:
+        """Return the conjuncts of the last step, UNCHANGED among them, for the variables whose values are shown."""
+        last, values = len(self._trace.actions), [one for one in findings if not one.location]
+        variables = [name for name in list_shown_variables(self._marks, values) if last in self._find_executed(name)]
+        return list(dict.fromkeys(self.cite_setter(name, last) for name in variables))
+
+    def name_error_label(self, step: int) -> Finding | None:
+        """Return a line on the PlusCal procedure that ends in a step without `return`; None if that is unknown."""
+        assignment = self._find_executed("pc").get(step)
+        if assignment is None or not (procedure := self._marks.name_procedure(assignment.conjunct.node)):
+            return None
+        outcome = f"the procedure `{procedure}` ends without `return` in {self.name_step(step)}"
+        return Finding(0, self._marks.locate(assignment.conjunct.node), outcome=outcome)
 
     def summarize(self, findings: Sequence[Finding]) -> list[Finding]:
         """Return what has set the values among the findings, and what has not changed their first variable since."""
@@ -146,7 +185,7 @@ class Origins:
             and (variable in shown or self._steps[steps[0]].assignments[variable].conjunct.node in self._identities)
         ][:MAX_SUSPECTS]
 
-    def _name_step(self, step: int) -> str:
+    def name_step(self, step: int) -> str:
         """Return words such as "step 3, `Send(1)`". A disjunct without a name is called as TLC calls it."""
         action = self._steps[step].action
         return f"step {step}, {action if action.definition.name else f'`{self._trace.actions[step - 1].name}`'}"
@@ -191,7 +230,7 @@ class Origins:
                 is_true = branching.branches[0] in taken.path
                 if branching not in pending or is_true == (branching.branches[0] in pending[branching].path):
                     continue
-                outcome = f"was {str(is_true).lower()} in {self._name_step(step)}"
+                outcome = f"was {str(is_true).lower()} in {self.name_step(step)}"
                 call = pending.pop(branching).scope.calls[-1]
                 if marks.companions.formulas.symbol_of(call) not in (None, branching.label.definition):
                     outcome += f", in the call `{abridge(call)}` at {marks.locate(call)}"
@@ -215,10 +254,14 @@ class Origins:
     def _changes(self, step: int, variable: str) -> bool:
         return not is_same(self._trace.states[step - 1][variable], self._trace.states[step][variable])
 
+    def _cite_run(self, variable: str, step: int) -> Finding:
+        line = self.cite_setter(variable, step)
+        return line if self._changes(step, variable) else line._replace(outcome=f"{line.outcome}, and changed nothing")
+
     def _describe_execution(self, variable: str, step: int) -> Finding:
         effect = "" if self._changes(step, variable) else ", and changed nothing"
         node = self._steps[step].assignments[variable].conjunct.node
-        return self._marks.cite_assignment(node, f"last ran in {self._name_step(step)}{effect}", depth=1)
+        return self._marks.cite_assignment(node, f"last ran in {self.name_step(step)}{effect}", depth=1)
 
     def _name_places(self, assignments: Sequence[Assignment]) -> str:
         """Return the actions of some assignments with their lines. Only the first in a file has the file's name."""
@@ -236,6 +279,25 @@ class Origins:
         callees = filter(None, map(self._marks.companions.find_callee, reversed(conjunct.scope.calls)))
         name = conjunct.label.definition.name or next((one.definition.name for one in callees), "")
         return f"`{name}`" if name else "the next-state action"
+
+
+def read_steps(trace: TlaTrace, printed: Printed) -> dict[int, Successor]:
+    """Return a way to take each step, by its number. If several actions can take it, TLC's name decides."""
+    steps = {}
+    for index, marks in printed.items():
+        ways, name = read_attempts(marks).successors, trace.actions[index].name
+        plain = name.partition("(")[0].rpartition("!")[2]
+        exact = [way for way in ways if way.action.text.replace(" ", "") == name.replace(" ", "")]
+        if len({way.action.definition for way in ways}) > 1 and not GENERIC_NAME.fullmatch(plain):
+            ways = [way for way in ways if plain in _list_called_names(way)]
+        if ways:
+            steps[index + 1] = (exact or ways)[0]
+    return steps
+
+
+def _list_called_names(way: Successor) -> set[str]:
+    calls = (call for one in way.assignments.values() for call in one.conjunct.scope.calls)
+    return {way.action.definition.name, *(call.operator.plain_name for call in calls if call.operator is not None)}
 
 
 def list_shown_variables(marks: Marks, findings: Sequence[Finding]) -> list[str]:

@@ -29,7 +29,8 @@ class Pass(NamedTuple):
     """A `formula` to evaluate in the states with these `indices`, with or without the reports on details.
 
     An action gives the primed variables their values. For any other formula, they are those of the next state.
-    The marks of a pass that TLC could not finish are dropped, unless it `is_optional`.
+    The marks of a pass that TLC could not finish are dropped, unless it `is_optional`. One that `is_extra` is not
+    worth another start of TLC.
     """
 
     formula: str
@@ -37,6 +38,7 @@ class Pass(NamedTuple):
     is_action: bool = False
     has_details: bool = False
     is_optional: bool = False
+    is_extra: bool = False
 
 
 Printed = dict[int, list[Mark]]
@@ -51,8 +53,11 @@ def run_passes(
     An evaluation error ends TLC, so another run then makes the remaining passes.
     """
     marks.companions.insert_all()
+    passes = dict(sorted(passes.items(), key=lambda item: _rank(item[1])))
     results: list[Printed] = []
     while (pending := list(passes.values())[len(results) :]) and not tools.stopped:
+        if all(one.is_extra for one in pending):
+            break
         search = probe.copy()
         search.is_probe = True
         _define_tasks(search, marks, states, pending)
@@ -79,6 +84,11 @@ def run_passes(
         if process.stopped or not tasks:
             break
     return {name: {} for name in passes} | dict(zip(passes, results, strict=False))
+
+
+def _rank(planned: Pass) -> tuple[bool, bool]:
+    """The extra passes come last; and of those, the ones with details, which are likeliest to end in an error."""
+    return planned.is_extra, planned.is_extra and planned.has_details
 
 
 def _add_states_module(probe: Search, data: dict[str, Value], definitions: Sequence[str]) -> None:

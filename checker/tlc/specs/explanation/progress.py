@@ -24,6 +24,7 @@ from .fairness import Loop, SpecificationWriter
 from .marks import Mark, Marks, Scope
 from .origins import Origins
 from .passes import Pass, run_passes
+from .reasons import Steps, read_history
 from .relevance import Relevance
 from .sites import write_if, write_sequence
 from .stuck_runs import MAX_DETAILED_STATES, Lasso, describe_deadlock
@@ -33,16 +34,16 @@ MAX_STEPS = 100
 """In how many of the last steps the assignments are traced."""
 
 
-def explain_assertion(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace) -> tuple[Explanation, Origins]:
+def explain_assertion(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace) -> tuple[Explanation, Steps]:
     """Return the step in which an assertion fails, and its values; nothing if TLC could not tell."""
     last, action = len(trace.actions), write_action(marks, marks_assertions=True)
     passes = {"failure": Pass(action, [last], is_action=True, has_details=True), **plan_assignments(action, trace)}
     printed = run_passes(tools, probe, marks, trace.states, passes)
-    origins = Origins(marks, trace, printed["assignments"])
-    return describe_assertion(marks, trace, printed["failure"].get(last, []), origins), origins
+    steps = read_history(marks, trace, printed)
+    return describe_assertion(marks, trace, printed["failure"].get(last, []), steps.origins), steps
 
 
-def explain_deadlock(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace) -> tuple[Explanation, Origins]:
+def explain_deadlock(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace) -> tuple[Explanation, Steps]:
     """Return the first false guard of each action in the last state; nothing if TLC could not tell."""
     last = len(trace.actions)
     action = write_action(marks)
@@ -53,13 +54,13 @@ def explain_deadlock(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace)
     }
     printed = run_passes(tools, probe, marks, trace.states, passes)
     attempts = _read_with_details(printed["guards"].get(last, []), printed["values in guards"].get(last, []))
-    origins = Origins(marks, trace, printed["assignments"])
+    steps = read_history(marks, trace, printed)
     if attempts.successors or not attempts.failures:
-        return Explanation(), origins
-    return describe_deadlock(marks, trace, attempts.failures, origins, printed["earlier successors"]), origins
+        return Explanation(), steps
+    return describe_deadlock(marks, trace, attempts.failures, steps.origins, printed["earlier successors"]), steps
 
 
-def explain_liveness(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace) -> tuple[Explanation, Origins]:
+def explain_liveness(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace) -> tuple[Explanation, Steps]:
     """Return where the property fails, why fairness allows that, and what blocks the other actions.
 
     A part that TLC could not evaluate is left out.
@@ -82,7 +83,7 @@ def explain_liveness(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace)
         **_plan_history(action, trace, stuck_from=trace.loop),
     }
     printed = run_passes(tools, probe, marks, trace.states, passes)
-    origins = Origins(marks, trace, printed["assignments"])
+    steps = read_history(marks, trace, printed)
 
     # For which case, and from which step, is the property false?
     findings = list[Finding]()
@@ -91,7 +92,7 @@ def explain_liveness(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace)
         if not (truth := evaluation.evaluate(formula)[0]).value:
             findings = evaluation.explain(formula)
             if truth.horizon < len(trace.states):  # neither the loop nor fairness has a part in it
-                return Explanation(compose(findings, [], origins.list_setters(findings)), findings), origins
+                return _add_setters(findings, steps.origins), steps
             break
 
     # Why does no action lead out of the loop?
@@ -100,33 +101,45 @@ def explain_liveness(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace)
     loop = Loop(specification, trace, attempts, printed["enabled fairness"])
     if not attempts or not loop.is_consistent:
         findings = [] if probe.config.names("VIEW") else findings  # the loop may close only in the VIEW
-        return Explanation(compose(findings, [], []), findings), origins
+        return Explanation(compose(findings, [], []), findings), steps
     failures = (failure for attempt in attempts.values() for failure in attempt.failures)
     relevance = Relevance(marks, evaluation.goal, evaluation.witness, failures)
     initially_enabled = {one.action for one in read_attempts(printed["first successors"].get(0, [])).successors}
-    lasso = Lasso(marks, trace, loop, relevance, origins, initially_enabled)
+    lasso = Lasso(marks, trace, loop, relevance, steps.origins, initially_enabled)
     details = read_attempts(detailed.get(trace.loop, []))
-    return lasso.describe(findings, evaluation.goal_findings, details, printed["earlier successors"]), origins
+    return lasso.describe(findings, evaluation.goal_findings, details, printed["earlier successors"]), steps
 
 
-def _explain_prefix(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace) -> tuple[Explanation, Origins]:
+def _explain_prefix(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace) -> tuple[Explanation, Steps]:
     """Explain a run without a loop, which a current TLC prints if every continuation violates the property."""
     properties, last = list(_iter_properties(marks, trace)), len(trace.actions)
     atoms = write_sequence(*(text for _, text in properties))
     passes = {"property": Pass(atoms, range(last + 1)), "values in property": Pass(atoms, [last], has_details=True)}
     printed = run_passes(tools, probe, marks, trace.states, passes | plan_assignments(write_action(marks), trace))
-    origins = Origins(marks, trace, printed["assignments"])
+    steps = read_history(marks, trace, printed)
     for formula, _ in properties if printed["property"] else ():
         evaluation = Evaluation(marks, trace, printed["property"], printed["values in property"])
         if not (truth := evaluation.evaluate(formula)[0]).value and truth.horizon <= last:
             findings = evaluation.explain(formula)
-            return Explanation(compose(findings, [], origins.list_setters(findings)), findings), origins
-    return Explanation(), origins
+            return _add_setters(findings, steps.origins), steps
+    return Explanation(), steps
+
+
+def _add_setters(findings: Sequence[Finding], origins: Origins) -> Explanation:
+    reason = compose(findings, [], origins.list_setters(findings))
+    return Explanation(reason, findings, origins.find_last_setter(findings))
 
 
 def plan_assignments(action: str, trace: TlaTrace) -> dict[str, Pass]:
-    """Return the pass from which `Origins` reads the assignments in the steps of the run, the latest first."""
-    return {"assignments": Pass(action, range(len(trace.actions))[::-1][:MAX_STEPS], is_optional=True)}
+    """Return the passes for the assignments and the conditions in the steps of the run, the latest first.
+
+    They are apart because a value in a report on a condition may be undefined, which ends TLC.
+    """
+    indices = range(len(trace.actions))[::-1][:MAX_STEPS]
+    return {
+        "assignments": Pass(action, indices, is_optional=True),
+        "conditions": Pass(f"PrecedeSetConditions(TRUE) /\\ {action}", indices, is_optional=True, is_extra=True),
+    }
 
 
 def _plan_history(action: str, trace: TlaTrace, stuck_from: int) -> dict[str, Pass]:

@@ -10,12 +10,14 @@ from typing import NamedTuple
 from precede.checker.support.progress import counted, join_with_and
 from ...common.values import Function, Symbol, TlaParseError, Value, format_value, is_same, list_pairs, parse_value
 from ...traces.changes import format_index
-from ...traces.findings import Finding
+from ...traces.findings import LEFT_OUT, Finding
 from ...traces.tla_trace import State
 from ..syntax_tree import Level
 from .sites import AccessPath, Kind, Site
 
 PRINTED_VALUE = re.compile(r'<<\s*"precede begins",\s*(\d+),(.*?),\s*"precede ends"\s*>>', re.DOTALL)
+TIE = 50
+"""A second disjunct is shown too if its distance from a step is greater by less than this."""
 MAX_KEY = 24
 """In `log[p]`, p is replaced by its value if that has at most this many characters."""
 VIEWS: dict[str, tuple[str, Callable[[list[tuple[Value, Value]]], Value]]] = {
@@ -37,7 +39,10 @@ class _Part(NamedTuple):
 
 @dataclass
 class _Block:
-    """A formula or a case, with its `bindings` such as "p = 1", the `arguments` of a call, and the `lines` below it."""
+    """A formula or a case, with its `bindings` such as "p = 1", the `arguments` of a call, and the `lines` below it.
+
+    The `distance` of an alternative of an action grows with its false conjuncts.
+    """
 
     site: Site
     value: Value = None
@@ -45,6 +50,7 @@ class _Block:
     arguments: list[str] = field(default_factory=list)
     lines: list[_Block | Finding] = field(default_factory=list)
     cases: int | None = None
+    distance: int = 0
 
 
 def read_findings(printed: str, sites: Sequence[Site], states: Sequence[State], level: Level) -> list[Finding]:
@@ -88,9 +94,12 @@ class _Reader:
                 block.lines.append(self.blocks[-1])
             case Kind.CALL | Kind.PRIMED:  # these have no line of their own
                 self.blocks.append(replace(block, site=site))
+            case Kind.CHOICE:
+                self.blocks.append(_Block(site))
+            case Kind.DISTANCE:
+                block.distance += int(site.text)
             case Kind.END:
-                if self.blocks.pop().site.kind is Kind.PRIMED:
-                    self.blocks[-1].cases = block.cases
+                self._end_block()
             case Kind.CASE_COUNT:
                 block.cases = value
             case Kind.TRUE_CONJUNCT:
@@ -119,6 +128,20 @@ class _Reader:
                 self._mistyped, self._is_reported = part, True
             case _:
                 self._read_mismatch(site, value)
+
+    def _end_block(self) -> None:
+        block = self.blocks.pop()
+        parent = self.blocks[-1]
+        if block.site.kind is Kind.PRIMED:
+            parent.cases = block.cases
+        elif block.site.kind is Kind.CHOICE:
+            alternatives = [line for line in block.lines if isinstance(line, _Block)]
+            first, *others = sorted(alternatives, key=lambda alternative: alternative.distance)
+            is_tie = bool(others and others[0].site.role) and others[0].distance - first.distance < TIE
+            parent.lines += [first, others.pop(0)] if is_tie else [first]
+            parent.distance += first.distance
+            if others:
+                parent.lines.append(Finding(outcome=f"{LEFT_OUT}{counted(len(others), f'other {block.site.text}')}"))
 
     def _read_mismatch(self, site: Site, value: Value) -> None:
         """Follow a false `x \\in S`, which starts with a TYPED site, down to the part of x that is wrong."""

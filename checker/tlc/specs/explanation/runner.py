@@ -2,31 +2,34 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.stop_reason import INTERRUPTED
 from ...common.config_file import ConfigFile
-from ...traces.findings import MAX_REASON, Finding, limit_findings
+from ...traces.findings import Finding
 from ...traces.tla_trace import Locate, TlaTrace
 from ..checked_formulas import BEHAVIOUR
 from ..nondeterminism import find_varying_operator
 from ..spec_tools import Search, Tools
 from ..step_probes import Parse
 from ..syntax_tree import Level
-from .brief import Explanation, abridge
+from .brief import Explanation
 from .companions import Companions
 from .formula_reports import FormulaReports
 from .marks import Marks, Scope
-from .origins import MAX_ASSIGNMENTS, Origins
+from .nearest_action import describe_nearest, plan_nearest
 from .passes import INCOMPLETE, Pass, run_passes
 from .progress import explain_assertion, explain_deadlock, explain_liveness, plan_assignments, write_action
 from .reader import read_findings
+from .reasons import Steps, add_explanation, build_reason, read_history
 from .sites import write_sequence
 
 
 class NoExplanation(Exception):
     """The explanation cannot be computed, for the reason in the message. The violation stands."""
+
+
+class NothingFalse(NoExplanation):
+    """The invariant is true in the last state that TLC has printed."""
 
 
 def explain_violation(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate: Locate) -> TlaTrace:
@@ -35,9 +38,7 @@ def explain_violation(tools: Tools, search: Search, parse: Parse, trace: TlaTrac
     Raises NoExplanation, also after Ctrl-C.
     """
     try:
-        (reason, why), origins = _explain(tools, search, parse, trace, locate)
-        executed = origins.list_executed_lines()
-        return replace(trace, reason=limit_findings(reason), why=limit_findings(why), executed=executed)
+        return add_explanation(trace, *_explain(tools, search, parse, trace, locate))
     except KeyboardInterrupt:
         tools.stopped = INTERRUPTED
         raise NoExplanation("interrupted") from None
@@ -47,9 +48,7 @@ def explain_violation(tools: Tools, search: Search, parse: Parse, trace: TlaTrac
         raise NoExplanation("precede cannot follow its syntax tree") from error
 
 
-def _explain(
-    tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate: Locate
-) -> tuple[Explanation, Origins]:
+def _explain(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate: Locate) -> tuple[Explanation, Steps]:
     if tools.stopped or (formulas := parse()) is None:
         raise NoExplanation(tools.stopped or "TLC's parser did not export the formulas")
     tree, last = formulas.tree, trace.states[-1]
@@ -68,21 +67,23 @@ def _explain(
         if not operator:
             try:
                 return _explain_invariant(tools, *prepare(), trace, follows_steps=True)
+            except NothingFalse:
+                raise
             except (NoExplanation, LookupError, ValueError, RecursionError):  # the steps are not essential
                 tools.note_omission(INCOMPLETE, "precede could not follow the steps")
         return _explain_invariant(tools, *prepare(), trace, follows_steps=False)
     if operator:
         raise NoExplanation(f"the specification uses {operator}, whose value the counterexample does not show")
     explain = {"deadlock": explain_deadlock, "liveness": explain_liveness, "assertion": explain_assertion}[kind]
-    explanation, origins = explain(tools, *prepare(), trace)
+    explanation, steps = explain(tools, *prepare(), trace)
     if not explanation.why:
         raise NoExplanation(tools.stopped or "TLC could not evaluate its parts on the counterexample")
-    return explanation, origins
+    return explanation, steps
 
 
 def _explain_invariant(
     tools: Tools, probe: Search, marks: Marks, trace: TlaTrace, follows_steps: bool
-) -> tuple[Explanation, Origins]:
+) -> tuple[Explanation, Steps]:
     """Return why the invariant is false in the last state, or the action property in the last step."""
     reports, is_step = marks.reports, marks.reports.level is Level.ACTION
     name, index = trace.failure.name if trace.failure else "", len(trace.actions) - is_step
@@ -91,21 +92,21 @@ def _explain_invariant(
     start, end = (marks.write(subject, Scope()) for subject in ("start", "end"))
     report = write_sequence(start, *(_write_report(reports, name) for name in names), end)
     passes = {"report": Pass(report, [index], has_details=True)}
+    passes |= plan_nearest(marks, names, trace) if is_step and follows_steps else {}
     passes |= plan_assignments(write_action(marks), trace) if follows_steps else {}
     printed = run_passes(tools, probe, marks, trace.states, passes)
     own = printed["report"].get(index, [])
     findings = read_findings(own[0].report, reports.sites, trace.states, reports.level) if own else []
     is_finished = any(mark.subject == "end" for mark in own)
     if not findings and is_finished:
-        raise NoExplanation(f"TLC found no false part of it in the last {'step' if is_step else 'state'} alone")
+        error = NoExplanation if is_step else NothingFalse
+        raise error(f"TLC found no false part of it in the last {'step' if is_step else 'state'} alone")
     if not findings:
         raise NoExplanation(tools.stopped or "TLC could not evaluate its parts")
-    origins = Origins(marks, trace, printed.get("assignments", {}))
-    false = [one for one in findings if one.depth or one.location or one.expression]
-    shown = abridge(false, MAX_REASON - len(origins.list_setters(false)[:MAX_ASSIGNMENTS]))
-    reason = [*shown, *origins.list_setters(shown)[:MAX_ASSIGNMENTS]]
+    steps = read_history(marks, trace, printed)
+    reason = build_reason(findings, describe_nearest(marks, trace, printed), steps.origins)
     why = findings if is_finished else [*findings, Finding(outcome="TLC could evaluate no more")]
-    return Explanation(reason, why), origins
+    return Explanation(reason, why, len(trace.actions)), steps
 
 
 def _write_report(reports: FormulaReports, name: str) -> str:

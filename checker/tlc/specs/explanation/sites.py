@@ -27,6 +27,10 @@ class Kind(Enum):
     """None: values from the body of an operator with parameters follow, up to the matching END."""
     PRIMED = auto()
     """None: values in the state after the step follow, up to the matching END."""
+    CHOICE = auto()
+    """None: the alternatives of a false action follow, up to the matching END. Only the nearest are shown."""
+    DISTANCE = auto()
+    """None: a false conjunct adds the number in `text` to the distance of its alternative from the step."""
     END = auto()
     CASE_COUNT = auto()
     TRUE_CONJUNCT = auto()

@@ -21,11 +21,11 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ...common.values import is_same
+from ...common.values import format_value, is_same, list_pairs
 from ...traces.findings import Finding, take_entries
 from ...traces.tla_trace import TlaTrace
 from .actions import Action, Attempts, Failure, read_attempts
-from .brief import MIN_ENTRY, Explanation, compose, take_first_entry
+from .brief import MIN_ENTRY, Explanation, abridge, compose, take_first_entry
 from .fairness import ONLY, Loop, name_state
 from .guards import is_label_test, iter_guard_findings, join_some
 from .marks import Marks, indent
@@ -37,6 +37,8 @@ MAX_AFTER_FAIRNESS = 8
 """How many lines the false guards get after a reason about fairness."""
 MAX_BEFORE_ORIGINS = 18
 """How many lines of false guards come before the origins of their values, which the terminal should still show."""
+MAX_GUARDS = 24
+"""How many lines the false guards get in the reason for a deadlock."""
 MAX_DETAILED_STATES = 30
 MAX_REPEATED_VALUE = 60
 """A value with more characters is shown only once."""
@@ -51,11 +53,40 @@ def describe_deadlock(
     idle, sources = origins.explain(origins.slice_variables(guards), guards, MAX_VARIABLES)
     disabling = _describe_disabling_step(marks, trace, furthest_first[0].action, earlier)
     why = _arrange(idle + disabling, guards, sources)
-    if not any(one.guard.rank for one in failures) and (end := _describe_end(marks, failures, guards, origins)):
-        return Explanation([end, Finding(outcome="if a run may end here, give --no-deadlock")], why)
-    # Each process of an algorithm is at one label, so each has at most a few guards, and none can be left out.
-    first = _take_labelled(guards) if marks.is_translated(furthest_first[0].guard.node) else take_first_entry(guards)
-    return Explanation(compose([], first, _merge(idle[:1], origins.summarize(first))), why)
+    shown = guards
+    if sum(not one.depth for one in guards) > MAX_GUARDS // 2:  # the cases of one guard must not hide another action
+        shown = _drop_repeated_values(list(iter_guard_findings(marks, furthest_first, trace.states, max_cases=1)))
+    if marks.is_translated(furthest_first[0].guard.node):
+        # Each process is at one label, so the guards of its other labels say nothing.
+        first = shown = [one for one in shown if one.depth or one.location]
+        opening, ending = _describe_counters(trace, origins), _merge(idle[:1], origins.summarize(first))
+    elif not any(one.guard.rank for one in failures) and (end := _describe_end(marks, failures, guards, origins)):
+        first, opening, ending = guards, [end], [Finding(outcome="if a run may end here, give --no-deadlock")]
+        shown = [one for one in shown if one.location or f"`{one.expression}` = " not in end.outcome]
+    else:
+        first = take_first_entry(shown)
+        opening, ending = [], _merge(idle[:1], origins.summarize(first))
+    reason = [*opening, *abridge(shown, MAX_GUARDS, "guard"), *ending[:MIN_ENTRY]]
+    return Explanation(reason or guards, why, origins.find_last_setter(first))
+
+
+def _describe_counters(trace: TlaTrace, origins: Origins) -> list[Finding]:
+    """Return the lines on the processes of an algorithm that are at "Error" or "Done", which have no action."""
+    counters = [dict(list_pairs(state.get("pc"))) or {None: state.get("pc")} for state in trace.states]
+    lines = []
+    for label in ("Error", "Done"):
+        processes = sorted((key for key, value in counters[-1].items() if value == label), key=format_value)
+        if not processes:
+            continue
+        subject = "the algorithm is"
+        if processes != [None]:
+            names = join_some(list(map(format_value, processes)))
+            subject = f"the processes {names} are" if processes[1:] else f"the process {names} is"
+        lines.append(Finding(outcome=f'{subject} at the label "{label}"'))
+        arrivals = (next(n for n, now in enumerate(counters) if now.get(key) == label) for key in processes)
+        causes = filter(None, map(origins.name_error_label, arrivals if label == "Error" else ()))
+        lines += indent(list({cause.location: cause for cause in causes}.values()))
+    return lines
 
 
 def _sort_by_progress(marks: Marks, failures: Sequence[Failure]) -> list[Failure]:
@@ -156,7 +187,10 @@ class Lasso:
         else:  # what the steps of the loop do says more than the guard of an action that is not taken
             cause = [*disabling, *action[:MIN_ENTRY], *guard] or reasons[:1]
         read = cause if list_shown_variables(marks, cause) else goal
-        return Explanation(compose(opening, cause, _merge(idle[:1], origins.summarize(read))), why)
+        sources, setter = _merge(idle[:1], origins.summarize(read)), origins.find_last_setter(read)
+        if not loop.enabled and not loop.idle:  # as in a deadlock, the guard of any action may be the wrong one
+            cause = _take_labelled(guards) or cause
+        return Explanation(compose(opening, cause, sources), why, setter)
 
     def _rank(self, action: Action) -> tuple[float, ...]:
         """Sort first the actions for the values with which the property fails, and then those nearest to the goal."""

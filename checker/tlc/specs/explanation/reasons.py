@@ -1,0 +1,62 @@
+"""Puts a reason together from the false formula and from what is known of the steps, and adds it to the trace."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from ...traces.findings import MAX_REASON, Finding, limit_findings
+from ...traces.tla_trace import TlaTrace
+from .brief import Explanation, abridge
+from .marks import Marks, indent
+from .origins import MAX_ASSIGNMENTS, Origins
+from .passes import Printed
+from .step_conditions import StepConditions
+
+MAX_ALL_DISJUNCTS = 8
+"""An action property whose whole explanation is this short, as that of `x' > x \\/ x' = 0`, keeps all its disjuncts."""
+
+
+class Steps(NamedTuple):
+    """What is known of the steps of a run: their assignments, and the conditions that they passed."""
+
+    origins: Origins
+    conditions: StepConditions
+
+
+def read_history(marks: Marks, trace: TlaTrace, printed: dict[str, Printed]) -> Steps:
+    """Read the passes of `plan_assignments`, which may be missing."""
+    origins = Origins(marks, trace, printed.get("assignments", {}))
+    return Steps(origins, StepConditions(marks, trace, printed.get("conditions", {}), origins))
+
+
+def build_reason(findings: Sequence[Finding], nearest: Sequence[Finding], origins: Origins) -> list[Finding]:
+    """Return the short form of the report on an invariant or an action property, with the assignments to its values.
+
+    `nearest` has the lines on the disjunct of an action property that comes nearest to the step, if there is one.
+    """
+    false = [one for one in findings if one.depth or one.location or one.expression]
+    if nearest and len(false) > MAX_ALL_DISJUNCTS:
+        shown = abridge(nearest, 2 * MAX_REASON, "conjunct")
+        return [*shown, *origins.list_last_updates(shown)[:MAX_ASSIGNMENTS]]
+    shown = abridge(false, MAX_REASON)
+    return [*shown, *origins.list_setters(shown)[:MAX_ASSIGNMENTS]]
+
+
+def add_explanation(trace: TlaTrace, explanation: Explanation, steps: Steps) -> TlaTrace:
+    """Return the trace with its explanation, and with the lines and the conditions of its steps."""
+    reason, why, cause = explanation
+    conditions = steps.conditions.describe(cause)
+    if conditions:
+        heading, *lines = conditions
+        shortened = abridge(lines, MAX_REASON, "condition")
+        reason = [*reason, heading, *indent(shortened)]
+        why = why if shortened == lines else [*why, heading, *indent(lines)]
+    return replace(
+        trace,
+        reason=limit_findings(reason),
+        why=limit_findings(why),
+        executed=steps.origins.list_executed_lines(),
+        conditions={step: limit_findings(lines) for step, lines in steps.conditions.list_all().items()},
+    )
