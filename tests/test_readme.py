@@ -34,7 +34,7 @@ WRITTEN_BY_PRECEDE = (ROOT / "models/papers/README.md",)
 PAGES = {
     path.relative_to(ROOT).as_posix(): path.read_text(encoding="utf-8")
     for path in (
-        ROOT / "README.md",
+        *(ROOT / name for name in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md")),
         ROOT / "models" / "pseudocode.md",
         *sorted((ROOT / "docs").rglob("*.md")),
         *(path for room in TOP_FOLDERS for path in sorted((ROOT / room).rglob("README.md"))),
