@@ -1,0 +1,94 @@
+"""Tests that each one-page specification agrees with its Python page, and works as a user's own file."""
+
+import json
+import shutil
+import subprocess
+from dataclasses import dataclass, is_dataclass, replace
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from precede import check
+from precede.checker.cli import run
+from precede.checker.support.java import find_jar
+from precede.models import Packet, Signal, Step
+from tests.common.support.one_page import CLASS_NAMES, ROOT, first_command, plant
+from tests.common.support.tla_runs import needs_java
+
+pytestmark = [needs_java, pytest.mark.external]
+
+
+@pytest.fixture
+def copied(name, tmp_path, monkeypatch):
+    """The page in the current folder, with only its configuration and the shared module."""
+    monkeypatch.chdir(tmp_path)
+    module = CLASS_NAMES[name]
+    for file in (f"{module}.tla", f"{module}.cfg", "Network.tla"):
+        shutil.copy(ROOT / "tla" / "one_page" / file, tmp_path)
+    return Path(f"{module}.tla")
+
+
+def sort_dicts(value):
+    """Return a value in which each dict lists its keys in ascending order."""
+    if isinstance(value, dict):
+        return dict(sorted(value.items()))
+    if isinstance(value, Step | Packet | Signal):
+        return type(value)(*map(sort_dicts, value))
+    if type(value) in (list, tuple):
+        return type(value)(map(sort_dicts, value))
+    if is_dataclass(value):
+        return replace(value, **{field: sort_dicts(item) for field, item in vars(value).items()})
+    return value
+
+
+def with_sorted_dicts(page):
+    @dataclass(frozen=True)
+    class Sorted(page):
+        def send(self, state, message):
+            return sort_dicts(super().send(state, message))
+
+        def receive(self, state, packet):
+            return sort_dicts(super().receive(state, packet))
+
+    return Sorted
+
+
+@pytest.mark.parametrize(
+    ("name", "sends", "states", "python_states"),
+    [("ks", 3, 8757, 10066), ("jang", 3, 8757, 10066), ("gk", 3, 36202, 36202), ("sa", 4, 10364, 10409)],
+    ids=list(CLASS_NAMES),
+)
+def test_the_command_in_the_first_comment_finds_the_states_of_the_python_page(
+    name, sends, states, python_states, copied, capsys
+):
+    """A Python dict remembers the order of its insertions, and a model could read that order. So precede tells states
+    apart that are one in TLA+. With sorted dicts, the numbers are equal."""
+    assert run([*first_command(copied), "--json", "-"]) == 0
+    tlc = json.loads(capsys.readouterr().out)
+    page = getattr(import_module(f"precede.models.one_page.{name}"), CLASS_NAMES[name])
+    as_written, as_sorted = (check(model, sends=sends, engine="states") for model in (page, with_sorted_dicts(page)))
+    assert (tlc["verdict"], as_written.verdict, as_sorted.verdict) == ("holds",) * 3
+    assert (tlc["distinct_states"], as_sorted.distinct_states) == (states, states)
+    assert as_written.distinct_states == python_states
+
+
+OUT_OF_ORDER = "Invariant CausalOrder is violated"
+
+
+@pytest.mark.parametrize(
+    ("name", "right", "wrong", "error"),
+    [
+        pytest.param("ks", r"{Entry(k, t_k, Dests)} \cup ", "", OUT_OF_ORDER, id="RCV(3) does not insert"),
+        pytest.param("jang", r"D \ {i}", r"D \cap {i}", OUT_OF_ORDER, id="R4 keeps only the receiver"),
+        pytest.param("gk", "i, packet.msg.dests)", "i, {j})", OUT_OF_ORDER, id="R3 counts one copy"),
+        pytest.param(
+            "sa", "|-> Column(matrix, j)", r"|-> [x \in Proc |-> 0]", OUT_OF_ORDER, id="x2 attaches no column"
+        ),
+        pytest.param("ks", "o.t <= SR", "o.t < SR", "Deadlock reached", id="RCV(1) waits for one more"),
+    ],
+)
+def test_plain_tlc_finds_a_planted_mistake(name, right, wrong, error, copied):
+    plant(copied, right, wrong)
+    command = ["java", "-XX:+UseParallelGC", "-cp", find_jar(), "tlc2.TLC", copied]
+    assert f"Error: {error}" in subprocess.run(command, capture_output=True, text=True, timeout=300).stdout
