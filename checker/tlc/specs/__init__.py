@@ -2,7 +2,7 @@
 
 - The check: `spec_runner` leads from `workspace`, `pluscal` and `spec_setup` through `spec_tools` to `spec_errors`,
   `missing_constants` and `spec_result`. `spec_progress` shows how far it has come, and `tlc_options` reads the options
-  of TLC itself.
+  of TLC itself. `side_effects` lets only the first search write files. With `drop_in`, that search is the user's own.
 - Before a violation is reported, `spec_recheck` confirms it.
 - Before "holds" is reported, `spec_evidence` and `property_parts` find out whether each formula was evaluated at all,
   and `nondeterminism`, `reductions`, `known_defects` and `cached_arguments` look for states that TLC may have missed.
