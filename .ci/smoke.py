@@ -42,16 +42,16 @@ VARIABLES = os.environ | {"PATH": sysconfig.get_path("scripts") + os.pathsep + o
 def list_commands(folder: Path) -> Iterator[tuple[int, str, list[str]]]:
     """Yield the exit code of each command, a text that it must print, and its arguments."""
     yield 0, "precede-demo.html", ["demo"]
-    yield 12, "clocks.py:13", ["check", "thrifty.py:Thrifty", "--trace", "trace.json"]
+    yield 12, "Why 2.1 is delivered at 3", ["check", "thrifty.py:Thrifty", "--trace", "trace.json"]
     yield 0, "105 distinct process states", ["check", "clocks.py:Clocks"]
     yield 12, "`coins` is -1", ["tlc", "Purse.tla", "--invariant", "Solvent"]
     yield 0, "proved for any number", ["prove", "clocks.py:Clocks"]
-    yield 0, "no violation", ["run", "clocks.py:Clocks", "--out", "logs"]
-    yield 0, "no violation", ["audit", "logs", "--model", "clocks.py:Clocks"]
+    yield 0, "holds: causal order", ["run", "clocks.py:Clocks", "--out", "logs"]
+    yield 0, "holds: causal order", ["audit", "logs", "--model", "clocks.py:Clocks"]
     if sys.platform == "win32" and "HADOOP_HOME" not in os.environ:
         yield 153, "WSL", ["audit", "logs", "--master", "local[1]"]
     else:
-        yield 0, "no violation", ["audit", "logs", "--master", "local[1]"]
+        yield 0, "holds: causal order", ["audit", "logs", "--master", "local[1]"]
     yield 0, "holds", ["check", str(folder / "clocks.py")]
     yield 75, "receive", ["check", "stuck.py:Stuck", "--answer-limit", "1"]
     yield 3, "broken off", ["check", "stuck.py:Stuck", "--answer-limit", "600", "--time-limit", "8"]
@@ -96,7 +96,7 @@ def run_precede(arguments: list[str], folder: Path) -> tuple[int | None, str]:
 
 def paste_printed_commands(folder: Path) -> Iterator[tuple[str, bool]]:
     """Paste the commands below a counterexample into each shell. Yield what was tried, and whether it worked."""
-    groups = ["--dests", "groups", "--groups", "1,2,3;2,3"]
+    groups = ["--sends", "2", "--dests", "groups", "--groups", "1,2,3;2,3"]
     _, output = run_precede(["check", f"{folder / 'thrifty.py'}:Thrifty", *groups], folder)
     commands = re.findall(r"^  (precede (?:.*\\\n)*.*)", output.partition("line by line:")[2], re.MULTILINE)[:2]
     shells = {"the shell": lambda line: line}
