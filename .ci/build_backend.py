@@ -6,7 +6,7 @@ under a name that type checkers read (PEP 561) and Python cannot import. It also
 which is not on the path: there mypy, pyright and import-linter check the sources under their installed names.
 """
 
-# ruff: noqa: E402, UP036
+# ruff: noqa: UP036
 import sys
 
 # pip reads `requires-python` only after it has run this file, which every Python 3.6 or newer must be able to parse.
