@@ -37,7 +37,8 @@ class TestWithTlc:
         result = check("Wallet", invariant="Solvent")
         assert list_steps(result) == [("owner", "Wallet.tla:6 (label act)")]
         assert ("Wallet.tla:10", "`coins := coins - 2` ran in step 1, `owner`") in list_cited(result.trace.reason)
-        assert result.trace.executed[1] == ("Wallet.tla:9", "Wallet.tla:10", "Wallet.tla:11")
+        ran = set(result.trace.executed[1]) - {"Wallet.tla:6"}  # a current translator maps a line to the label too
+        assert ran == {"Wallet.tla:9", "Wallet.tla:10", "Wallet.tla:11"}
 
     def test_coverage_claims_nothing_about_an_action_without_a_row(self):
         result = check("Outlet", coverage=True)
