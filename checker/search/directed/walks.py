@@ -241,7 +241,8 @@ class Walk:
         run = self.run
         self._check_delivery()
         attempts: list[Callable[[], bool]] = [partial(self._try_receive, t) for t in run.in_transit.values()]
-        attempts += [partial(self._try_event, event) for event in (*run.enabled_internals(), *run.enabled_joints())]
+        events: tuple[Event, ...] = (*run.enabled_internals(), *run.enabled_joints())
+        attempts += [partial(self._try_event, event) for event in events]
         if len(self.senders) < self._biases.sends:
             attempts += [partial(self._try_send, process) for process in self._biases.members]
         self._rng.shuffle(attempts)

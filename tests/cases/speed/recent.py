@@ -1,4 +1,4 @@
-"""A wrong model whose bug needs seven messages, and more directed runs than a check takes first."""
+"""A wrong model whose bug needs seven messages."""
 
 from precede.models import Model, Packet, Step
 KEEP = 5

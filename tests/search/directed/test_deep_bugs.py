@@ -289,3 +289,22 @@ def test_the_time_limit_names_the_call_that_it_has_broken_off(held, sends, tmp_p
     result = run_check(options).result
     place = f"the last call of the model was broken off ({tmp_path}/loops.py, line {loop + 1})"
     assert (result.auto_stopped or result.stopped).endswith(f"the time limit of 4 s was reached; {place}")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sends", [4, "auto"])
+def test_a_real_search_is_paused_again_and_again(at_once, sends, monkeypatch):
+    budgets, sample = [], early_sampling.Sampler._sample
+
+    def sample_thrice(sampler, budget):
+        budgets.append(budget)
+        if len(budgets) == 3:
+            raise EOFError
+        sample(sampler, budget)
+
+    monkeypatch.setattr(early_sampling, "MIN_PAUSE_WORK", 10)
+    monkeypatch.setattr(early_sampling, "ADVANCE_WORK", 10)
+    monkeypatch.setattr(early_sampling.Sampler, "_sample", sample_thrice)
+    with pytest.raises(EOFError):
+        run_check(CheckOptions(model=f"{CASES}/deep.py:Right", sends=sends, workers=1))
+    assert budgets[0] < budgets[1] < budgets[2]
