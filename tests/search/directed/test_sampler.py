@@ -76,6 +76,7 @@ def test_a_deep_bug_that_needs_a_fault_is_met_in_the_first_pause(model, options,
     assert violated in first_violations(f"{FAULTY}:{model}", 8_000, **options)
 
 
+@pytest.mark.slow
 def test_every_run_of_a_small_problem_is_drawn():
     bounds = Bounds(2, 2, losses=1)
     calls = CachedCalls(load_model("null"), bounds)
