@@ -20,7 +20,7 @@ from typing import Any
 from precede.models import Message
 from ...code.classes import slots_of
 from ...identity import count_changeable, pinned, shape_of
-from ...shapes import is_opaque
+from ...shapes import _items, is_opaque
 from ..values import SCALAR_TYPES
 
 MAX_LEVELS = 16
@@ -100,7 +100,9 @@ def _needs_general_copy(value: Any, parts: list[Any]) -> bool:
 
 def is_plain_tuple(kind: type) -> bool:
     """Return whether the values of a class are just the items of a tuple, and iterate like one."""
-    return issubclass(kind, tuple) and not kind.__dictoffset__ and kind.__iter__ is tuple.__iter__
+    if not issubclass(kind, tuple) or kind.__iter__ is not tuple.__iter__:
+        return False
+    return kind is tuple or shape_of(kind).split is _items
 
 
 def _has_plain_attributes(value: Any) -> bool:

@@ -28,10 +28,8 @@ from typing import Any, NamedTuple
 from ...identity import ATOMIC_TYPES, freeze, pinned, shape_of
 from .layout_trees import Node, NoTree, Tree, extend_tree, has_mutable_node, is_mutable, is_plain_tuple
 
-MAX_LAYOUTS = 500
-"""The most layouts that are written for one model. Values that the last ones do not cover use the general functions."""
-MAX_LINES = 2000
-"""No layout is written after one with this many lines, since compiling would cost more than it saves."""
+MAX_LINES = 30_000
+"""The most code that is compiled for one model, in about a second. Other values then use the general functions."""
 
 Lines = list[str]
 
@@ -56,7 +54,7 @@ class Layouts:
         self._by_class: dict[type, Layout] = {}
         self._outdated: set[type] = set()
         """The classes whose nodes may have changed since their layouts were written."""
-        self._layouts_left = MAX_LAYOUTS
+        self._lines_left = MAX_LINES
 
     def match(self, value: Any, may_extend: bool = True) -> tuple[Layout, Hashable] | None:
         """Return the layout and the canonical form of a value; None if it is immutable or has no layout."""
@@ -76,7 +74,7 @@ class Layouts:
 
     def _extend(self, value: Any) -> bool:
         """Write a layout for the class of a value that covers this value too; return False if there is none."""
-        if not self._layouts_left:
+        if self._lines_left <= 0:
             return False
         kind = type(value)
         try:
@@ -89,7 +87,7 @@ class Layouts:
             return False
         self._outdated.remove(kind)
         self._by_class[kind], size = _Generator().write_layout({kind: self._tree[kind]})
-        self._layouts_left = self._layouts_left - 1 if size < MAX_LINES else 0
+        self._lines_left -= size
         return True
 
 
