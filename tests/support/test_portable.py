@@ -18,8 +18,10 @@ from precede.checker.core.loading.digest import has_digest, model_digest
 from precede.checker.programs.model import Program
 from precede.checker.spark import session
 from precede.checker.support import portable, shell
+from precede.checker.support.clock import paused_for
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import temporary_folder
+from precede.checker.support.native import kernels
 from precede.models.references import split_file_reference
 from tests.common.support.platforms import needs_linux
 
@@ -235,3 +237,17 @@ def test_elsewhere_a_test_is_skipped_only_for_what_the_system_lacks(tmp_path):
         f"import sys, pytest; sys.path.append({str(ROOT)!r}); pytest.main(['-p', 'tests.common.support.platforms'])"
     )
     assert "2 failed, 2 skipped" in run_python("macOS", tmp_path, "-c", program).stdout
+
+
+def test_a_slow_start_of_llvm_is_not_taken_for_a_stuck_model(monkeypatch):
+    def start_llvm():
+        pauses.append(paused_for())
+        raise TimeoutError
+
+    pauses = []
+    monkeypatch.setattr(kernels, "MODE", "native")
+    monkeypatch.setattr(kernels, "_llvm_failure", None)
+    monkeypatch.setattr(kernels, "start_llvm", start_llvm)
+    with pytest.raises(TimeoutError):
+        kernels._provide_entry(None, (), ())
+    assert pauses == ["the start of LLVM"]

@@ -113,7 +113,8 @@ def _provide_entry(kernel: Kernel, arguments: tuple[Any, ...], types: ArgumentTy
         raise UsageError(f"PRECEDE_KERNELS={MODE}: write native or python")
     if MODE == "native" and _llvm_failure is None:
         try:
-            start_llvm()
+            with pause_time_limit("the start of LLVM"):  # on a slow disk, it would outlast a short limit
+                start_llvm()
             name = build_symbol_name(kernel, types)
             return LoadedKernel(CACHE.load(name) or _compile_and_cache(kernel, arguments, name))
         except LLVMFailure as failure:
