@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 import pyarrow as pa
 
@@ -46,7 +46,7 @@ class Variant(NamedTuple):
 
     key: str | None = None
     fields: tuple[str, ...] = ()
-    order: str | None = None
+    order: Literal["time"] | None = None
 
 
 class Setup(NamedTuple):
