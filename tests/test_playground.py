@@ -84,10 +84,10 @@ def run_installed(tmp_path, monkeypatch, capsys):
         return {"code": code, "text": printed.out + printed.err}
 
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(sys, "path", [*sys.path])
+    monkeypatch.syspath_prepend(tmp_path)  # other tests have a clocks.py too
+    sys.modules.pop("clocks", None)
     yield run_line
-    for name in ("clocks", "thrifty"):  # other tests have files of these names
-        sys.modules.pop(name, None)
+    sys.modules.pop("clocks", None)
 
 
 def without_times(result):
@@ -123,8 +123,8 @@ def test_under_node_random_models_get_the_same_verdicts_and_counts(built, run_in
 
     def summarise(result):
         document = json.loads(re.sub(r"(?m)^precede: .*\n", "", result["text"]))
-        verdicts = {item["name"]: item["verdict"] for item in document["properties"]}
-        return result["code"], verdicts, document["states"] if result["code"] == 0 else None
+        verdicts = {name: item["verdict"] for name, item in document["properties"].items()}
+        return result["code"], verdicts, document["local_states"] if result["code"] == 0 else None
 
     expected = {line: summarise(run_installed(files, f"{line} --json -")) for line in lines}
     assert dict(zip(lines, map(summarise, results), strict=True)) == expected
@@ -143,6 +143,7 @@ def test_under_node_an_edit_counts_and_what_cannot_work_gets_one_line(built):
         ({}, "check 'ks"),
         (specification, "tlc Purse.tla"),
         ({}, "tlc ks"),
+        ({}, "tlc --install"),
         ({}, "check --program 'node node.js'"),
         ({}, "run ks"),
         ({}, "step ks"),

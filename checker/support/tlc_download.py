@@ -22,6 +22,7 @@ from urllib.request import Request, build_opener
 from .errors import EnvironmentProblem
 from .files import temporary_folder
 from .java import INSTALL_COMMAND, Jar, find_download_folder, list_downloads
+from .portable import refuse_in_browser
 from .progress import format_bytes
 
 API_VARIABLE = "PRECEDE_GITHUB_API"
@@ -54,6 +55,7 @@ class _Asset(NamedTuple):
 
 def install_tlc(show: Callable[[str], None]) -> Jar:
     """Download both jars, and return that of TLC. `show` gets the progress. Raises EnvironmentProblem."""
+    refuse_in_browser("Java")
     folder = find_download_folder()
     if folder is None:
         raise EnvironmentProblem("there is no home folder: set PRECEDE_CACHE_DIR to a writable folder")

@@ -7,6 +7,8 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.output.course.exercises import read_exercises
 
+pytestmark = pytest.mark.slow
+
 EXERCISES = {exercise.name: exercise for exercise in read_exercises()}
 SOLUTIONS = {
     "fifo": {
