@@ -40,6 +40,10 @@ class TestWithTlc:
         ran = set(result.trace.executed[1]) - {"Wallet.tla:6"}  # a current translator maps a line to the label too
         assert ran == {"Wallet.tla:9", "Wallet.tla:10", "Wallet.tla:11"}
 
+    def test_a_part_of_a_variable_is_not_credited_to_the_assignment_of_another(self):
+        cited = [place for place, _ in list_cited(check("Inbox", invariant="Inv").trace.reason)]
+        assert cited.count("Inbox.tla:5") == 1  # for `n`, but not for `box["a"]`
+
     def test_coverage_claims_nothing_about_an_action_without_a_row(self):
         result = check("Outlet", coverage=True)
         never = [count.action for count in result.coverage if count.never]

@@ -197,7 +197,7 @@ class SpecResult(JobResult):
         if self.simulation is not None:
             walks, depth, seed = self.simulation
             number = "random walks" if walks == UNLIMITED_WALKS else f"up to {counted(walks, 'random walk')}"
-            figures.append(f"{number} of at most {depth:,} states, seed {seed}")
+            figures.append(f"{number} of depth {depth:,}, seed {seed}")
         elif self.distinct_states is not None and self.has_behaviours:
             states = counted(self.distinct_states, "distinct state")
             figures.append(f"at least {states}" if self.stopped and not self._is_explored else states)

@@ -104,6 +104,8 @@ class Origins:
             variable = next(iter(list_shown_variables(self._marks, [value])), "")
         if value.location or variable not in self._marks.tree.variables:
             return []
+        if value.step is None and value.expression.removesuffix("'") != variable:
+            return []  # it is not known which assignment was to this part
         before = reader + (value.step == reader or value.expression == f"{variable}'")
         assigned = [n for n, one in self._find_executed(variable).items() if n < before and not self._keeps(one)]
         last, change = max(assigned, default=0), value.step or 0
