@@ -147,7 +147,7 @@ def test_under_node_an_edit_counts_and_what_cannot_work_gets_one_line(built):
         ({}, "check --program 'node node.js'"),
         ({}, "run ks"),
         ({}, "step ks"),
-        ({}, "explore ks"),
+        ({}, "explore ks --out states"),
     )
     assert (before["code"], after["code"]) == (12, 11) and "<=" in before["text"] and "<=" not in after["text"]
     assert before["page"].startswith("<!DOCTYPE html>") and not re.search("opened|precede trace", before["text"])
