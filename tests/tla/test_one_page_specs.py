@@ -86,6 +86,7 @@ OUT_OF_ORDER = "Invariant CausalOrder is violated"
             "sa", "|-> Column(matrix, j)", r"|-> [x \in Proc |-> 0]", OUT_OF_ORDER, id="x2 attaches no column"
         ),
         pytest.param("ks", "o.t <= SR", "o.t < SR", "Deadlock reached", id="RCV(1) waits for one more"),
+        pytest.param("ks", "UNCHANGED SR", "UNCHANGED <<SR, LOG>>", "Deadlock reached", id="SND is never enabled"),
     ],
 )
 def test_plain_tlc_finds_a_planted_mistake(name, right, wrong, error, copied):

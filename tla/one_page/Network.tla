@@ -66,8 +66,9 @@ Consume(packet) ==
     /\ network' = network \ {packet}
     /\ UNCHANGED <<before, delivered>>
 
-(* A behavior may end here.  To stop with packets in transit is a deadlock. *)
-Quiescent == network = {}
+(* All is sent and received.  To stop earlier is a deadlock: an algorithm  *)
+(* that cannot send would otherwise satisfy both properties.               *)
+Quiescent == Cardinality(Sent) = MaxSends /\ network = {}
 
 -------------------------------------------------------------------------------
 (* With m, a process has delivered all messages to it that precede m. *)
