@@ -23,7 +23,7 @@ class Process:
     DELIV: dict[int, int]  # D1: DELIV[k] counts the messages from k that were delivered here
     SENT_PREV: Matrix  # D2: the messages sent up to MCV, the maximum causality vector
     SENT_CONC: Matrix  # D3: the messages sent after it
-    # Differs: Figure 3 omits the inputs of the test in E1. Of the vectors ECV and MCV, it needs only component i.
+    # Differs: Figure 3 omits the inputs of the test in E1. Of the vectors ECV and MCV, we keep only component i.
     ECV_i: int = 0  # the number of the latest event here: sends and deliveries count from 1
     MCV_i: int = 0  # the number of the latest send whose test in E1 was true
 
@@ -32,7 +32,8 @@ class GK(Model):
     """Only messages that depend on each other are ordered, so each step says on which earlier event it depends."""
 
     semantic = True
-    channel = "fifo"  # of the messages of one sender that pass R1, the oldest is delivered first
+    # The paper's FIFO channels (Section 2), read so: of one sender's messages that pass R1, the oldest goes first.
+    channel = "fifo"
 
     def start(self, me: int, processes: int) -> Process:
         """All counts are zero."""
@@ -48,7 +49,7 @@ class GK(Model):
         """Emission of message M from P_i, as an event that depends on event p."""
         i, n, SENT_PREV, SENT_CONC = state.i, state.n, state.SENT_PREV, state.SENT_CONC
 
-        # Differs: Figure 3 leaves the test, and the steps for ECV and MCV, to Section 3.2 and Definition 5.
+        # Differs: Figure 3 leaves the test, and the steps for ECV and MCV, to Section 3.2 and Definition 5.2.
         state.ECV_i += 1
         should_semantically_precede = p > state.MCV_i
 
@@ -85,5 +86,6 @@ class GK(Model):
                 SENT_CONC[k, l] = all_sent - max(SENT_PREV[k, l], SP[k, l])  # R7
                 SENT_PREV[k, l] = max(SENT_PREV[k, l], SP[k, l])  # R8
 
-        state.ECV_i += 1  # Differs: a delivery is an event too. It depends on its send, and on no event of P_j.
+        # Differs: Definition 5.3 also merges the sender's MCV. Figure 3 does not send it, so MCV_i stays as it is.
+        state.ECV_i += 1  # a delivery is an event too: it depends on its send, and here on no event of P_j
         return Step(state, delivered=delivered, depends_on=0)

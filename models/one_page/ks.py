@@ -25,7 +25,7 @@ class Node:
 
 
 class KS(Model):
-    """The paper assumes FIFO channels (Section 2.1), but the algorithm does not need them."""
+    """Differs: the paper assumes FIFO channels (Section 2.1). These reorder, since the algorithm allows it."""
 
     def start(self, me: int, processes: int) -> Node:
         """LOG begins with an empty entry for each node."""

@@ -30,7 +30,8 @@ class SA(Model):
     load = "unicast"
     direct = False  # it sends messages of its own
 
-    # Differs: the paper has n < k <= n^2, which three processes never exceed. With 1, four sends try every step.
+    # Differs: the paper has n < k <= n^2, but with three processes M never has more than four entries, so no extra
+    # message would be sent. With k = 1, four sends try every step.
     k: int = parameter(1, "the threshold: how many non-zero entries a process allows in its matrix")
 
     def start(self, me: int, processes: int) -> Process:

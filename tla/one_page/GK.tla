@@ -15,7 +15,7 @@ VARIABLES
     SENT_PREV,  \* D2: SENT_PREV[i][k, l] counts those from k to l up to MCV,
     SENT_CONC,  \* D3: and SENT_CONC[i][k, l] those after it, as far as i knows
     \* Differs: Figure 3 omits the inputs of the test in E1.  Of the vectors
-    \* ECV and MCV of process i, the test needs only component i.
+    \* ECV and MCV of process i, we keep only component i.
     ECV,        \* ECV[i]: the number of the latest send or delivery of i
     MCV,        \* MCV[i]: the number of its latest send whose test was true
     events      \* history: events[i][p] is the message of event p of i
@@ -46,7 +46,8 @@ Causes(i, p) == IF p = 0 THEN {} ELSE {events[i][p]}
 -------------------------------------------------------------------------------
 (* Emission of message M from P_i, as an event that depends on event p. *)
 Emission(i, M, p) ==
-    LET \* Differs: the test, and the steps for ECV and MCV, are Definition 5.
+    LET \* Differs: Figure 3 leaves the test, and the steps for ECV and MCV,
+        \* to Section 3.2 and Definition 5.2.
         ShouldSemanticallyPrecede == p > MCV[i]
         Sum  == [k, l \in Proc |->                                    \* E2, E3
                     SENT_PREV[i][k, l] + SENT_CONC[i][k, l]]
@@ -69,7 +70,8 @@ Emission(i, M, p) ==
 Ready(packet) ==                                                      \* R1
     LET j == packet.to IN \A k \in Proc : packet.SP[k, j] <= DELIV[j][k]
 
-(* Channels are FIFO: of one sender's ready packets, the oldest goes first. *)
+(* The paper's FIFO channels (Section 2), read so: of one sender's ready   *)
+(* packets, the oldest goes first.                                         *)
 FirstInChannel(packet) ==
     \A other \in network :
         other.from = packet.from /\ other.to = packet.to /\ Ready(other)
@@ -82,7 +84,7 @@ Reception(packet) ==
         SP == packet.SP
     IN  /\ Ready(packet) /\ FirstInChannel(packet)                    \* R1
         /\ Deliver(packet)                                            \* R2
-        /\ LET SC == Incremented(packet.SC, i, packet.msg.dests)        \* R3
+        /\ LET SC == Incremented(packet.SC, i, packet.msg.dests)      \* R3
            IN  /\ DELIV' = [DELIV EXCEPT ![j][i] = @ + 1]             \* R4
                /\ SENT_CONC' = [SENT_CONC EXCEPT ![j] =
                     [k, l \in Proc |->                                \* R5, R6
@@ -94,6 +96,8 @@ Reception(packet) ==
                        Max(SENT_PREV[j][k, l], SP[k, l])]]            \* R8
         /\ ECV' = [ECV EXCEPT ![j] = @ + 1]
         /\ events' = [events EXCEPT ![j] = Append(@, packet.msg)]
+        \* Differs: Definition 5.3 also merges the sender's MCV.  Figure 3
+        \* does not send it, so MCV stays as it is.
         /\ UNCHANGED MCV
 
 -------------------------------------------------------------------------------

@@ -6,8 +6,10 @@
 (* implementation", Distributed Computing 11(2), 1998, Section 4.3.        *)
 (*                                                                         *)
 (* An entry [s, t, Dests] says that the nodes in Dests must still get      *)
-(* message t of sender s.  The paper assumes FIFO channels (Section 2.1),  *)
-(* but the algorithm does not need them.                                   *)
+(* message t of sender s.                                                  *)
+(*                                                                         *)
+(* Differs: the paper assumes FIFO channels (Section 2.1).  These reorder, *)
+(* since the algorithm allows it.                                          *)
 (***************************************************************************)
 EXTENDS Network
 
@@ -36,6 +38,7 @@ PURGE_NULL_ENTRIES(L) ==
 (* j sends a message M to Dests.  LOG3 is LOG[j] after step 3, and so on. *)
 SND(j, M) ==
     LET Dests == M.dests
+        \* The two inner loops of SND(2).  The second is the same as a purge.
         Modified(o, d) ==
             IF d \notin o.Dests THEN [o EXCEPT !.Dests = @ \ Dests]
                                 ELSE [o EXCEPT !.Dests = (@ \ Dests) \cup {d}]
@@ -51,7 +54,8 @@ SND(j, M) ==
 
 (* Step 4 of RCV: merge O_M and the log L, without the redundant entries. *)
 Merge(O_M, L) ==
-    LET \* Differs: the first test is printed with l_{s,t'}, which is always
+    LET \* The first loop marks entries for deletion.
+        \* Differs: the first test is printed with l_{s,t'}, which is always
         \* in the log.  The comment below it has l_{s,t}.
         MarkedO == {o \in O_M : \E l \in L :
                        l.s = o.s /\ o.t < l.t /\ ~Has(L, l.s, o.t)}
@@ -59,6 +63,7 @@ Merge(O_M, L) ==
                        l.s = o.s /\ l.t < o.t /\ ~Has(O_M, o.s, l.t)}
         KeptO == O_M \ MarkedO
         KeptL == L \ MarkedL
+        \* The second loop, over the entries that both have.
         Intersected(l) ==
             [l EXCEPT !.Dests = {d \in @ : \A o \in KeptO :
                                     o.s = l.s /\ o.t = l.t => d \in o.Dests}]

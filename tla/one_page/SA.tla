@@ -12,8 +12,9 @@ EXTENDS Network
 
 CONSTANT k  \* the threshold: how many non-zero entries a process allows
 
-(* Differs: the paper has N < k <= N^2, which three processes never        *)
-(* exceed.  With k = 1, four sends try every step.                         *)
+(* Differs: the paper has N < k <= N^2, but with three processes a matrix  *)
+(* never has more than four non-zero entries, so no extra message would be *)
+(* sent.  With k = 1, four sends try every step.                           *)
 ASSUME k \in Nat
 
 VARIABLES
