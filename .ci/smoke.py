@@ -54,7 +54,7 @@ def list_commands(folder: Path) -> Iterator[tuple[int, str, list[str]]]:
         yield 0, "holds: causal order", ["audit", "logs", "--master", "local[1]"]
     yield 0, "holds", ["check", str(folder / "clocks.py")]
     yield 75, "receive", ["check", "stuck.py:Stuck", "--answer-limit", "1"]
-    yield 3, "broken off", ["check", "stuck.py:Stuck", "--answer-limit", "600", "--time-limit", "8"]
+    yield 3, "the time limit", ["check", "stuck.py:Stuck", "--answer-limit", "600", "--time-limit", "8"]
     yield 75, "before the command was done", ["check", "leaving.py:Leaving"]
     yield 0, "holds", ["check", "ks"]
     yield 0, "holds", ["check", "ks", "--sends", "3", "--engine", "states"]
