@@ -13,7 +13,6 @@ import numpy as np
 import pytest
 
 from precede.checker.support.native import kernels
-from precede.checker.support.native.bounds_checks import CheckedKernel
 from precede.checker.support.native.disk_cache import KernelCache
 
 
@@ -182,6 +181,9 @@ EXPRESSIONS = [
 @pytest.mark.parametrize("dtypes", list(product(DTYPES, repeat=2)), ids="-".join)
 def test_numbers_follow_the_rules_of_numba(dtypes: tuple[str, str], tmp_path: Path) -> None:
     """Each result is stored as a float too, which shows whether its type is signed."""
+    pytest.importorskip("numba")  # it has no wheel for Intel Macs
+    from precede.checker.support.native.bounds_checks import CheckedKernel
+
     lines = ["import numpy as np", "def compute(first, second, i, j, bits, floats):", "  a, b = first[i], second[j]"]
     is_mixed = "uint64" in dtypes and any(dtype.startswith("int") for dtype in dtypes)
     for place, expression in enumerate(EXPRESSIONS):
