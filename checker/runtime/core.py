@@ -528,9 +528,11 @@ class Core:
         epoch, sends = self._epoch, self._epoch.scheduler.sends  # an epoch ends only when its survivors have everything
         while epoch is self._epoch and epoch.has_unsent_up_to(sends):
             yield False
-        packets = [(link, link.enqueued) for link in epoch.links.values()]
-        while epoch is self._epoch and not all(link.has_acknowledged(number) for link, number in packets):
-            yield False
+        # The second round is for what the model transmits in reply, as `abcast` does with a message's final timestamp.
+        for _ in range(1 if self.model.direct else 2):
+            packets = [(link, link.enqueued) for link in epoch.links.values()]
+            while epoch is self._epoch and not all(link.has_acknowledged(number) for link, number in packets):
+                yield False
 
     @property
     def statistics(self) -> Statistics:

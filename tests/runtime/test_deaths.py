@@ -54,6 +54,18 @@ class TestFlush:
         group.run_until_quiet()
         assert is_flushed()
 
+    def test_it_waits_for_the_final_timestamp_of_abcast(self):
+        group = Group("abcast")
+        group.send(3)
+        is_flushed = group.cores[3].watch_flush()
+        for _ in range(20):
+            if is_flushed():
+                break
+            for link in ((3, 1), (3, 2), (1, 3), (2, 3)):
+                group.pass_frames(*link)
+            group.tick()
+        assert is_flushed() and [len(group.deliveries[member]) for member in (1, 2)] == [1, 1]
+
     def test_it_follows_a_message_from_the_outbox_into_the_next_epoch(self):
         group = Group("ks")
         one = group.cores[1]
