@@ -12,7 +12,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import MessageId, Past, Sent, id_of
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY
-from precede.checker.core.protocols import AtomicDelivery
+from precede.checker.core.protocols import AtomicDelivery, messages_in
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.local_steps import Effect, LocalState, Transit
 from precede.checker.support.errors import ModelError
@@ -38,6 +38,8 @@ class QuickRun(Run):
         """For each message: its send, its bit, and the mask of the messages sent in its causal past."""
         self._known = dict.fromkeys(self.processes, 0)  # the messages sent in the causal past of each process
         self._owed = dict.fromkeys(self.processes, 0)  # the messages that it has yet to deliver
+        self._arrived = dict.fromkeys(self.processes, 0)  # the messages that have reached it in packets of their own
+        self._headers: dict[int, list[Any]] = {process: [] for process in self.processes}  # those that it has received
         self._answers: dict[Any, tuple[Any, Any]] = {}
         """The answers of the model and the state that each is for, since a step is first offered and then taken."""
 
@@ -75,10 +77,14 @@ class QuickRun(Run):
         return self._after_internal(local._replace(sent=message.number), sender, step)
 
     def _after_receive(self, local: LocalState, step: Step, transit: Transit, batches: bool = True) -> Effect:
-        return self._after_internal(local, transit.packet.to, step)
+        process = transit.packet.to
+        self._headers[process].append(transit.packet.control)
+        if transit.sent:
+            self._arrived[process] |= self._sends[transit.sent.id][1]
+        return self._after_internal(local, process, step)
 
     def _after_internal(self, local: LocalState, process: int, step: Step, batches: bool = True) -> Effect:
-        delivered = [self._find_send(message) for message in step.delivered]
+        delivered = [self._find_send(message, process) for message in step.delivered]
         violated, is_atomic = set(), type(step.delivered) is AtomicDelivery
         together = sum({bit for _, bit, _ in delivered}) if is_atomic else 0
         for _, bit, past in delivered:
@@ -89,13 +95,20 @@ class QuickRun(Run):
             self._owed[process] &= ~bit
             self._known[process] |= past | bit
         transits = tuple(
-            Transit(packet, self._find_send(packet.message)[0] if isinstance(packet, Packet) else None)
+            Transit(packet, self._find_send(packet.message, process)[0] if isinstance(packet, Packet) else None)
             for packet in sorted(step.packets, key=lambda packet: packet.to)
         )
         after = LocalState(step.state, sent=local.sent, last=transits)
         return Effect(after, transits, tuple(sent.message for sent, _, _ in delivered), frozenset(violated), is_atomic)
 
-    def _find_send(self, message: Message) -> tuple[Sent, int, int]:
+    def _find_send(self, message: Message, process: int) -> tuple[Sent, int, int]:
+        """Return the send of a message that a process delivers or transmits. Raises ModelError if it cannot have it."""
         if id_of(message) not in self._sends:
             raise ModelError(f"message {message.sender}.{message.number} was never sent")
-        return self._sends[id_of(message)]
+        _, bit, _ = send = self._sends[id_of(message)]
+        if not (self._arrived[process] | self._known[process]) & bit:
+            carried = (inner for header in reversed(self._headers[process]) for inner in messages_in(header))
+            if id_of(message) not in map(id_of, carried):
+                raise ModelError(f"message {message.sender}.{message.number} has not arrived at process {process}")
+            self._arrived[process] |= bit
+        return send

@@ -22,6 +22,7 @@ from precede.checker.search.directed.call_cache import CachedCalls
 from precede.checker.search.directed.quick_run import QuickRun, allows_quick_runs
 from precede.checker.search.directed.search import GuidedSearch
 from precede.checker.search.directed.walks import Walk, draw_biases
+from precede.checker.support.errors import ModelError
 from tests.common.fixtures.random_problems import draw_problem, explore_problem
 from tests.common.oracles.reference_explorer import TooManyStates
 
@@ -114,6 +115,12 @@ def test_a_quick_run_has_the_steps_and_violations_of_the_reference_semantics():
             assert (quick.schedule, quick.violations) == (full.schedule, full.violations), (seed, number)
             tally.update([*full.violations, "run"])
     assert all(tally[name] >= 3 for name in DELIVERIES) and tally["run"] >= 100, tally
+
+
+def test_a_quick_run_refuses_the_delivery_of_a_message_that_has_not_arrived():
+    model = Path(__file__).parents[2] / "cases" / "speed" / "announced.py"
+    with pytest.raises(ModelError, match="which has not arrived there"):
+        check(str(model), processes=2, sends=6, search="directed", runs=300)
 
 
 def test_a_call_that_was_first_made_apart_counts_when_a_run_makes_it():
