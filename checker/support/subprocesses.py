@@ -104,6 +104,14 @@ class ManagedProcess(subprocess.Popen[Any]):
     def __exit__(self, *raised: object) -> None:
         self.close()
 
+    def signal_group(self, number: int) -> None:
+        """Send a signal to the process and its descendants; without process groups, end the process."""
+        with suppress(OSError):
+            if hasattr(os, "killpg"):
+                os.killpg(self.pid, number)
+            else:
+                self.terminate()
+
     def stop(self) -> None:
         """Kill the process and its descendants, and wait for it. What it has written can still be read."""
         if self._is_stopped or os.getpid() != self._owner:  # a forked copy of precede leaves it to the original

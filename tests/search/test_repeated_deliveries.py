@@ -64,7 +64,8 @@ def test_a_duplicate_that_is_delivered_gives_a_warning_and_no_other_exit_code():
 
 
 @pytest.mark.slow
-def test_a_program_that_repeats_a_delivery_gets_the_warning():
+def test_a_program_that_repeats_a_delivery_gets_the_warning(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
     program = node(('.append(body["text"])', '.extend([body["text"]] * 2)'))
     assert verdicts(check(program=program, sends=1))["Integrity"] == "violated"
     result = check(program=program, sends=2, property="CausalOrder")

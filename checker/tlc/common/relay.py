@@ -52,11 +52,7 @@ class RelayedTlc:
 
     def _pass_signal(self, number: int) -> None:
         self._process.stopped = INTERRUPTED
-        with suppress(OSError):
-            if hasattr(os, "killpg"):
-                os.killpg(self._java.pid, number)
-            else:
-                self._java.terminate()
+        self._java.signal_group(number)
 
     def _parse_output(self) -> None:
         output = self._process.output
