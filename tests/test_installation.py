@@ -86,6 +86,12 @@ def test_every_system_gets_one_locked_version_of_all_but_three_packages():
     }
 
 
+def test_linux_keeps_the_z3_with_which_the_proofs_were_recorded():
+    """When uv regenerates the lock file, it may give every system the version of macOS."""
+    locked = [Requirement(line) for line in LOCK.read_text("utf-8").splitlines() if line.startswith("z3-solver")]
+    assert [*map(str, (pin.specifier for pin in select(locked, "Debian 12, x86-64", "3.11")))] == ["==4.16.0.0"]
+
+
 def test_the_build_backend_refuses_an_older_python_before_it_imports_what_that_lacks():
     source = (ROOT / ".ci/build_backend.py").read_text("utf-8")
     ast.parse(source, feature_version=(3, 7))
