@@ -96,7 +96,7 @@ class Simulation:
 
     def run_with_violations(self) -> tuple[Outcome, Violations]:
         """Run the schedule to its end, or until it is cut off."""
-        started, schedule, network = time.process_time(), self.schedule, self.network
+        started, schedule, network = time.thread_time(), self.schedule, self.network
         for p in self.processes:
             self.set_timer(0.0, p)
         m = 0  # the next message to send
@@ -114,7 +114,7 @@ class Simulation:
                 self.arrive(arrival.time, arrival.transit)
             else:
                 break
-        return self.recorder.build_outcome(time.process_time() - started), self.recorder.violations
+        return self.recorder.build_outcome(time.thread_time() - started), self.recorder.violations
 
     def arrive(self, now: float, transit: InTransit) -> None:
         """Handle the arrival of a packet or timer: the destination accepts it or buffers it."""

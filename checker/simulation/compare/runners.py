@@ -88,9 +88,9 @@ class MeasuredSimulation(Simulation):
         """Sample the memory if a sampled message has just become due, then advance process `p`."""
         queued = self.processes[p].queued_sends
         if queued and self.remaining_samples and queued[-1] == self.remaining_samples[0]:
-            started = time.process_time()
+            started = time.thread_time()
             self.memory.append(self.measure_memory(self.remaining_samples.popleft()))
-            self.measuring_seconds += time.process_time() - started
+            self.measuring_seconds += time.thread_time() - started
         self.on_progress(len(self.recorder.order) / len(self.schedule.dest))
         super().advance(now, p)
 

@@ -103,20 +103,23 @@ def simulate(
 
 
 class _Stopwatch:
-    """Measures the CPU time since its creation, without the pauses."""
+    """Measures the CPU time since its creation, without the pauses.
+
+    It takes the thread's clock: while the timer of the answer limit runs, Linux advances that of the process in ticks.
+    """
 
     def __init__(self) -> None:
-        self._start = time.process_time()
+        self._start = time.thread_time()
 
     @property
     def seconds(self) -> float:
-        return time.process_time() - self._start
+        return time.thread_time() - self._start
 
     @contextmanager
     def pause(self) -> Iterator[None]:
-        paused_at = time.process_time()
+        paused_at = time.thread_time()
         yield
-        self._start += time.process_time() - paused_at
+        self._start += time.thread_time() - paused_at
 
 
 def most_in_transit(schedule: Schedule) -> int:

@@ -68,5 +68,5 @@ def _time_run(name: str, n: int, load: str, deliveries: int) -> Measurement:
     )
     schedule = generate_schedule(work)
     extra: dict[str, Any] = {"thresholds": (n + 1,)} if name == "sa" else {}
-    seconds = simulate(name, schedule, **extra).seconds
+    seconds = max(simulate(name, schedule, **extra).seconds, 1e-9)  # on Windows, the clock may not have ticked
     return Measurement(name, load, n, len(schedule.dest), seconds, len(schedule.dest) / seconds)

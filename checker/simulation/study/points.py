@@ -80,9 +80,9 @@ def run_point(point: Point) -> dict[str, Any]:
     """Simulate a point and return its row: its parameters, its metrics, and the CPU seconds used."""
     from ..compiled.kernels import simulate
 
-    start_time = time.process_time()
+    start_time = time.thread_time()
     schedule = generate_schedule(point.workload)
-    drawing_seconds = time.process_time() - start_time
+    drawing_seconds = time.thread_time() - start_time
     extra: dict[str, Any] = {"thresholds": point.thresholds} if point.algorithm == "sa" else {}
     if point.readings:
         extra["readings"] = point.readings
