@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 import runpy
+import sys
 import tomllib
 from pathlib import Path
 
@@ -73,6 +74,10 @@ def test_commands_do_what_the_manuals_say(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str],
 ) -> None:  # fmt: skip
     monkeypatch.chdir(folders[page])
+    # A reader's command is a new process, which has not imported another test's file of the same name.
+    monkeypatch.syspath_prepend(folders[page])
+    for file in folders[page].glob("*.py"):
+        monkeypatch.delitem(sys.modules, file.stem, raising=False)
     before: list[Command] = [command for block in CONSOLE[page][:place] for command in block]
     for command in CONSOLE[page][place]:
         if command.long == long:

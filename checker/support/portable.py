@@ -14,7 +14,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache
-from importlib import import_module
 from pathlib import Path
 
 from .errors import EnvironmentProblem
@@ -141,7 +140,9 @@ def peak_memory() -> int:
 def current_memory(process: int | None = None) -> int:
     """Return the resident size in bytes of the process with this id (default: this one); 0 if it has ended."""
     if IN_BROWSER:
-        return int(import_module("pyodide_js")._module.HEAPU8.length)  # WebAssembly's memory, which never shrinks
+        import pyodide_js
+
+        return int(pyodide_js._module.HEAPU8.length)  # WebAssembly's memory, which never shrinks
     with suppress(OSError, ValueError, IndexError):
         _, resident_pages, *_ = Path(f"/proc/{process or 'self'}/statm").read_text().split()
         return int(resident_pages) * mmap.PAGESIZE

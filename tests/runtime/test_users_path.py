@@ -34,7 +34,7 @@ LEAN_INSTALL = shlex.split(re.search(r"^pip (install .*)$", GUIDE, re.MULTILINE)
 
 def test_the_examples_are_short():
     short = [name for name, text in FILES.items() if len(text.splitlines()) < 60]
-    assert short == ["chat.py", "bank.py", "store.py", "members.py", "joining.py"]
+    assert short == ["chat.py", "bank.py", "store.py", "members.py", "shopping.py", "joining.py"]
 
 
 def test_a_late_member_of_the_chat_sees_the_question_first(tmp_path):

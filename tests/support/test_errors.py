@@ -14,8 +14,6 @@ from precede.checker.support import errors
 ROOT = Path(__file__).parents[2]
 STANDALONE = ("examples", "injected")
 """Folders with programs that run in a process of their own, without precede."""
-CAUGHT_WITH_ALL_OTHERS = ["TooManyEvaluations"]
-"""Raised only in a recorded call of a model, where every exception ends the recording."""
 
 
 @pytest.fixture(scope="module")
@@ -40,7 +38,7 @@ def test_an_exception_is_a_precede_error_or_precede_catches_it_by_name(source):
     handlers = " ".join(re.findall(r"(?:except|suppress|isinstance\(error,)[ (][\w., |()]+", source))
     roots = find_foreign_roots(source)
     assert {"PrecedeError", "Stop"} < roots
-    assert sorted(name for name in roots if not re.search(rf"\b{name}\b", handlers)) == CAUGHT_WITH_ALL_OTHERS
+    assert sorted(name for name in roots if not re.search(rf"\b{name}\b", handlers)) == []
 
 
 def test_every_exception_that_is_offered_is_a_precede_error():
