@@ -97,9 +97,9 @@ class HiddenStateDetector:
             self._next_tested_call = self._call_count + self.initial.size // ITEMS_PER_CALL
             return None
         # Test, and put the next test off for as many calls as keeps the mean overhead small.
-        start_time = time.process_time()
+        start_time = time.thread_time()
         dependent = self._find_unrepeatable_call(call)
-        seconds = time.process_time() - start_time
+        seconds = time.thread_time() - start_time
         self._test_seconds += seconds
         if self._test_seconds > FULL_TEST_SECONDS:
             self._next_tested_call = self._call_count + int(seconds / SECONDS_PER_CALL)

@@ -425,7 +425,7 @@ def _prepare_worker(space: CallMaker, workers: int) -> Handler:
     variables, setting = Snapshot(space.calls.model), _read_shared_settings(space)
 
     def answer(data: bytes) -> bytes:
-        started = time.process_time()
+        started = time.thread_time()
         try:
             with limit_model_calls():  # a worker has no timer of the main process
                 results, marks = _compute_block(space, pickle.loads(data))
@@ -435,7 +435,7 @@ def _prepare_worker(space: CallMaker, workers: int) -> Handler:
             return pickle.dumps(Refusal(is_final=True, impurity=str(error) if isinstance(error, ImpureModel) else None))
         if (has_changed := not variables.is_current()) or setting != _read_shared_settings(space):
             return pickle.dumps(Refusal(is_final=has_changed))
-        return pickle.dumps(BlockReply(results, marks, time.process_time() - started))
+        return pickle.dumps(BlockReply(results, marks, time.thread_time() - started))
 
     return answer
 
