@@ -109,3 +109,10 @@ class Problem:
         if calls.delivers_stored and self.scenario is not None and self.scenario.arrivals:
             notes.append("the scenario's order of arrival does not cover messages inside control information")
         return tuple(notes)
+
+
+def count_allowed_sends(problem: Problem) -> int:
+    """Return the most sends that the bounds, or the scenario, permit in one run."""
+    bounds = problem.bounds
+    senders = len(frozenset().union(*bounds.groups)) or bounds.processes
+    return bounds.sends if problem.scenario else min(bounds.sends, senders * bounds.per_process)

@@ -17,7 +17,7 @@ import numpy as np
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.problem import Problem
+from precede.checker.core.problem import Problem, count_allowed_sends
 from precede.checker.core.property_records import SEND_PROGRESS
 from precede.checker.core.result import Result, SendingReport
 from precede.checker.core.scenario import Scenario
@@ -80,13 +80,6 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
     with calls.program or nullcontext(), calls.marks_apart(), watch:
         sending = check_send_progress(calls, bounds, problem.scenario, allowed, watch)
     return replace(result, sending=sending, seconds=result.seconds + watch.seconds)
-
-
-def count_allowed_sends(problem: Problem) -> int:
-    """Return the most sends that the bounds, or the scenario, permit in one run."""
-    bounds = problem.bounds
-    senders = len(frozenset().union(*bounds.groups)) or bounds.processes
-    return bounds.sends if problem.scenario else min(bounds.sends, senders * bounds.per_process)
 
 
 def _state_budget(result: Result) -> int:

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading.digest import model_result_fields
-from precede.checker.core.problem import Problem
+from precede.checker.core.problem import Problem, count_allowed_sends
 from precede.checker.core.properties import property_name
 from precede.checker.core.property_records import MINIMALITY, SEND_PROGRESS
 from precede.checker.core.result import NO_FACTS_RESULT, EventCounts, PropertyResult, Result, SendEvent, SendingReport
@@ -21,7 +21,6 @@ from precede.checker.support.verdicts import Verdict
 from ..explicit.checks.property_monitors import MINIMALITY_PARTS
 from ..explicit.searches.search import record_early_stop
 from ..series import OnProgress
-from ..vacuity_checks import count_allowed_sends
 from .search import ENDED_EARLY, GuidedSearch
 
 RUNS_PER_REPORT = 16

@@ -136,7 +136,7 @@ def test_a_call_that_was_first_made_apart_counts_when_a_run_makes_it():
 @pytest.mark.slow
 @pytest.mark.parametrize("model", ["ks", "rst", "jang", "sa"])
 def test_all_searches_agree_on_which_labelled_steps_can_run(model):
-    searches = [{"engine": "states"}, {"engine": "histories"}, {"search": "dfs"}, {"search": "random", "walks": 300}]
+    searches = [{"engine": "states"}, {"engine": "histories"}, {"search": "dfs"}, {"search": "random", "walks": 900}]
     unexecuted = [check(model, sends=3, **options).json["unexecuted_steps"] for options in searches]
     assert unexecuted == unexecuted[:1] * len(searches)
 
