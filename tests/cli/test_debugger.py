@@ -116,6 +116,7 @@ def test_ctrl_c_at_the_prompt_of_a_terminal_ends_the_command():
         while b"(Pdb)" not in shown:
             shown += os.read(ours, 1000)
         child.send_signal(signal.SIGINT)
+        os.write(ours, b"\n")  # if the signal comes just before Python waits for input, Python sees it after the line
         errors = child.communicate(timeout=60)[1]
     os.close(ours)
     assert child.returncode == 130 and errors.endswith("precede: interrupted\n") and "Traceback" not in errors
