@@ -1,11 +1,12 @@
 """A run with cheap steps, for the sampler: its causal pasts are bit masks, and it checks only the deliveries.
 
-It decides no verdict. A run in which it sees a violation is taken again with the reference semantics.
+It decides no verdict. A run in which it sees a violation or a failure is taken again with the reference semantics.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
@@ -79,12 +80,17 @@ class QuickRun(Run):
     def _after_receive(self, local: LocalState, step: Step, transit: Transit, batches: bool = True) -> Effect:
         process = transit.packet.to
         self._headers[process].append(transit.packet.control)
-        if transit.sent:
-            self._arrived[process] |= self._sends[transit.sent.id][1]
-        return self._after_internal(local, process, step)
+        _, bit, past = self._sends[transit.sent.id] if transit.sent else (None, 0, 0)
+        self._arrived[process] |= bit
+        return self._apply(local, process, step, past)
 
     def _after_internal(self, local: LocalState, process: int, step: Step, batches: bool = True) -> Effect:
-        delivered = [self._find_send(message, process) for message in step.delivered]
+        return self._apply(local, process, step, 0)
+
+    def _apply(self, local: LocalState, process: int, step: Step, packet_past: int) -> Effect:
+        """Return the effect of a step. It may also use the messages in the causal past of the packet that it takes."""
+        find_send = partial(self._find_send, process=process, packet_past=packet_past)
+        delivered = list(map(find_send, step.delivered))
         violated, is_atomic = set(), type(step.delivered) is AtomicDelivery
         together = sum({bit for _, bit, _ in delivered}) if is_atomic else 0
         for _, bit, past in delivered:
@@ -95,18 +101,18 @@ class QuickRun(Run):
             self._owed[process] &= ~bit
             self._known[process] |= past | bit
         transits = tuple(
-            Transit(packet, self._find_send(packet.message, process)[0] if isinstance(packet, Packet) else None)
+            Transit(packet, find_send(packet.message)[0] if isinstance(packet, Packet) else None)
             for packet in sorted(step.packets, key=lambda packet: packet.to)
         )
         after = LocalState(step.state, sent=local.sent, last=transits)
         return Effect(after, transits, tuple(sent.message for sent, _, _ in delivered), frozenset(violated), is_atomic)
 
-    def _find_send(self, message: Message, process: int) -> tuple[Sent, int, int]:
+    def _find_send(self, message: Message, process: int, packet_past: int) -> tuple[Sent, int, int]:
         """Return the send of a message that a process delivers or transmits. Raises ModelError if it cannot have it."""
         if id_of(message) not in self._sends:
             raise ModelError(f"message {message.sender}.{message.number} was never sent")
         _, bit, _ = send = self._sends[id_of(message)]
-        if not (self._arrived[process] | self._known[process]) & bit:
+        if not (self._arrived[process] | self._known[process] | packet_past) & bit:
             carried = (inner for header in reversed(self._headers[process]) for inner in messages_in(header))
             if id_of(message) not in map(id_of, carried):
                 raise ModelError(f"message {message.sender}.{message.number} has not arrived at process {process}")

@@ -21,6 +21,7 @@ from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.vacuity import REQUIRED_EVENTS
 from precede.checker.support.errors import VIOLATED, ImpureModel, ModelError, PropertyError
+from ..explicit.searches.search import record_early_stop
 from ..failures import replay_failure
 from .call_cache import CachedCalls, SharingRun
 from .quick_run import QuickRun, allows_quick_runs
@@ -117,9 +118,10 @@ class GuidedSearch:
         """
         stats = self.statistics
         with LimitMonitor(Limits(seconds=seconds), None) as watch:
-            for _ in self.take_runs(runs, watch, ends_early):
-                rate = stats.runs / watch.seconds if watch.seconds else 0
-                on_text(f"{stats.runs:,} runs, {stats.steps:,} steps, {rate:,.0f} runs/s")
+            with record_early_stop(watch):
+                for _ in self.take_runs(runs, watch, ends_early):
+                    rate = stats.runs / watch.seconds if watch.seconds else 0
+                    on_text(f"{stats.runs:,} runs, {stats.steps:,} steps, {rate:,.0f} runs/s")
             stats.seconds = watch.seconds
         ending = ENDED_EARLY if stats.runs < runs else f"all {stats.runs:,} runs are done"
         stats.stopped = watch.reason or ("" if self.is_decided else ending)
@@ -169,9 +171,7 @@ class GuidedSearch:
         stats = self.statistics
         stats.runs += 1
         seeks_repetition = INTEGRITY.name not in self._properties and not stats.repeated_delivery
-        walk, monitor = self._walk(QuickRun(self.calls, self.bounds) if self.takes_quick_runs else self._start_run())
-        if isinstance(walk.run, QuickRun) and (walk.violations or (walk.repeats_after and seeks_repetition)):
-            walk, monitor = self._walk(self._start_run())
+        walk, monitor = self._walk_quickly(seeks_repetition) or self._walk_fully()
         for name, steps in sorted(walk.violations.items()):
             del self._undecided[name]
             stats.found[name] = Discovery(stats.runs, stats.steps + steps, watch.seconds, tuple(walk.schedule[:steps]))
@@ -181,23 +181,35 @@ class GuidedSearch:
         self._count_events(walk, monitor)
         return walk
 
-    def _start_run(self) -> Run:
-        return SharingRun(self.calls, self.bounds, self._scenario, self._shared_steps)
+    def _walk_quickly(self, seeks_repetition: bool) -> tuple[Walk, Monitor] | None:
+        """Take the current run as a `QuickRun`. Return None if it cannot be one, or has anything to report."""
+        if not self.takes_quick_runs:
+            return None
+        walk, monitor = self._start_walk(QuickRun(self.calls, self.bounds))
+        try:
+            walk.execute()
+        except ImpureModel:
+            raise
+        except ModelError:
+            return None
+        return None if walk.violations or (walk.repeats_after and seeks_repetition) else (walk, monitor)
 
-    def _walk(self, run: Run) -> tuple[Walk, Monitor]:
-        """Take the steps that the seed has for the current run. Raises the failure of the model or a property."""
-        rng = Random(f"{self.seed} {self.statistics.runs}")
-        properties = tuple(self._undecided.values())
-        monitor = Monitor(properties)
-        walk = Walk(run, monitor, draw_biases(self.bounds, rng), rng, self._on_step)
+    def _walk_fully(self) -> tuple[Walk, Monitor]:
+        """Take the current run with the reference semantics. Raises the failure of the model or a property."""
+        walk, monitor = self._start_walk(SharingRun(self.calls, self.bounds, self._scenario, self._shared_steps))
         try:
             walk.execute()
         except ImpureModel:
             raise
         except (ModelError, PropertyError) as error:
-            schedule = tuple(walk.schedule)
+            properties, schedule = tuple(self._undecided.values()), tuple(walk.schedule)
             raise replay_failure(self.calls, self.bounds, self._scenario, properties, schedule, error) from None
         return walk, monitor
+
+    def _start_walk(self, run: Run) -> tuple[Walk, Monitor]:
+        """Return the walk that the seed has for the current run, before its first step."""
+        rng, monitor = Random(f"{self.seed} {self.statistics.runs}"), Monitor(tuple(self._undecided.values()))
+        return Walk(run, monitor, draw_biases(self.bounds, rng), rng, self._on_step), monitor
 
     def _count_events(self, walk: Walk, monitor: Monitor) -> None:
         """Add a run's events to the statistics, and the instances of the properties that it has checked."""

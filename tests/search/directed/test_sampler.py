@@ -9,6 +9,7 @@ from random import Random
 import pytest
 
 from precede import check
+from precede.checker import cli
 from precede.checker.api.check_options import CheckOptions
 from precede.checker.benchmarks.suite import CASES, USER_FILES
 from precede.checker.core.bounds import Bounds
@@ -121,6 +122,31 @@ def test_a_quick_run_refuses_the_delivery_of_a_message_that_has_not_arrived():
     model = Path(__file__).parents[2] / "cases" / "speed" / "announced.py"
     with pytest.raises(ModelError, match="which has not arrived there"):
         check(str(model), processes=2, sends=6, search="directed", runs=300)
+
+
+@pytest.mark.parametrize("refuses_all", [False, True])
+def test_only_the_reference_semantics_can_say_that_a_model_fails(refuses_all, monkeypatch):
+    """The model delivers messages that it knows only from the causal past of a packet, as the contract allows."""
+    loaded = load_model(str(Path(__file__).parents[2] / "cases" / "speed" / "piggyback.py"))
+    bounds = Bounds(3, 3, dests="broadcast")
+
+    def refuse(*_, **__):
+        raise ModelError("refused")
+
+    if refuses_all:
+        monkeypatch.setattr(QuickRun, "_find_send", refuse)
+    else:
+        monkeypatch.setattr(GuidedSearch, "_walk_fully", refuse)
+    statistics = GuidedSearch(loaded, bounds, ("CausalOrder", "Delivery")).run(50)
+    assert (statistics.runs, statistics.found) == (50, {})
+
+
+@pytest.mark.slow
+def test_a_time_limit_that_breaks_off_a_call_leaves_a_directed_search_incomplete(capsys):
+    model = str(Path(__file__).parents[2] / "cases" / "failures" / "to_keep.py")
+    assert cli.run(["check", model, "--search", "directed", "--answer-limit", "600", "--time-limit", "1"]) == 3
+    report = " ".join(capsys.readouterr().out.split())
+    assert "the last call of the model was broken off" in report and "no message was ever sent" not in report
 
 
 def test_a_call_that_was_first_made_apart_counts_when_a_run_makes_it():
