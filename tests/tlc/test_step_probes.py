@@ -126,6 +126,14 @@ def test_a_step_that_cannot_be_repeated_is_named_and_no_message_is_called_in_tra
     assert f"{NO_DIAGRAM}a further run of TLC could not take step 3 again" in result.warnings
 
 
+def test_a_step_that_the_explanation_cannot_take_is_named(tmp_path, monkeypatch):
+    write_action, not_step_2 = explanation_runner.write_action, '(msgs # {[from |-> "a", to |-> "b"]})'
+    monkeypatch.setattr(explanation_runner, "write_action", lambda marks: rf"{not_step_2} /\ {write_action(marks)}")
+    result = check_roll_call(tmp_path)
+    assert "the explanation is incomplete: a further run of TLC could not take step 2 again" in result.warnings
+    assert result.exit_code == 12 and 2 not in result.trace.executed and 3 in result.trace.executed
+
+
 def test_further_runs_that_fail_are_each_said_in_one_line(tmp_path, monkeypatch):
     monkeypatch.setattr(probe_module, "CALLS_MODULE", probe_module.CALLS_MODULE.replace("====", "x\n===="))
     monkeypatch.setattr(explanation_runner, "write_action", lambda marks: "Undefined")

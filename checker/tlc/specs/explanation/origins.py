@@ -36,6 +36,8 @@ class Origins:
     def __init__(self, marks: Marks, trace: TlaTrace, printed: Printed) -> None:
         self._marks, self._trace = marks, trace
         self._steps = read_steps(trace, printed)
+        self.unrepeated_steps = sorted({index + 1 for index in printed} - self._steps.keys())
+        """The steps that TLC was asked to take again, and did not."""
         self._is_translation = any(is_label_test(marks, one) for one in marks.subjects if isinstance(one, Guard))
         conjuncts = {one.conjunct.node for one in list_assignments(marks)}
         identities = {node for node in conjuncts if IDENTITY.fullmatch(marks.companions.abridge(node))}

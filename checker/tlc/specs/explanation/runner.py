@@ -38,7 +38,10 @@ def explain_violation(tools: Tools, search: Search, parse: Parse, trace: TlaTrac
     Raises NoExplanation, also after Ctrl-C.
     """
     try:
-        return add_explanation(trace, *_explain(tools, search, parse, trace, locate))
+        explanation, steps = _explain(tools, search, parse, trace, locate)
+        if unrepeated := steps.origins.unrepeated_steps:
+            tools.note_omission(INCOMPLETE, f"a further run of TLC could not take step {unrepeated[0]} again")
+        return add_explanation(trace, explanation, steps)
     except KeyboardInterrupt:
         tools.stopped = INTERRUPTED
         raise NoExplanation("interrupted") from None
