@@ -88,6 +88,7 @@ DEEP_BUGS = {
     "channel-wrap": "ChannelWrap --sends 7",
 }
 """The wrong models of `deep_bugs.py`, each with a bound at which its mistake shows."""
+README_CHECK = ("the README's check", "clocks.py:Clocks")
 CRASH = "--sends 2 --crash 1 --partial-sends --self network " + " ".join(
     f"--property {name}" for name in (CAUSAL_ORDER.name, AGREEMENT.name, DELIVERY.name, INTEGRITY.name)
 )
@@ -130,7 +131,7 @@ CASES = {
     "deep-auto": Case("deep.py:RoomForFour --sends auto"),
     "deep-five": Case("deep.py:FourCounters --processes 5"),
     "deep-matrix": Case("buffers.py:SmallMatrix --sends 6", bug=("small-buffer", Bounds(3, 6))),
-    **{f"deep-{name}": Case(f"deep_bugs.py:{arguments}") for name, arguments in DEEP_BUGS.items()},
+    **{f"deep-{name}": Case(f"deep_bugs.py:{arguments}", README_CHECK) for name, arguments in DEEP_BUGS.items()},
     **{f"style-{name}": Case(arguments, forces_engines=True) for name, arguments in STYLES.items()},
     "losses": Case("hybrid-buffering --lose 1 --sends 3"),
     "acknowledgements": Case("birman-joseph-stable --sends 2"),
