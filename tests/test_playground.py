@@ -135,11 +135,13 @@ def test_under_node_random_models_get_the_same_verdicts_and_counts(built, run_in
 def test_under_node_an_edit_counts_and_what_cannot_work_gets_one_line(built):
     never = THRIFTY | {"clocks.py": THRIFTY["clocks.py"].replace("<=", "<")}
     specification = {"Purse.tla": "---- MODULE Purse ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\n===="}
-    before, after, endless, unquoted, *refused = run_under_node(
+    talkative = {"talk.py": "import sys\nprint('x' * 500_000, file=sys.stderr)\nfrom clocks import Clocks"}
+    before, after, endless, cut, unquoted, *refused = run_under_node(
         built,
         (THRIFTY, "check thrifty.py --sends 2 --open"),
         (never, "check thrifty.py --sends 2 --open"),  # only the imported file has changed
         ({"endless.py": ENDLESS}, "check endless.py --answer-limit 1"),
+        (THRIFTY | talkative, "check talk.py:Clocks --sends 2"),
         ({}, "check 'ks"),
         (specification, "tlc Purse.tla"),
         ({}, "tlc ks"),
@@ -152,6 +154,7 @@ def test_under_node_an_edit_counts_and_what_cannot_work_gets_one_line(built):
     assert (before["code"], after["code"]) == (12, 11) and "<=" in before["text"] and "<=" not in after["text"]
     assert before["page"].startswith("<!DOCTYPE html>") and not re.search("opened|precede trace", before["text"])
     assert endless["code"] == 75 and re.search(r"endless\.py(:|, line )[78]", endless["text"])
+    assert len(cut["text"]) < 300_000 and re.search(r"the middle is left out\]\nx+\nholds ", cut["text"])
     assert unquoted == {"code": 2, "text": "precede: the command cannot be read: No closing quotation\n", "page": ""}
     for result in refused:
         assert re.fullmatch(r"precede: .*which a browser does not have: install precede.*\n", result["text"]), result
@@ -274,6 +277,12 @@ def test_check_mend_prove_and_stop(browser, page):
     assert press_button(browser, "Stop") == "Incomplete"
     click_button(browser, "Reset")
     assert press_button(browser, "Check") == "Violated" and console_messages(browser) == []
+
+    write_arguments(browser, "ks --sends 6 --time-limit 3")
+    click_button(browser, "Check")
+    write_arguments(browser, "ks")
+    wait_for(browser, lambda: text(browser, "#report"))
+    assert text(browser, "#status") == "Changed since this report"
 
 
 @pytest.mark.external

@@ -25,18 +25,22 @@ from precede.checker.support.progress import CLEAR
 
 OPENED = re.compile(r"\n(opened file:\S+|no counterexample, so no page)\n")
 """The line that --open adds to a report. The playground shows the page itself."""
-MAX_REPORT = 200_000
-"""The most characters of a report. A model can print without end."""
+MAX_PART = 100_000
+"""The characters that a report keeps of its beginning, and of its end. A model can print without end."""
+LEFT_OUT = "\n[the middle is left out]\n"
 
 
 class Report(io.StringIO):
-    """Standard output."""
+    """Standard output. The verdict comes last, so a long text is cut in the middle."""
 
     def write(self, text: str) -> int:
-        """Keep the text, unless the report is full."""
-        room = MAX_REPORT - self.tell()
-        if room >= 0:
-            super().write(text if len(text) <= room else f"{text[:room]}\n[the rest is left out]\n")
+        """Keep the text."""
+        super().write(text)
+        if self.tell() > 3 * MAX_PART:
+            whole = self.getvalue()
+            self.seek(MAX_PART)
+            self.truncate()
+            super().write(LEFT_OUT + whole[-MAX_PART:])
         return len(text)
 
 

@@ -49,7 +49,8 @@ async function run(verb) {
   setRunning(false);
   if (example !== started) return;
   showResult(result, line, verb === "check" && project.arguments === example.arguments);
-  element("report").classList.toggle("outdated", !isSame(project, readProject()));
+  if (isSame(project, readProject())) element("report").classList.remove("outdated");
+  else onEdit();
 }
 
 // No line ends inside a word, such as after the dashes of an option.
