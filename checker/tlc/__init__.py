@@ -9,21 +9,25 @@
 Throughout, a record is a TLA+ record.
 """
 
+from typing import TYPE_CHECKING, Any
+
 from precede.checker.core.tla_specs import require_expressible, require_symmetry
 from .common.process import Simulation
 from .common.values import format_value
-from .cross_check.comparison import (
-    ComparisonRow,
-    StateSetComparison,
-    align_vacuity,
-    compare_orbits,
-    compare_results,
-    compare_states,
-)
-from .cross_check.configuration import require_specification
-from .cross_check.replay import trace_to_schedule
-from .cross_check.result import TlcResult
-from .cross_check.runner import list_temporal_formulas, run_tlc
+
+if TYPE_CHECKING:
+    from .cross_check.comparison import (
+        ComparisonRow,
+        StateSetComparison,
+        align_vacuity,
+        compare_orbits,
+        compare_results,
+        compare_states,
+    )
+    from .cross_check.configuration import require_specification
+    from .cross_check.replay import trace_to_schedule
+    from .cross_check.result import TlcResult
+    from .cross_check.runner import list_temporal_formulas, run_tlc
 
 __all__ = [
     "ComparisonRow",
@@ -42,3 +46,13 @@ __all__ = [
     "run_tlc",
     "trace_to_schedule",
 ]
+
+
+def __getattr__(name: str) -> Any:
+    """Import the cross-check on first use. It needs precede's engines, which a user's specification does without."""
+    if name not in __all__:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from .cross_check import comparison, configuration, replay, result, runner
+
+    modules = (comparison, configuration, replay, result, runner)
+    return next(getattr(module, name) for module in modules if hasattr(module, name))

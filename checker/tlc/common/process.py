@@ -32,6 +32,8 @@ from .output import WRONG_OPTION, TlcOutput
 
 OnProgress = Callable[[Progress], None]
 POLL_SECONDS = 0.1
+COLLECTOR = re.compile(r"-XX:\+Use(?:Serial|Parallel|G1|Z|Shenandoah|Epsilon)GC")
+"""An option that chooses Java's garbage collector. Java refuses two different ones."""
 OLD_JAVA_ERROR = "UnsupportedClassVersionError"
 # TLC's exit codes.
 SUCCESS_CODE, FALSE_ASSUMPTION, PARSE_ERROR, CONFIGURATION_ERROR = 0, 10, 150, 151
@@ -88,7 +90,7 @@ def build_tlc_command(
     """
     heap = [] if memory is None else [f"-Xmx{max(16, memory // MEGABYTE)}m"]
     properties = ["-Duser.language=en", "-Duser.country=US", f"-Djava.io.tmpdir={folder}"]
-    has_collector = any(re.fullmatch(r"-XX:\+Use(?:Serial|G1|Z|Shenandoah|Epsilon)GC", word) for word in java_options)
+    has_collector = any(map(COLLECTOR.fullmatch, java_options))
     jvm = [java, *(() if has_collector else ("-XX:+UseParallelGC",)), *java_options, *heap, *properties]
     jvm += ["-cp", os.pathsep.join(map(str, (jar, *more_jars)))]
     deadlock = () if checks_deadlock else ("-deadlock",)  # this flag switches the check off

@@ -21,6 +21,7 @@ from precede.checker.support.verdicts import Verdict
 from ..common.config_file import ConfigFile
 from ..common.output import TlcOutput
 from ..common.process import (
+    COLLECTOR,
     COVERAGE_OPTIONS,
     POLL_SECONDS,
     OnProgress,
@@ -35,9 +36,8 @@ from .workspace import Workspace
 JAVA_OPTIONS = ("-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-Xss16m")
 FREQUENT_PROGRESS_OPTION = "-Dtlc2.TLC.progressInterval=2"
 """In seconds. A current TLC also checks liveness on the states so far at this interval, which costs a fifth."""
-QUICK_COMPILER_OPTION = "-XX:TieredStopAtLevel=1"
-QUICK_START_OPTIONS = (QUICK_COMPILER_OPTION, "-XX:+UseSerialGC")
-"""For programs that end within seconds, in which Java's optimising compiler only costs time."""
+QUICK_START_OPTIONS = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
+"""For programs that end within seconds, in which Java's optimising compiler and parallel collector only cost time."""
 COMMUNITY_JARS = ("CommunityModules-deps.jar", "CommunityModules.jar")
 TOOL_SECONDS = 120
 MIN_TOOL_SECONDS = 2
@@ -140,7 +140,7 @@ class Tools:
         java_options = [*JAVA_OPTIONS, *(() if is_long_liveness else [FREQUENT_PROGRESS_OPTION]), *run.passed.java]
         java_options += [*search.java_options, f"-DTLA-Library={os.pathsep.join(map(str, folders))}"]
         if search.is_probe:
-            java_options.append(QUICK_COMPILER_OPTION)
+            java_options = [*(word for word in java_options if not COLLECTOR.fullmatch(word)), *QUICK_START_OPTIONS]
         workers = 1 if search.is_probe else self.count_workers(search.config)
         command = build_tlc_command(
             self.java, run.jar.path, workspace.folder, str(workspace.folder.absolute() / workspace.root), workers,
