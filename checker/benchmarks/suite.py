@@ -181,7 +181,7 @@ class Suite:
     baseline: Sequence[str] = ()
     on_text: Callable[[str], None] = lambda _: None
     _reference: Measurement | None = field(default=None, init=False)
-    """The counts of the latest run of precede, if it was complete. SPIN must find the same."""
+    """The counts of the latest run of precede, if that was a complete one of the state engine. SPIN must find the same."""
 
     def measure(self, name: str) -> list[Timing]:
         """Return the median timing of each tool on the case `name`, precede's default first.
@@ -242,7 +242,7 @@ class Suite:
             variables = {"PRECEDE_CACHE_DIR": cache} if case.first_use else {}
             child = run_child(command, complete=False, cwd=folder, env=os.environ | variables)
         result = child.output
-        if case.subcommand == "check":
+        if case.arguments.endswith(ENGINES[0]):
             found = Measurement(result["model"], "precede", result["distinct_states"], result["transitions"], seconds=0)
             self._reference = found if result["complete"] else None
         return Timing.from_child(child)

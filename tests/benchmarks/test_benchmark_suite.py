@@ -106,7 +106,7 @@ def test_spin_runs_although_the_state_engine_was_stopped(workers, precede_second
     monkeypatch.setattr(benchmark_suite, "run_child", run_child)
     monkeypatch.setattr(spin, "find_missing_program", lambda: None)
     monkeypatch.setattr(spin, "time_spin", time_spin)
-    assert run(["bench", "--case", "ks", "--workers", workers]) == 0
+    assert run(["bench", "--case", "ks", "--workers", workers, "--rounds", "2"]) == 0
     row = capsys.readouterr().out.partition("one core each")[2].splitlines()[1].split()
     assert row == [
         "ks",
