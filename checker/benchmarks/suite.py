@@ -181,7 +181,7 @@ class Suite:
     baseline: Sequence[str] = ()
     on_text: Callable[[str], None] = lambda _: None
     _reference: Measurement | None = field(default=None, init=False)
-    """The counts of the latest run of precede, if that was a complete one of the state engine. SPIN must find the same."""
+    """The counts of the latest run, if that was a complete one of the state engine. SPIN must find the same."""
 
     def measure(self, name: str) -> list[Timing]:
         """Return the median timing of each tool on the case `name`, precede's default first.

@@ -17,6 +17,7 @@ from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.audit.runner import AuditRequest
 from precede.checker.cli import run
 from precede.checker.support.errors import EnvironmentProblem
+from tests.common.support.platforms import needs_posix
 
 DATA = Path(__file__).parents[1] / "data"
 
@@ -93,6 +94,7 @@ def test_an_audit_resumes_only_with_the_same_logs_and_settings(logs, tmp_path, c
     assert capsys.readouterr().err.count("holds an audit of other logs or settings") == 2
 
 
+@needs_posix
 @pytest.mark.external
 def test_a_killed_audit_leaves_complete_parts_and_resumes(logs, tmp_path):
     out = tmp_path / "out"

@@ -12,6 +12,7 @@ import time
 import pytest
 
 from precede.checker.cli import run
+from tests.common.support.platforms import needs_posix
 
 MODEL = """
 import os
@@ -147,6 +148,7 @@ def test_a_model_that_returns_gets_the_normal_exit_code(ending):
     assert command.returncode == 0
 
 
+@needs_posix
 @pytest.mark.slow
 @pytest.mark.parametrize(("where", "number"), [("start", signal.SIGTERM), ("receive", signal.SIGINT)])
 def test_one_signal_ends_a_model_that_never_returns(ending, tmp_path, where, number):
@@ -172,6 +174,7 @@ def test_the_time_limit_ends_a_model_that_never_starts(ending, capsys, engine):
 
 SHORT_GRACE_SCRIPT = """
 from precede.checker.cli import main, supervisor
+from tests.common.support.platforms import needs_posix
 supervisor.PING_TIMEOUT = supervisor.PING_TIMEOUT_AFTER_LIMIT = 0.5
 main()
 """
@@ -192,6 +195,7 @@ def test_native_code_that_never_returns_is_ended_with_the_command(ending, tmp_pa
     assert process.returncode == 75
 
 
+@needs_posix
 def test_no_child_process_survives_a_killed_command(ending, tmp_path):
     pid_file = tmp_path / "there"
     command = start_command(

@@ -11,12 +11,14 @@ from pathlib import Path
 import pytest
 
 from precede.checker.cli import run
+from tests.common.support.platforms import needs_posix
 
 CASES = Path(__file__).parents[1] / "cases" / "failures"
 REPLAY = [sys.executable, "-m", "precede", "trace", "replay"]
 LEADER = ["l.json", "--model", "leader.py", "--pdb"]
 HOOKS = '''\
 from precede.models import Model, Packet, Step
+from tests.common.support.platforms import needs_posix
 
 def passed_on(method):
     import functools
@@ -104,6 +106,7 @@ def test_time_in_the_debugger_does_not_count_but_an_endless_loop_does():
     assert done.returncode == 75 and "does not return" in done.stderr
 
 
+@needs_posix
 def test_ctrl_c_at_the_prompt_of_a_terminal_ends_the_command():
     pty = pytest.importorskip("pty")
     ours, theirs = pty.openpty()

@@ -22,6 +22,7 @@ from precede.checker.papers.tasks import Outcome, TaskResult, fast_java_startup
 from precede.checker.papers.workers import Job, WorkerPool
 from precede.checker.prover.invariants.trial import StrategyTrial
 from precede.checker.support.errors import ModelError
+from tests.common.support.platforms import needs_posix
 from tests.common.support.registry_sessions import session_of
 
 PARENT_PID = os.getpid()
@@ -88,6 +89,7 @@ def raise_model_error(number):
     raise ModelError(f"{number} is wrong")
 
 
+@needs_posix
 def test_the_parent_runs_the_jobs_of_a_dead_worker():
     jobs = [make_job(partial(die_in_worker if n in (1, 3) else make_result, n), group=str(n // 5)) for n in range(6)]
     reported_jobs = []

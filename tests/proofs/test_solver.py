@@ -33,6 +33,7 @@ from precede.proofs.framework.theorem import Theorem
 from precede.proofs.minimality import minimal_facts
 from precede.proofs.minimality.minimal_cut import Cut, SentMessage
 from tests.common.fixtures.pigeonhole import pigeonhole
+from tests.common.support.platforms import needs_posix
 
 SOLVERS = {"solver": z3.Solver, "finite domains": lambda: z3.SolverFor("QF_FD"), "optimiser": z3.Optimize}
 HARD_CONDITION = Condition("pigeons", tuple(pigeonhole()), z3.BoolVal(False))
@@ -81,6 +82,7 @@ def test_exceeding_the_memory_limit_raises_an_error():
         has_model(solver)
 
 
+@needs_posix
 def test_ctrl_c_interrupts_the_solver_at_once(busy, press_ctrl_c, monkeypatch):
     check = busy.check
     monkeypatch.setattr(busy, "check", lambda: press_ctrl_c() or check())
@@ -89,6 +91,7 @@ def test_ctrl_c_interrupts_the_solver_at_once(busy, press_ctrl_c, monkeypatch):
     assert re.search("cancel|interrupt", busy.reason_unknown())  # Z3 did not run on to its answer
 
 
+@needs_posix
 @pytest.mark.slow
 def test_a_handled_signal_does_not_interrupt_the_solver(busy):
     heard = []
@@ -161,18 +164,21 @@ def test_undecided_pasts_leave_the_minimality_check_incomplete(monkeypatch):
     assert found.stopped == f"Z3 gave no answer for {found.pasts} of {found.pasts} pasts: max. memory exceeded"
 
 
+@needs_posix
 def test_ctrl_c_stops_the_minimality_check(press_ctrl_c):
     bounds = Bounds(3, 3)
     found = check_minimality(ModelCalls(load_model("ks"), bounds), bounds, on_text=press_ctrl_c)
     assert (found.verdict, found.stopped, found.not_unique) == ("incomplete", "an interrupt", 0)
 
 
+@needs_posix
 def test_ctrl_c_stops_bounded_model_checking(press_ctrl_c):
     jang = ALGORITHMS["jang"](load_model("jang").readings, {})
     (finding,) = search(jang, Runs(3), ["CausalOrder"], 30, on_depth=press_ctrl_c)
     assert not finding.is_violated and finding.steps < 30 and finding.stopped == "an interrupt"
 
 
+@needs_posix
 def test_ctrl_c_ends_the_proofs_and_keeps_what_was_decided(monkeypatch, capsys, press_ctrl_c):
     easy = Theorem("C-EASY", "", "true", conditions=lambda steps: [Condition("true", (), z3.BoolVal(True))])
     hard = Theorem("C-HARD", "", "pigeons do not fit", conditions=lambda steps: press_ctrl_c() or [HARD_CONDITION])

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from precede.checker.spark.explore.folder import read_level_records
+from tests.common.support.platforms import needs_posix
 from tests.common.support.spark_clusters import can_shadow, cluster, run_precede, shadow_prefix
 
 pytestmark = pytest.mark.external
@@ -40,6 +41,7 @@ def test_a_folder_that_workers_cannot_see_gives_a_one_line_error(tmp_path: Path)
     assert run_precede("explore", *PROBLEM_ARGUMENTS, "--out", str(out), "--master", "local[1]").returncode == 12
 
 
+@needs_posix
 def test_too_little_worker_memory_is_reported(tmp_path: Path) -> None:
     """The job waits for a worker with enough memory. Ctrl-C ends the wait and leaves a consistent folder."""
     command = [

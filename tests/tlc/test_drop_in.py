@@ -18,6 +18,7 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.support.java import find_java, select_jar
 from precede.checker.tlc.specs import drop_in
+from tests.common.support.platforms import needs_posix
 from tests.common.support.tla_runs import needs_java
 
 CASES = Path(__file__).parents[1] / "cases" / "tla" / "drop_in"
@@ -119,6 +120,7 @@ def test_a_whole_java_command_line_gets_json_a_trace_and_a_page(monkeypatch):
     assert run(["trace", "show", "run.json"]) == 0
 
 
+@needs_posix
 @needs_java
 @pytest.mark.external
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])

@@ -26,6 +26,7 @@ from precede.checker.tlc.cross_check import manifest_runs
 from precede.checker.tlc.cross_check.manifest import read_manifest
 from precede.checker.tlc.cross_check.manifest_runs import exit_code, run_entry
 from tests.common.support.fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, format_messages
+from tests.common.support.platforms import needs_posix
 
 SMALL, LARGE, *_ = (run for run in read_manifest() if run.model == "ses")
 """Two runs that hold."""
@@ -52,6 +53,7 @@ def running_command(java, tmp_path):
     ours.communicate()
 
 
+@needs_posix
 @pytest.mark.parametrize("asked", [signal.SIGINT, pytest.param(signal.SIGTERM, marks=pytest.mark.external)])
 def test_results_are_printed_at_once_and_a_signal_stops_all_processes(running_command, tmp_path, asked):
     assert running_command.stdout.readline().split()[:2] == ["run", "readings"]
@@ -83,6 +85,7 @@ def test_counts_that_differ_are_a_disagreement(java):
     assert f"states: the manifest {SMALL.states}, TLC 7" in outcome.differences and exit_code([outcome], 1) == 1
 
 
+@needs_posix
 def test_ctrl_c_in_the_search_of_precede_ends_the_rest_as_well(java):
     java(expected_tlc_output(SMALL))
 

@@ -35,6 +35,7 @@ from precede.checker.tlc.cross_check.configuration import format_configuration
 from precede.checker.tlc.cross_check.result import LIVENESS_FORMULA
 from precede.checker.tlc.cross_check.runner import build_tlc_command
 from tests.common.support.fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, VIOLATED, format_messages
+from tests.common.support.platforms import needs_posix
 
 BOUNDS = Bounds(processes=2, sends=1)
 READINGS = {"RST-1": "a", "RST-2": "a", "RST-3": "a"}
@@ -110,6 +111,7 @@ def test_progress_is_passed_on_while_tlc_is_silent(java, tmp_path):
     assert len({p.seconds for p in seen}) == 3
 
 
+@needs_posix
 def test_the_time_limit_ends_java_with_its_children_and_the_run_is_incomplete(java, tmp_path, run_out_of_time):
     java(format_messages(STARTED, PROGRESS), lingering(tmp_path))
     result = run_out_of_time()
@@ -118,6 +120,7 @@ def test_the_time_limit_ends_java_with_its_children_and_the_run_is_incomplete(ja
     assert exits_soon(int((tmp_path / "pid").read_text()))
 
 
+@needs_posix
 def test_ctrl_c_ends_java_and_the_run_is_incomplete(java, tmp_path):
     java(format_messages(STARTED, PROGRESS), lingering(tmp_path))
     result = run_tlc_on_rst(
@@ -127,6 +130,7 @@ def test_ctrl_c_ends_java_and_the_run_is_incomplete(java, tmp_path):
     assert exits_soon(int((tmp_path / "pid").read_text()))
 
 
+@needs_posix
 def test_a_request_to_terminate_ends_java_too(java, tmp_path):
     java(format_messages(STARTED), f"echo $$ > '{tmp_path}/pid'; exec sleep 60")
     ask = (
@@ -206,6 +210,7 @@ def test_a_java_killed_after_its_final_output_gives_no_verdict(java):
     assert "killed by signal 9" in error_message(EnvironmentProblem)
 
 
+@needs_posix
 def test_java_that_is_killed_by_its_process_id_has_no_verdict(java, tmp_path):
     java(format_messages(STARTED, PROGRESS), f"echo $$ > '{tmp_path}/pid'; exec sleep 60")
 

@@ -31,7 +31,7 @@ class RecordedRun:
     """A trace as JSON, with what Python executes in each of its steps. Step 0 is `start`."""
 
     def __init__(self, model, trace):
-        self.document, self.file = trace_to_json(trace), model.rpartition(":")[0]
+        self.document, self.file = trace_to_json(trace), str(Path(model.rpartition(":")[0]))
         self.steps = dict(enumerate(self.document["steps"], 1))
         self.source = Path(self.file).read_text()
         self.lines, self.values = defaultdict(set), defaultdict(set)

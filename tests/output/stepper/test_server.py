@@ -34,6 +34,7 @@ from precede.checker.render.style import violation_position
 from precede.checker.search.directed.scenario_export import format_scenario
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures.schedules import calls_of, write_user_model
+from tests.common.support.platforms import needs_posix
 
 BOUNDS = Bounds(3, 3)
 
@@ -188,6 +189,7 @@ def test_it_listens_on_the_loopback_interface_only(server):
     assert server.server_address[0] == "127.0.0.1"
 
 
+@needs_posix
 def test_the_command_prints_an_address_and_ends_with_ctrl_c(tmp_path):
     import signal
 

@@ -37,6 +37,7 @@ from precede.checker.search.directed.driver import SeekResult, find_violations, 
 from precede.checker.search.directed.minimization import shrink_trace
 from precede.checker.search.directed.walks import Walk, draw_biases
 from precede.checker.search.explicit import explore
+from tests.common.support.platforms import needs_posix
 
 COMMON = Path(__file__).parents[2] / "common" / "fixtures"
 PLANTED = COMMON / "planted_bugs.py"
@@ -246,6 +247,7 @@ def test_the_trace_can_be_replayed_and_made_smaller_by_exploration(
     assert small.verdict == "proved smallest"
 
 
+@needs_posix
 def test_ctrl_c_and_the_time_limit_end_a_search_cleanly(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
