@@ -91,7 +91,8 @@ def test_runs_without_a_delivery_are_no_evidence_for_an_order_of_deliveries(
     [
         ("Capped", 3, 6, {(2, 5), (3, 5)}),
         pytest.param("Hasty", 4, 6, {(2, 5), (3, 5)}, marks=pytest.mark.slow),
-        pytest.param("Tired", 5, 6, {(5, 4)}, marks=pytest.mark.slow),  # some 2,000 runs
+        # Four sends suffice, but no send can be left out of a chain that passes one process twice.
+        pytest.param("Tired", 5, 6, {(5, 4), (5, 5)}, marks=pytest.mark.slow),
     ],
 )
 def test_a_planted_bug_is_found_and_shrunk(name: str, processes: int, sends: int, after: set[tuple[int, int]]) -> None:
