@@ -4,7 +4,6 @@ Each test follows the command that it is given.
 """
 
 import json
-import shlex
 
 import pyarrow as pa
 import pytest
@@ -13,6 +12,7 @@ from pyarrow import parquet
 from precede import audit
 from precede.checker.audit.sequences.samples import MAX_ENTRIES
 from precede.checker.cli import run as run_cli
+from tests.common.support.platforms import split_command
 
 
 @pytest.fixture(autouse=True)
@@ -26,7 +26,7 @@ def run(capsys):
     """Run a command, and return its exit code and its lines."""
 
     def run(command):
-        return run_cli(shlex.split(command)[1:]), capsys.readouterr().out.splitlines()
+        return run_cli(split_command(command)[1:]), capsys.readouterr().out.splitlines()
 
     return run
 

@@ -1,7 +1,6 @@
 """`audit --sequence` gives a verdict on a text only if every reading of its templates gives it."""
 
 import random
-import shlex
 from functools import partial
 from pathlib import Path
 
@@ -11,6 +10,7 @@ import precede
 from precede.checker.cli import run
 from tests.common.fixtures.audit_logs import write_log
 from tests.common.support.audit_comparison import assert_same, follow
+from tests.common.support.platforms import split_command
 
 CASES = Path(__file__).parents[1] / "cases" / "logs" / "templates"
 VERDICTS = {
@@ -46,7 +46,7 @@ def test_a_log_whose_words_once_gave_a_false_verdict(monkeypatch, name):
 def test_each_printed_command_gives_a_verdict(capsys, name, options, codes):
     assert run(["audit", str(CASES / name), *options.split()]) == 3
     lines = capsys.readouterr().out.splitlines()
-    commands = [shlex.split(line.partition(": precede ")[2]) for line in lines if ": precede audit " in line]
+    commands = [split_command(line.partition(": precede ")[2]) for line in lines if ": precede audit " in line]
     assert [run(command) for command in commands] == codes
 
 
@@ -186,11 +186,11 @@ def test_json_and_follow_have_the_templates(tmp_path, monkeypatch):
         (2, 2, "Stored seq=1", "a gap between 1 and 3"),
     ]
     commands = (whole["items"][0]["command"], whole["as_one_stream"], whole["as_separate_streams"])
-    assert [run(shlex.split(command)[1:]) for command in commands] == [12, 0, 12]
+    assert [run(split_command(command)[1:]) for command in commands] == [12, 0, 12]
     followed = follow(monkeypatch, log, sequence="seq", gaps=True).as_json()
     assert str(followed["templates"]).replace(" --follow", "") == str(whole) != str(followed["templates"])
     assert "  2. 2 lines, such as: Stored seq=1" in followed["lines"] and followed["answer"].startswith("incomplete")
-    assert run(shlex.split(followed["templates"]["as_one_stream"])[1:]) == 0
+    assert run(split_command(followed["templates"]["as_one_stream"])[1:]) == 0
     assert precede.audit(log, sequence="seq").as_json()["templates"] is None
 
 

@@ -1,13 +1,12 @@
 """Tests that `check` says where a default reading departs from the printed source."""
 
-import shlex
-
 import pytest
 
 from precede import check
 from precede.checker.cli.commands.check import parse_check
 from precede.checker.core.departures import DEPARTURES
 from precede.models.catalog import CATALOG
+from tests.common.support.platforms import split_command
 
 
 def test_the_reading_of_ks_lookahead_without_lookahead_says_so():
@@ -24,6 +23,6 @@ def test_the_literal_reading_and_an_unchanged_algorithm_get_no_notice():
 def test_a_departure_is_a_default_and_its_command_selects_the_literal_readings(id):
     name = next(n for n, m in CATALOG.items() if id[:-1] in m.readings() and m.readings()[id[:-1]][0].default == id[-1])
     (notice,) = (each for each in check(name, processes=2, sends=1, reading=id).departures if each.startswith(id))
-    options = parse_check(shlex.split(notice.partition("precede check ")[2]))
+    options = parse_check(split_command(notice.partition("precede check ")[2]))
     assert (options.model, options.readings) == (name, DEPARTURES[id].literal)
     assert notice not in check(name, processes=2, sends=1, reading=options.readings).departures

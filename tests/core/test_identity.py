@@ -19,6 +19,7 @@ import pytest
 from precede import check
 from precede.checker.core.identity import freeze, is_identical, thaw
 from precede.checker.core.model_calls.set_order import REVERSED
+from precede.checker.search.explicit.symmetry import process_symmetry
 from precede.checker.support.errors import ModelError, UsageError
 from precede.models import Message, Model, Packet, Step
 
@@ -139,10 +140,11 @@ def test_a_cache_in_a_closure_is_an_error_only_if_its_key_is_incomplete() -> Non
 
 
 @pytest.mark.slow
-def test_a_bug_of_one_process_is_not_lost_to_symmetry() -> None:
+def test_a_bug_of_one_process_is_not_lost_to_symmetry(monkeypatch: pytest.MonkeyPatch) -> None:
     model = f"{CASES}/asymmetric.py:OneSlip"
     with pytest.raises(UsageError, match="renamed"):
         check(model, symmetry=True)
+    monkeypatch.setattr(process_symmetry, "SAMPLE_WALKS", 0)  # the random runs would notice the asymmetry
     assert check(model, symmetry=True, engine="states").properties["CausalOrder"].trace_length == 8
 
 

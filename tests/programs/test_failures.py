@@ -6,7 +6,6 @@ command. `on_receive(statement)` is a replacement that runs the statement on eac
 """
 
 import json
-import shlex
 import subprocess
 from contextlib import suppress
 
@@ -19,6 +18,7 @@ from precede.checker.cli import run
 from precede.checker.programs import ProgramError, reply_cache
 from precede.checker.programs.protocol import PACKET_FIELDS, REPLY_FIELDS, ProtocolViolation, parse_reply
 from tests.common.fixtures.example_nodes import PRINT, node, on_receive
+from tests.common.support.platforms import split_command
 
 
 def expect_program_error(command, **options):
@@ -31,7 +31,7 @@ def expect_program_error(command, **options):
 
 def rerun_with_inputs(command, error):
     """Run the program without precede, on the inputs that were saved with the error."""
-    return subprocess.run(shlex.split(command), input=error.inputs.read_bytes(), capture_output=True)
+    return subprocess.run(split_command(command), input=error.inputs.read_bytes(), capture_output=True)
 
 
 @pytest.mark.slow

@@ -2,7 +2,6 @@
 program unless the user names it."""
 
 import json
-import shlex
 import subprocess
 from pathlib import Path
 
@@ -14,6 +13,7 @@ from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.programs import RecordedProgram
 from tests.common.fixtures.example_nodes import BUGS, node
+from tests.common.support.platforms import split_command
 
 
 @pytest.fixture
@@ -45,7 +45,7 @@ def test_replay_reports_when_the_bug_is_fixed(command, capsys):
 
 def test_the_inputs_of_a_trace_reproduce_its_replies(command, capsys):
     assert run(["trace", "inputs", "run.json"]) == 0
-    done = subprocess.run(shlex.split(command), input=capsys.readouterr().out, capture_output=True, text=True)
+    done = subprocess.run(split_command(command), input=capsys.readouterr().out, capture_output=True, text=True)
     trace = read_trace(Path("run.json"))
     recorded = [each.answer for each in trace.program.exchanges if each.process == trace.violation.process]
     assert done.stdout.splitlines() == recorded and len(recorded) == 3
@@ -56,7 +56,7 @@ def test_shrink_seek_and_scenario_accept_a_program(command, capsys):
     assert "left: 2 processes, 2 sends, 4 steps" in capsys.readouterr().out
     assert run(["seek", "--program", command, "--processes", "5", "--property", "Delivery"]) == 11
     assert run(["trace", "scenario", "run.json", "-o", "run.txt"]) == 0
-    assert run(shlex.split(Path("run.txt").read_text().splitlines()[1])[2:]) == 11
+    assert run(split_command(Path("run.txt").read_text().splitlines()[1])[2:]) == 11
 
 
 def run_simulation(capsys, *words, code=0):

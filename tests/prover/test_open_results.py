@@ -3,7 +3,6 @@
 import ast
 import linecache
 import re
-import shlex
 from pathlib import Path
 
 import pytest
@@ -15,6 +14,7 @@ from precede.checker.prover.invariants.explanation import remedies
 from precede.checker.prover.invariants.explanation.hint_synthesis import fit_line
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.invariants.theorem import load_hints
+from tests.common.support.platforms import split_command
 
 FILE = Path(__file__).parents[1] / "cases/prove/open_results.py"
 pytestmark = pytest.mark.usefixtures("without_counterexample_search")
@@ -81,7 +81,7 @@ def test_the_suggested_search_finds_the_violation():
     found = leave_open("Crowded", channel="fifo", property="CausalOrder")
     assert found.remedy["kind"] == "search" and "packet.to >= 12" in code_at(found.failure)
     assert "--channel fifo" in found.remedy["command"]
-    assert run(shlex.split(found.remedy["command"])[1:]) == 12
+    assert run(split_command(found.remedy["command"])[1:]) == 12
 
 
 @pytest.mark.slow

@@ -9,6 +9,7 @@ from precede.checker.output.viewer.tla_document import build_tla_document
 from precede.checker.tlc.specs import spec_runner
 from tests.common.support.browser import console_messages, unavailable_reason
 from tests.common.support.label_faults import FIND_LABEL_FAULTS
+from tests.common.support.platforms import write_shell_script
 
 
 @pytest.fixture(autouse=True)
@@ -43,9 +44,7 @@ def java(tmp_path, monkeypatch):
 
     def install(text: str = "", then: str = "exit 0") -> None:
         (tmp_path / "text").write_text(text)
-        script = tmp_path / "java"
-        script.write_text(f"#!/bin/sh\ncat '{tmp_path}/text'\n{then}\n")
-        script.chmod(0o755)
+        write_shell_script(tmp_path / "java", f"cat '{tmp_path}/text'\n{then}")
 
     monkeypatch.delenv("JAVA_HOME", raising=False)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")

@@ -47,7 +47,7 @@ net = {{{QUESTION}}}
 
 
 def import_text(text: str, folder: Path, encoding: str = "utf-8") -> TlaTrace:
-    (folder / "out").write_text(text, encoding=encoding)
+    (folder / "out").write_text(text, encoding=encoding, newline="")
     assert run(["trace", "import", str(folder / "out"), "-o", str(folder / "t.json")]) == 0
     return read_tla_trace(folder / "t.json")
 

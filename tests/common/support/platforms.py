@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import locale
 import os
+import shlex
 import signal
 import sys
 from collections.abc import Generator
@@ -30,6 +31,19 @@ def use_utf_8() -> None:
     os.environ["PYTHONUTF8"] = "1"
     io.text_encoding = lambda encoding, stacklevel=2: encoding or "utf-8"
     locale.getencoding = lambda: "utf-8"
+
+
+def split_command(line: str) -> list[str]:
+    """Split a command that precede has printed. On Windows, a backslash is a part of a path."""
+    return shlex.split(line.replace("\\", "\\\\") if os.name == "nt" else line)
+
+
+def write_shell_script(file: Path, commands: str) -> None:
+    """Write a program that stands in for another. Skips the test where there is no POSIX shell."""
+    if os.name != "posix":
+        pytest.skip("needs a POSIX shell")
+    file.write_text(f"#!/bin/sh\n{commands}\n")
+    file.chmod(0o755)
 
 
 def find_missing_facility(raised: pytest.ExceptionInfo[BaseException]) -> str | None:

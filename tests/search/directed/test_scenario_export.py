@@ -10,7 +10,6 @@ if any, are the ids of these cases.
 
 from __future__ import annotations
 
-import shlex
 from dataclasses import replace
 from pathlib import Path
 
@@ -32,6 +31,7 @@ from precede.models.catalog import CATALOG
 from tests.common.fixtures import toy_models as toys
 from tests.common.fixtures.schedules import TRIANGLE, random_trace
 from tests.common.fixtures.toy_models import send, trace_of
+from tests.common.support.platforms import split_command
 
 REFUTATION_FILES = sorted((Path(__file__).parents[3] / "proofs" / "refutations").glob("*.json"))
 
@@ -125,7 +125,7 @@ def reproduce(trace: Path) -> int:
     """Export the scenario of a trace, and return the exit code of the command that it names."""
     script = trace.with_suffix(".txt")
     assert run(["trace", "scenario", str(trace), "-o", str(script)]) == 0
-    return run(shlex.split(script.read_text().splitlines()[1].removeprefix("# precede ")))
+    return run(split_command(script.read_text().splitlines()[1].removeprefix("# precede ")))
 
 
 @pytest.mark.parametrize(
