@@ -272,7 +272,7 @@ def to_spark_uri(path: StoragePath) -> str:
 
     Raises UsageError if the path has characters that Spark reads as glob patterns.
     """
-    text = str(path.absolute() if isinstance(path, Path) else path.path)
-    if set(text) & GLOB_CHARACTERS:
+    text = path.absolute().as_posix() if isinstance(path, Path) else str(path.path)
+    if set(os.path.splitdrive(text)[1]) & GLOB_CHARACTERS:
         raise UsageError(f"{path}: Spark cannot use a path with any of {' '.join(sorted(GLOB_CHARACTERS))}")
-    return f"file://{text}" if isinstance(path, Path) else str(path)
+    return f"file:///{text.removeprefix('/')}" if isinstance(path, Path) else str(path)

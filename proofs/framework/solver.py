@@ -21,6 +21,10 @@ class DeadlineExceeded(Undecided):
     """The deadline passed before Z3 decided the query."""
 
 
+TIMER_SLACK = 0.001 + time.get_clock_info("monotonic").resolution
+"""The seconds by which Z3 may seem to give up before a deadline. The clock of Windows ticks only every 16 ms."""
+
+
 def has_model(
     solver: z3.Solver | z3.Optimize, deadline: float | None = None, assumed: Sequence[z3.BoolRef] = ()
 ) -> bool:
@@ -45,7 +49,7 @@ def has_model(
         callbacks.deliver_interrupts()
         if answer != z3.unknown:
             return bool(answer == z3.sat)
-        if deadline is not None and time.monotonic() >= deadline - 0.001:
+        if deadline is not None and time.monotonic() >= deadline - TIMER_SLACK:
             raise DeadlineExceeded("timeout")
         if not query.is_interrupted:
             raise Undecided(solver.reason_unknown() or "unknown")

@@ -139,7 +139,7 @@ def test_logs_of_single_processes_are_joined_into_one_execution(capsys, tmp_path
     assert code == 12 and found["executions"][0]["execution"] == "run"
     assert found["executions"][0]["causal_pair"]["late_sent"]["file"].endswith("a.ndjson")
     separate_code, found = run_audit(capsys, *logs)
-    assert separate_code == 12 and [e["execution"] for e in found["executions"]] == [f"{tmp_path}/*.ndjson"]
+    assert separate_code == 12 and [e["execution"] for e in found["executions"]] == [f"{tmp_path.as_posix()}/*.ndjson"]
     separate_code, found = run_audit(capsys, *(log.rename(tmp_path / f"{i}.log") for i, log in enumerate(logs)))
     assert separate_code == 3 and len(found["executions"]) == 3 and "--together" in found["answer"]
 
@@ -236,7 +236,7 @@ def test_every_problem_that_can_be_reported_is_in_the_reference():
 def test_an_output_folder_of_an_earlier_version_is_read_as_incomplete(capsys, tmp_path):
     out, log = shutil.copytree(DATA / "audit", tmp_path / "out"), DATA / "logs" / "time-nan.ndjson"
     identity = json.loads((out / "audit.json").read_text())
-    identity["logs"][0] |= {"path": str(log), "changed": log.stat().st_mtime_ns}
+    identity["logs"][0] |= {"path": str(log), "bytes": log.stat().st_size, "changed": log.stat().st_mtime_ns}
     (out / "audit.json").write_text(json.dumps(identity))
     code, found = run_audit(capsys, log, "--out", out, "--html", tmp_path / "page.html")
     assert (code, found["verdict"], found["taken_from_out"], found["events_total"]) == (3, "incomplete", 1, 5)

@@ -7,6 +7,7 @@ import pytest
 
 import precede
 from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.shell import format_command
 from tests.common.fixtures.audit_logs import write_log
 
 CASES = Path(__file__).parents[1] / "cases" / "logs"
@@ -55,7 +56,7 @@ ADVICE = [
     ("Got seq=1|Got seq=2, seq=1|Got seq=3", {}, "give a --parser", {"parser": r"Got seq=(?<seq>\d+)"}, 0),
     ("Got seq=1|Got seq ~ 3|Got seq=2", {}, "with (?<seq>...)", {"parser": r"seq\D+(?<seq>\d+)"}, 12),
     ("Got seq=1|Got #3|Got #2", {}, "give --parser if the lines", {"parser": r"[=#](?<seq>\d+)"}, 12),
-    ("P0 seq=2|P1 seq=1|P0 seq=3", {}, "--field 'group=(template)'", {"field": "group=(template)"}, 0),
+    ("P0 seq=2|P1 seq=1|P0 seq=3", {}, format_command("--field", "group=(template)"), {"field": "group=(template)"}, 0),
     ("Got seq=1|Got seq=2|Again seq=2|Again seq=2", {}, "depends on which lines count", {"field": "text="}, 12),
     ("seq,subject|2,a|1,b|3,a", {}, "as in one stream of NATS", {"field": "channel="}, 12),
     ("seq,subject|2,a|1,b|3,a", {}, "such as `subject`", {"field": "channel=subject"}, 0),
@@ -68,7 +69,7 @@ ADVICE = [
     (
         '{"seq":{"x":1,"y":2}}|{"seq":{"x":1,"y":1}}',
         {},
-        "--sequence seq.x,seq.y",
+        format_command("--sequence", "seq.x,seq.y"),
         {"sequence": "seq.x,seq.y"},
         12,
     ),

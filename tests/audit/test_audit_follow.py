@@ -16,6 +16,7 @@ from precede.checker.audit.tables import DELIVER, KIND_NAMES, SEND
 from tests.common.fixtures.audit_formats import LINE_WRITERS
 from tests.common.fixtures.audit_logs import TRIANGLE, write_log
 from tests.common.oracles.audit_reference import Reference, random_run
+from tests.common.support.platforms import needs_posix
 from tests.common.support.sampling import choose_seeds
 
 
@@ -63,6 +64,7 @@ def test_a_violation_is_reported_before_the_input_ends():
     assert child.returncode == 12
 
 
+@needs_posix
 def test_a_file_is_followed_through_its_rotation(tmp_path):
     chunks = filter(None, stream_file(log := write_log(tmp_path, "one\n")))
     assert next(chunks) == b"one\n"

@@ -292,7 +292,7 @@ def test_an_empty_list_of_destinations_is_a_broadcast(tmp_path):
 
 def test_a_gzip_bomb_is_refused(tmp_path):
     with pytest.raises(EnvironmentProblem, match="300 times its size"):
-        audit_text(tmp_path, gzip.compress(b"a sends m1\n" * 500_000) * 100)
+        audit_text(tmp_path, gzip.compress((b"a sends m1".ljust(999) + b"\n") * 5_000) * 100)
 
 
 def test_a_field_name_with_invalid_unicode_affects_only_its_line(tmp_path):

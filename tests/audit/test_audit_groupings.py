@@ -12,6 +12,7 @@ from pyarrow import parquet
 from precede import audit
 from precede.checker.audit.sequences.samples import MAX_ENTRIES
 from precede.checker.cli import run as run_cli
+from precede.checker.support.shell import format_command
 from tests.common.support.platforms import split_command
 
 
@@ -83,7 +84,7 @@ class TestOneMoreKey:
         code, lines = run("precede audit a.ndjson --sequence seq --key device")
         assert code == 12 and not any("incomplete" in line for line in lines)
         assert lines[1].startswith("`seq` rises for each `device` and `boot`;")
-        assert lines[1].endswith("--key device,boot") and run(read_command(lines[1]))[0] == 0
+        assert lines[1].endswith(format_command("--key", "device,boot")) and run(read_command(lines[1]))[0] == 0
 
     def test_a_field_that_explains_the_repeats_and_shows_a_swap(self, run):
         write("a.csv", "p offset", [(0, 1), (0, 2), (0, 3), (1, 1), (1, 3), (1, 2)])
@@ -94,7 +95,8 @@ class TestOneMoreKey:
     def test_the_streams_stay_apart_under_the_new_key(self, run):
         write("a.csv", "partition symbol seq", [(part, *row) for part in (0, 1) for row in interleave(2)])
         code, lines = run("precede audit a.csv --sequence seq")
-        assert code == 12 and lines[1].endswith("--key partition,symbol") and run(read_command(lines[1]))[0] == 0
+        assert code == 12 and lines[1].endswith(format_command("--key", "partition,symbol"))
+        assert run(read_command(lines[1]))[0] == 0
 
     def test_offsets_without_a_gap_need_a_partition(self, run):
         write("a.csv", "lane offset", interleave(3))

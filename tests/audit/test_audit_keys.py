@@ -172,7 +172,7 @@ def test_without_a_key_the_answer_counts_the_early_deliveries_within_one(tmp_pat
     log = write_log(tmp_path, FRAME.rename(columns={"cart": "order_id"}).to_csv(index=False), "a b.csv")
     found = precede.audit(log).as_json()
     assert found["answer"].endswith("1 of 2 early deliveries within one `order_id`")
-    assert found["key_command"] == f"precede audit '{log}' --key order_id"
+    assert found["key_command"].replace('"', "'") == f"precede audit '{log}' --key order_id"
 
 
 @pytest.mark.parametrize("write", [to_ndjson, to_otlp])

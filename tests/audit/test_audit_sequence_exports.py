@@ -10,6 +10,7 @@ import precede
 from precede.checker.audit.sequences.positions import parse_position
 from precede.checker.cli import run
 from precede.checker.support.errors import UsageError
+from precede.checker.support.shell import format_command
 from tests.common.fixtures.audit_logs import write_log
 from tests.common.support.audit_comparison import assert_same, follow
 
@@ -167,7 +168,7 @@ def test_a_value_is_read_or_its_ambiguity_is_named(tmp_path, monkeypatch, table,
 
 def test_the_order_of_unknown_parts_is_not_guessed(tmp_path):
     log = write_log(tmp_path, '{"at": {"x": 2, "y": 1}}\n{"at": {"x": 1, "y": 2}}\n')
-    assert "--sequence at.x,at.y" in precede.audit(log, sequence="at").as_json()["answer"]
+    assert format_command("--sequence", "at.x,at.y") in precede.audit(log, sequence="at").as_json()["answer"]
     assert [precede.audit(log, sequence=one).exit_code for one in ("at", "at.x,at.y", "y,x")] == [3, 12, 0]
     with pytest.raises(UsageError, match="no such field"):
         precede.audit(log, sequence="z,x")

@@ -52,7 +52,7 @@ def test_whole_and_followed_logs_have_the_findings_of_the_definition(tmp_path, m
     assert [finding for finding in findings if finding[0] != "gap"] == sorted(expected)
     assert result["missing"] == sum(max(lane) - min(lane) + 1 - len(lane) for lane in lanes.values())
     *lines, verdict = follow(monkeypatch, log, **options).lines()
-    assert sorted((line.split(": ")[1], int(line.split(":")[1])) for line in lines) == findings
+    assert sorted((line.split(": ")[1], int(line.split(": ")[0].split(":")[-1])) for line in lines) == findings
     assert verdict == result["answer"]
 
 

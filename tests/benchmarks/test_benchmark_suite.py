@@ -19,6 +19,8 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem
 from tests.common.support.tla_runs import needs_java
 
+OTHER = shlex.join([sys.executable, "another installation"])
+
 
 def timings(*seconds, verdict="holds"):
     return [Timing(verdict, 1, each, int(100 * each)) for each in seconds]
@@ -43,7 +45,7 @@ def test_tools_take_turns_and_a_failed_baseline_does_not_end_the_suite(monkeypat
     commands = []
 
     def run_child(command, complete, cwd, env):
-        commands.append(command[command.index("check") + 1] if command[0] == PRECEDE[0] else "baseline")
+        commands.append(command[command.index("check") + 1] if "another installation" not in command else "baseline")
         assert "from precede.models.interface import" in (cwd / "my_ks.py").read_text()
         if commands[-1] == "baseline":
             raise ChildFailed("no such option", 2)
@@ -51,7 +53,7 @@ def test_tools_take_turns_and_a_failed_baseline_does_not_end_the_suite(monkeypat
         return ChildResult(result | {"distinct_states": None, "transitions": None}, 3 if "ks" in command else 4, 9)
 
     monkeypatch.setattr(benchmark_suite, "run_child", run_child)
-    assert run(["bench", "--case", "own-model", "--rounds", "2", "--baseline", "false", "--json", "-"]) == 0
+    assert run(["bench", "--case", "own-model", "--rounds", "2", "--baseline", OTHER, "--json", "-"]) == 0
     assert commands == ["my_ks.py:KS", "ks", "baseline", "my_ks.py:KS", "ks"]
     rows = [(t["tool"], t["verdict"], t["ratio"]) for t in json.loads(capsys.readouterr().out)["timings"]]
     assert rows == [("precede", "holds", 1), ("the built-in ks", "holds", 0.75), ("baseline", "failed", None)]
@@ -74,7 +76,7 @@ def test_a_proof_is_compared_with_the_baseline_in_every_round(monkeypatch, capsy
         return ChildResult({"verdict": "proved", "stopped": None}, next(seconds), 9)
 
     monkeypatch.setattr(benchmark_suite, "run_child", run_child)
-    assert run(["bench", "--case", "prove-clocks", "--rounds", "2", "--baseline", "false", "--json", "-"]) == 0
+    assert run(["bench", "--case", "prove-clocks", "--rounds", "2", "--baseline", OTHER, "--json", "-"]) == 0
     rows = [(t["tool"], t["verdict"], t["ratio"]) for t in json.loads(capsys.readouterr().out)["timings"]]
     assert rows == [("precede", "proved", 1), ("baseline", "proved", 3)]
 

@@ -237,4 +237,4 @@ def test_an_interrupt_outside_the_search_is_one_line(capsys, monkeypatch):
 
 def test_control_characters_of_a_name_do_not_reach_the_terminal(capsys):
     _, line = run_for_error(capsys, "check", "ks", "--json", "no-folder\x07\u202e/x.json")
-    assert "no-folder\\x07\\u202e/x.json" in line
+    assert f"no-folder\\x07\\u202e{os.sep}x.json" in line

@@ -1,6 +1,7 @@
 """Tests of the options that a check adds so that a model's steps run, and of the verdict where some do not."""
 
 import json
+import shlex
 
 import pytest
 
@@ -34,7 +35,7 @@ def test_a_reading_that_miscounts_extra_messages_is_violated_by_default(tmp_path
     [
         ("sa", ["--set K=3"]),
         ("sa-mixed --set L=2 --search directed", ["--set K=3"]),
-        (f"{__file__}:Mine --sends 5", ["--set K=3"]),
+        (f"'{__file__}':Mine --sends 5", ["--set K=3"]),
         ("sa --set K=0", []),
         ("sa --processes 4", []),
         ("sa --sizes", []),
@@ -44,7 +45,7 @@ def test_a_reading_that_miscounts_extra_messages_is_violated_by_default(tmp_path
     ids=lambda value: str(value)[-30:],
 )
 def test_a_default_is_added_unless_the_user_decides(arguments, added):
-    loaded = parse_check(arguments.split()).build_problem().calls.loaded
+    loaded = parse_check(shlex.split(arguments)).build_problem().calls.loaded
     assert [default.option for default in loaded.check_defaults] == added
 
 

@@ -31,6 +31,7 @@ from precede.checker.support.process_pool import ProcessPool, Task
 from precede.models import Message
 from tests.common.fixtures import random_models
 from tests.common.fixtures.random_problems import draw_problem
+from tests.common.support.platforms import needs_posix
 from tests.common.support.sampling import choose_seeds
 from .test_single_calls import (
     HELPERS,
@@ -208,7 +209,9 @@ def report_mode(setup: bytes = b"") -> Any:
     return lambda request: str(ModelCalls(load_model("rst"), Bounds()).repeats_all_calls).encode()
 
 
-@pytest.mark.parametrize("start", ["fork", pytest.param("spawn", marks=pytest.mark.slow)])
+@pytest.mark.parametrize(
+    "start", [pytest.param("fork", marks=needs_posix), pytest.param("spawn", marks=pytest.mark.slow)]
+)
 def test_the_switch_reaches_workers(start: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(FULL_CHECKS_VARIABLE, "1")
     monkeypatch.syspath_prepend(Path(__file__).parents[2])

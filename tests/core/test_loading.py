@@ -208,5 +208,5 @@ def test_a_binary_file_or_a_folder_is_refused(tmp_path: Path) -> None:
     path.write_bytes(b"x = 1\x00")
     with pytest.raises(SpecificationError, match=r"null bytes"):
         load_model(f"{path}:A")
-    with pytest.raises(UsageError, match=r"Is a directory"):
+    with pytest.raises(UsageError, match=r"Is a directory|Permission denied"):
         load_model(f"{tmp_path}:A")

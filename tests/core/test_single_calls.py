@@ -270,7 +270,7 @@ IMPURE = {
     "a count of instances": ("class C:\n    n = 0\n    def __new__(cls):\n        cls.n += 1\n        return cls.n",
                              "late and C()"),
     "a bounded cache": ("@functools.lru_cache\ndef f(): return []", "f().extend([1] * late)\nreturn len(f())"),
-    "a default factory": ("@dataclass(frozen=True)\nclass C:\n    t: int = field(default_factory=time.monotonic_ns)",
+    "a default factory": ("@dataclass(frozen=True)\nclass C:\n    t: int = field(default_factory=time.perf_counter_ns)",
                           "C() if late else 0"),
     "the clock": ("", "time.perf_counter_ns() if late else 0"),
     "a late import": ("", "if late:\n    import os\n    return os.urandom(8)\nreturn 0"),

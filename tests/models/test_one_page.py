@@ -1,6 +1,7 @@
 """Tests that each one-page model takes the steps of its built-in model, and works as a user's own file."""
 
 import ast
+import re
 import shutil
 import sys
 from contextlib import contextmanager
@@ -164,7 +165,7 @@ def test_a_page_imports_only_the_interface_and_the_standard_library(name):
 @pytest.mark.parametrize(("name", "module"), CLASS_NAMES.items())
 def test_precede_list_leads_to_the_pages_and_then_to_the_full_versions(name, module, capsys):
     assert run(["list", name]) == 0
-    named = [Path(word).resolve() for word in capsys.readouterr().out.split() if word.endswith((".py", ".tla"))]
+    named = [Path(file).resolve() for file in re.findall(r"(?m).*  (\S.*\.(?:py|tla))$", capsys.readouterr().out)]
     expected = [f"models/one_page/{name}.py", f"tla/one_page/{module}.tla", f"models/{name}.py", f"tla/{module}.tla"]
     assert named == [ROOT / file for file in expected] and all(map(Path.is_file, named))
 

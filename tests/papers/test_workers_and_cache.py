@@ -43,6 +43,7 @@ def without_times(found):
     ]
 
 
+@needs_posix
 def test_several_processes_find_what_one_finds(monkeypatch):
     runs = [f"check {model} --sends {sends}" for model in ("ks", "rst") for sends in (1, 2)]
     sequential_results = list(session_of(make_rows(*runs)).decide())
@@ -100,12 +101,14 @@ def test_the_parent_runs_the_jobs_of_a_dead_worker():
     assert sorted(reported_jobs) == list(range(6))
 
 
+@needs_posix
 def test_an_exception_in_a_worker_is_raised_in_the_parent():
     jobs = [make_job(partial(raise_model_error, 7))]
     with WorkerPool(jobs, 1, print, lambda *_: None) as workers, pytest.raises(ModelError, match="7 is wrong"):
         workers.wait_for(0)
 
 
+@needs_posix
 def test_jobs_of_a_group_are_done_by_one_process():
     def process(_):
         return TaskResult("Z3", {"asked": Outcome("proved", explanation=str(os.getpid()))}, None, 0.0)

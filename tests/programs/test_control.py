@@ -24,6 +24,7 @@ from precede.checker.core.trace.replay import replay
 from precede.checker.programs import ProgramError, RecordedProgram
 from precede.checker.programs.control import build_environment
 from tests.common.fixtures.example_nodes import EXAMPLES, node, on_receive
+from tests.common.support.platforms import needs_posix
 
 CASES = Path(__file__).parents[1] / "cases" / "programs"
 PYTHON = shlex.quote(sys.executable)
@@ -40,6 +41,8 @@ def cases(own_folder):
 def command_of(words):
     """Return the command for a case; a leading "A" stands for the adapter."""
     name = words.removeprefix("A ")
+    if name != words and os.name != "posix":
+        pytest.skip("the adapter needs POSIX pipes")
     if ".py" not in name and not shutil.which("node"):
         pytest.skip("node is not installed")
     return f"{ADAPTER if name != words else ''} {PYTHON if '.py' in name else 'node'} {name}".strip()
@@ -210,6 +213,7 @@ def test_a_maelstrom_node_without_control_never_holds():
     assert result.exit_code == 3 and "threads and timers could not be controlled" in result
 
 
+@needs_posix
 @pytest.mark.parametrize(
     "change",
     [
@@ -259,6 +263,7 @@ def test_a_program_that_refuses_new_fields_still_works(field):
         assert check(program=command, processes=2, sends=1).holds
 
 
+@needs_posix
 def test_control_keeps_the_users_own_customisation_modules_wrappers_and_subprocesses(monkeypatch):
     Path("lib").mkdir()
     Path("lib/sitecustomize.py").write_text("import builtins; builtins.customised = True")

@@ -75,7 +75,7 @@ def test_a_divergence_is_shown_replayed_and_exported(run):
 def test_a_segmentation_fault_gives_the_shortest_run_and_exit_code_75():
     result = check(replica=toys.Segfaults, operations="add", writers=1)
     assert (result.exit_code, len(result.trace.steps)) == (75, 3)
-    assert "SIGSEGV" in result.trace.violation.explanation
+    assert "SIGSEGV" in result.trace.violation.explanation or sys.platform == "win32"
 
 
 def test_a_local_class_may_send_objects_and_an_invariant_may_see_steps():

@@ -1,6 +1,7 @@
 """Starts nodes of the runtime on loopback, for tests that are coroutines."""
 
 import asyncio
+import os
 import socket
 from functools import wraps
 
@@ -26,7 +27,14 @@ class Ports:
 
     def node(self, me, model="ks", processes=2, **options):
         options = {"peers": self.peers(processes), "linger": 0} | options
-        return connect(model, me=me, listen=options.pop("listen", None) or self.sockets[me].dup(), **options)
+        return connect(model, me=me, listen=options.pop("listen", None) or self._copy_socket(me), **options)
+
+    def _copy_socket(self, process):
+        if os.name == "nt":  # there a socket can serve only one listener in its life, even through copies
+            address = self.sockets[process].getsockname()
+            self.sockets[process].close()
+            self.sockets[process] = socket.create_server(address)
+        return self.sockets[process].dup()
 
 
 async def read(node, count):

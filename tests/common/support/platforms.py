@@ -22,8 +22,6 @@ SIGHUP, SIGKILL = (getattr(signal, name, None) for name in ("SIGHUP", "SIGKILL")
 PLATFORM_MODULES = ("fcntl", "llvmlite", "numba", "pty", "pwd", "resource", "termios", "uvloop")
 """Modules that Windows or an Intel Mac may lack."""
 LINUX_PATHS = ("/proc/", "/sys/", "/dev/full")
-NO_PRIVILEGE = 1314
-"""The error of Windows for a symbolic link outside developer mode."""
 
 
 def use_utf_8() -> None:
@@ -31,6 +29,11 @@ def use_utf_8() -> None:
     os.environ["PYTHONUTF8"] = "1"
     io.text_encoding = lambda encoding, stacklevel=2: encoding or "utf-8"
     locale.getencoding = lambda: "utf-8"
+
+
+def skip_symbolic_links() -> None:
+    """Skip each test that makes a symbolic link. Windows needs a privilege for that, and Wine only pretends to."""
+    os.symlink = lambda *_, **__: pytest.skip("needs symbolic links")
 
 
 def split_command(line: str) -> list[str]:
@@ -61,7 +64,7 @@ def find_missing_facility(raised: pytest.ExceptionInfo[BaseException]) -> str | 
         return error.name
     if isinstance(error, FileNotFoundError) and str(error.filename).replace("\\", "/").startswith(LINUX_PATHS):
         return str(error.filename)
-    return "symbolic links" if getattr(error, "winerror", None) == NO_PRIVILEGE else None
+    return None
 
 
 @pytest.hookimpl(wrapper=True)

@@ -272,7 +272,7 @@ def test_an_older_trace_needs_its_unchanged_model(precede):
     ],
 )
 def test_a_step_without_lines_gets_one_line(precede, file, options, error):
-    code, text = precede(f"trace show {RELEASED / file} {options}")
+    code, text = precede(f"trace show {shutil.copy(RELEASED / file, '.')} {options}")
     assert code == 2 and error in text and "\n" not in text
 
 
