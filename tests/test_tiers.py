@@ -29,7 +29,7 @@ def test_an_id_is_stale_if_its_test_was_renamed_or_its_file_moved(tmp_path):
 
 def test_every_recorded_duration_belongs_to_a_test(pytestconfig):
     stale = pytestconfig.stash[STALE_IDS]
-    if (SEED, EFFORT) != (0, 1):  # these choose other cases
+    if (SEED, EFFORT, sys.platform) != (0, 1, "linux"):  # these choose other cases, or give them other ids
         stale = [test for test in stale if "[" not in test]
     assert stale == [], "give these tests their new ids in tests/durations.txt, or delete the lines of removed ones"
 

@@ -13,6 +13,7 @@ from precede.checker.cli import run
 from precede.checker.prover.smtlib import Query, claim_queries, export_claims, write_queries
 from precede.proofs.framework.conditions import Condition
 from tests.common.oracles.cvc5_check import check, solve
+from tests.common.support.platforms import needs_posix
 
 
 def cvc5_results(folder):
@@ -56,7 +57,7 @@ def test_an_export_replaces_the_last_one_and_keeps_other_files(tmp_path):
 
 
 @pytest.mark.parametrize("subject", ["bss", "C-KS-T4"])
-@pytest.mark.parametrize(("folder", "code"), [("file", 2), ("file/below", 153)])
+@pytest.mark.parametrize(("folder", "code"), [("file", 2), pytest.param("file/below", 153, marks=needs_posix)])
 def test_an_unusable_folder_is_refused_before_the_proof(subject, folder, code, tmp_path, capsys):
     (tmp_path / "file").touch()
     assert run(["prove", subject, f"--smt2={tmp_path / folder}"]) == code

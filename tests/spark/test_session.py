@@ -17,6 +17,7 @@ from precede.checker.spark.configuration import DEFAULT_MEMORY, choose_settings,
 from precede.checker.spark.masters import resolve_master
 from precede.checker.spark.session import spark_session
 from precede.checker.support.errors import EnvironmentProblem, UsageError
+from tests.common.support.platforms import write_shell_script
 
 TESTS = Path(__file__).parents[1]
 TABLES = TESTS / "released" / "90b4871" / "explore"
@@ -74,8 +75,7 @@ def test_workers_run_the_python_that_the_user_names(tmp_path, monkeypatch) -> No
     with pytest.warns(UserWarning, match="so local workers use"):
         assert choose_worker_python("local[2]", None) == sys.executable
     own = tmp_path / "python"
-    own.write_text(f'#!/bin/sh\nexec "{sys.executable}" "$@"\n')
-    own.chmod(0o755)
+    write_shell_script(own, f'exec "{sys.executable}" "$@"')
     assert choose_worker_python("local[2]", str(own)) == str(own)
 
 

@@ -209,8 +209,8 @@ def write_jar(path: Path, built: str) -> Path:
 
 
 def test_the_option_beats_the_variable_which_beats_the_newest_installed_jar(tmp_path, monkeypatch, capsys):
-    monkeypatch.setenv("HOME", str(tmp_path))
-    monkeypatch.setenv("PRECEDE_CACHE_DIR", str(tmp_path))
+    for variable in ("HOME", "USERPROFILE", "PRECEDE_CACHE_DIR"):
+        monkeypatch.setenv(variable, str(tmp_path))
     monkeypatch.delenv(JAR_VARIABLE, raising=False)
     toolbox = write_jar(tmp_path / "toolbox/tla2tools.jar", "2098-01-01")
     assert select_jar().path == toolbox

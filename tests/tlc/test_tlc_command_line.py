@@ -65,7 +65,7 @@ def run_precede(line: str) -> dict:
         ("-simulate M", "M.tla +-simulate"),
         ("-simulate num=5 -seed -7 M", "M.tla +-simulate +num=5 +-seed +-7"),
         ("-dump dot,colorize g M -dump d", "M.tla +-dump +dot,colorize +g +-dump +d"),
-        ("-Xmx1g -DTLA-Library=.:missing tlc2.TLC -new 1 2 M", "M.tla +-Xmx1g --library=. +-new +1 +2"),
+        (f"-Xmx1g -DTLA-Library=.{os.pathsep}missing tlc2.TLC -new 1 2 M", "M.tla +-Xmx1g --library=. +-new +1 +2"),
         ("rst -workers 2 --sends 2", "rst --workers=2 --sends 2"),
     ],
 )
