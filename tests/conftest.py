@@ -38,7 +38,7 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 if os.name == "nt":
     platforms.use_utf_8()
-    platforms.skip_symbolic_links()
+    platforms.refuse_symbolic_links()
 
 DEFAULT_MARK_EXPRESSION = "not sweep"
 """The mark expression that pyproject.toml sets."""

@@ -22,6 +22,8 @@ SIGHUP, SIGKILL = (getattr(signal, name, None) for name in ("SIGHUP", "SIGKILL")
 PLATFORM_MODULES = ("fcntl", "llvmlite", "numba", "pty", "pwd", "resource", "termios", "uvloop")
 """Modules that Windows or an Intel Mac may lack."""
 LINUX_PATHS = ("/proc/", "/sys/", "/dev/full")
+NO_PRIVILEGE = 1314
+"""The error of Windows for a symbolic link outside developer mode."""
 
 
 def use_utf_8() -> None:
@@ -31,9 +33,13 @@ def use_utf_8() -> None:
     locale.getencoding = lambda: "utf-8"
 
 
-def skip_symbolic_links() -> None:
-    """Skip each test that makes a symbolic link. Windows needs a privilege for that, and Wine only pretends to."""
-    os.symlink = lambda *_, **__: pytest.skip("needs symbolic links")
+def refuse_symbolic_links() -> None:
+    """Behave like Windows outside developer mode. Wine only pretends to make a link."""
+
+    def refuse(*_: object, **__: object) -> None:
+        raise OSError(None, "no privilege for a symbolic link", None, NO_PRIVILEGE)
+
+    os.symlink = refuse
 
 
 def split_command(line: str) -> list[str]:
@@ -64,7 +70,7 @@ def find_missing_facility(raised: pytest.ExceptionInfo[BaseException]) -> str | 
         return error.name
     if isinstance(error, FileNotFoundError) and str(error.filename).replace("\\", "/").startswith(LINUX_PATHS):
         return str(error.filename)
-    return None
+    return "symbolic links" if getattr(error, "winerror", None) == NO_PRIVILEGE else None
 
 
 @pytest.hookimpl(wrapper=True)
