@@ -139,7 +139,7 @@ async def test_a_restarted_node_outlives_a_wrongly_started_peer(ports, tmp_path)
         writer.write(connection.MAGIC + b"\x02")
         writer.close()
 
-    wrong_peer = await asyncio.start_server(answer, sock=ports.sockets[2].dup())
+    wrong_peer = await asyncio.start_server(answer, sock=ports.copy_socket(2))
     async with wrong_peer, ports.node(1, path=tmp_path / "1.db") as one:
         with pytest.raises(PeerRefused):
             await one.wait_connected()
@@ -204,7 +204,7 @@ async def test_another_version_is_refused(ports):
         writer.write(connection.MAGIC + b"\x02")
         writer.close()
 
-    async with await asyncio.start_server(answer, sock=ports.sockets[2].dup()):
+    async with await asyncio.start_server(answer, sock=ports.copy_socket(2)):
         with pytest.raises(PeerRefused, match="it uses version 2 of the wire format, and this node version 1"):
             async with ports.node(1) as node:
                 await node.receive()

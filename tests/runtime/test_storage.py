@@ -1,5 +1,6 @@
 """A node's SQLite file: crashes, copies, damage, migration, backups, and the application's own tables."""
 
+import os
 import random
 import shutil
 import sqlite3
@@ -323,7 +324,8 @@ def test_a_backup_is_one_private_file_with_everything(store, path):
     target.parent.mkdir()
     for mark in (b"older", b"newer"):
         store.backup(target, {"backup": mark})
-    assert [(file, file.stat().st_mode & 0o777) for file in target.parent.iterdir()] == [(target, 0o600)]
+    assert list(target.parent.iterdir()) == [target]
+    assert target.stat().st_mode & 0o777 == 0o600 or os.name == "nt"  # there the folder's permissions apply
     assert read(target) == (RECORDS | {"backup": b"newer"}, [b"entry"])
     assert query(target, "SELECT * FROM orders") == [(7,)]
     assert (store.read(), store.read_appended()) == (RECORDS, [b"entry"])

@@ -27,9 +27,9 @@ class Ports:
 
     def node(self, me, model="ks", processes=2, **options):
         options = {"peers": self.peers(processes), "linger": 0} | options
-        return connect(model, me=me, listen=options.pop("listen", None) or self._copy_socket(me), **options)
+        return connect(model, me=me, listen=options.pop("listen", None) or self.copy_socket(me), **options)
 
-    def _copy_socket(self, process):
+    def copy_socket(self, process):
         if os.name == "nt":  # there a socket can serve only one listener in its life, even through copies
             address = self.sockets[process].getsockname()
             self.sockets[process].close()
