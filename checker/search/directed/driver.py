@@ -26,7 +26,6 @@ from precede.checker.render.report import arrange_report, describe_bounds, forma
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.formats import SEEK
 from precede.checker.support.progress import counted
-from precede.checker.support.stop_reason import Stopped
 from precede.checker.support.verdicts import Verdict, verdict_exit_code
 from ..explicit import Limits
 from .minimization import record_found_run
@@ -169,12 +168,13 @@ def format_report(result: SeekResult) -> Iterator[str]:
     counts = EventCounts(stats.sends, stats.deliveries, stats.steps)
     # Some property had a chance to fail: for CausalOrder, say, a message was delivered.
     is_exercised = any(getattr(counts, REQUIRED_EVENTS.get(name, "steps")) for name in result.properties)
-    is_broken_off = isinstance(stats.stopped, Stopped) and stats.stopped.is_aborted  # the last run is not counted
     if result.violations:
         names = [name for name in result.properties if name in result.violations]
         shown = next(name for name in names if result.violations[name].trace is result.shortest)
         yield f"{format_violated(names, shown)}; in {runs}"
-    elif not is_exercised and not is_broken_off and (why := explain_vacuity(counts, result.loaded.model)):
+    elif not stats.runs:
+        yield f"incomplete: no run was finished, of {describe_bounds(result.bounds)}"
+    elif not is_exercised and (why := explain_vacuity(counts, result.loaded.model)):
         yield f"incomplete: nothing was checked in {runs}: {why}"
     else:
         yield f"incomplete: nothing violated in {runs}: evidence, not proof"

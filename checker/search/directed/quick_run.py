@@ -1,6 +1,6 @@
 """A run with cheap steps, for the sampler: its causal pasts are bit masks, and it checks only the deliveries.
 
-It decides no verdict. A run in which it sees a violation or a failure is taken again with the reference semantics.
+It decides no verdict. A run with a violation or an unknown message is taken again with the reference semantics.
 """
 
 from __future__ import annotations
@@ -20,6 +20,10 @@ from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Step
 
 QUICK_PROPERTIES = frozenset((CAUSAL_ORDER.name, DELIVERY.name, INTEGRITY.name))
+
+
+class UnknownMessage(ModelError):
+    """A step of a `QuickRun` uses a message that its process does not seem to have."""
 
 
 def allows_quick_runs(calls: ModelCalls, properties: Iterable[object]) -> bool:
@@ -108,13 +112,13 @@ class QuickRun(Run):
         return Effect(after, transits, tuple(sent.message for sent, _, _ in delivered), frozenset(violated), is_atomic)
 
     def _find_send(self, message: Message, process: int, packet_past: int) -> tuple[Sent, int, int]:
-        """Return the send of a message that a process delivers or transmits. Raises ModelError if it cannot have it."""
+        """Return the send of a message that a process delivers or transmits. Raises UnknownMessage if it lacks it."""
         if id_of(message) not in self._sends:
-            raise ModelError(f"message {message.sender}.{message.number} was never sent")
+            raise UnknownMessage(f"message {message.sender}.{message.number} was never sent")
         _, bit, _ = send = self._sends[id_of(message)]
         if not (self._arrived[process] | self._known[process] | packet_past) & bit:
             carried = (inner for header in reversed(self._headers[process]) for inner in messages_in(header))
             if id_of(message) not in map(id_of, carried):
-                raise ModelError(f"message {message.sender}.{message.number} has not arrived at process {process}")
+                raise UnknownMessage(f"message {message.sender}.{message.number} has not arrived at process {process}")
             self._arrived[process] |= bit
         return send

@@ -24,7 +24,7 @@ from precede.checker.support.errors import VIOLATED, ImpureModel, ModelError, Pr
 from ..explicit.searches.search import record_early_stop
 from ..failures import replay_failure
 from .call_cache import CachedCalls, SharingRun
-from .quick_run import QuickRun, allows_quick_runs
+from .quick_run import QuickRun, UnknownMessage, allows_quick_runs
 from .shrinking import Shrinker
 from .walks import OnStep, Walk, draw_biases
 
@@ -169,9 +169,9 @@ class GuidedSearch:
     def _run_once(self, watch: LimitMonitor) -> Walk:
         """Take the next run, and record its violations."""
         stats = self.statistics
-        stats.runs += 1
         seeks_repetition = INTEGRITY.name not in self._properties and not stats.repeated_delivery
         walk, monitor = self._walk_quickly(seeks_repetition) or self._walk_fully()
+        stats.runs += 1  # not before: a run that is broken off does not count
         for name, steps in sorted(walk.violations.items()):
             del self._undecided[name]
             stats.found[name] = Discovery(stats.runs, stats.steps + steps, watch.seconds, tuple(walk.schedule[:steps]))
@@ -182,34 +182,33 @@ class GuidedSearch:
         return walk
 
     def _walk_quickly(self, seeks_repetition: bool) -> tuple[Walk, Monitor] | None:
-        """Take the current run as a `QuickRun`. Return None if it cannot be one, or has anything to report."""
+        """Take the next run as a `QuickRun`. Return None if it cannot be one, or has anything to report."""
         if not self.takes_quick_runs:
             return None
-        walk, monitor = self._start_walk(QuickRun(self.calls, self.bounds))
         try:
-            walk.execute()
-        except ImpureModel:
-            raise
-        except ModelError:
+            walk, monitor = self._walk(QuickRun(self.calls, self.bounds))
+        except UnknownMessage:
             return None
         return None if walk.violations or (walk.repeats_after and seeks_repetition) else (walk, monitor)
 
     def _walk_fully(self) -> tuple[Walk, Monitor]:
-        """Take the current run with the reference semantics. Raises the failure of the model or a property."""
-        walk, monitor = self._start_walk(SharingRun(self.calls, self.bounds, self._scenario, self._shared_steps))
+        """Take the next run with the reference semantics."""
+        return self._walk(SharingRun(self.calls, self.bounds, self._scenario, self._shared_steps))
+
+    def _walk(self, run: Run) -> tuple[Walk, Monitor]:
+        """Take the steps that the seed has for the next run. Raises the failure of the model or a property."""
+        rng = Random(f"{self.seed} {self.statistics.runs + 1}")
+        properties = tuple(self._undecided.values())
+        monitor = Monitor(properties)
+        walk = Walk(run, monitor, draw_biases(self.bounds, rng), rng, self._on_step)
         try:
             walk.execute()
-        except ImpureModel:
+        except (ImpureModel, UnknownMessage):
             raise
         except (ModelError, PropertyError) as error:
-            properties, schedule = tuple(self._undecided.values()), tuple(walk.schedule)
+            schedule = tuple(walk.schedule)
             raise replay_failure(self.calls, self.bounds, self._scenario, properties, schedule, error) from None
         return walk, monitor
-
-    def _start_walk(self, run: Run) -> tuple[Walk, Monitor]:
-        """Return the walk that the seed has for the current run, before its first step."""
-        rng, monitor = Random(f"{self.seed} {self.statistics.runs}"), Monitor(tuple(self._undecided.values()))
-        return Walk(run, monitor, draw_biases(self.bounds, rng), rng, self._on_step), monitor
 
     def _count_events(self, walk: Walk, monitor: Monitor) -> None:
         """Add a run's events to the statistics, and the instances of the properties that it has checked."""

@@ -20,7 +20,7 @@ from precede.checker.core.result import FaultEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.search.directed.call_cache import CachedCalls
-from precede.checker.search.directed.quick_run import QuickRun, allows_quick_runs
+from precede.checker.search.directed.quick_run import QuickRun, UnknownMessage, allows_quick_runs
 from precede.checker.search.directed.search import GuidedSearch
 from precede.checker.search.directed.walks import Walk, draw_biases
 from precede.checker.support.errors import ModelError
@@ -131,7 +131,7 @@ def test_only_the_reference_semantics_can_say_that_a_model_fails(refuses_all, mo
     bounds = Bounds(3, 3, dests="broadcast")
 
     def refuse(*_, **__):
-        raise ModelError("refused")
+        raise UnknownMessage("refused")
 
     if refuses_all:
         monkeypatch.setattr(QuickRun, "_find_send", refuse)
@@ -147,6 +147,19 @@ def test_a_time_limit_that_breaks_off_a_call_leaves_a_directed_search_incomplete
     assert cli.run(["check", model, "--search", "directed", "--answer-limit", "600", "--time-limit", "1"]) == 3
     report = " ".join(capsys.readouterr().out.split())
     assert "the last call of the model was broken off" in report and "no message was ever sent" not in report
+
+
+def test_an_exception_of_the_model_in_a_quick_run_counts_although_it_does_not_recur(monkeypatch):
+    failures, receive = [ModelError("only once")], CachedCalls.receive
+
+    def fail_once(*arguments):
+        if failures:
+            raise failures.pop()
+        return receive(*arguments)
+
+    monkeypatch.setattr(CachedCalls, "receive", fail_once)
+    with pytest.raises(ModelError, match="only once"):
+        GuidedSearch(load_model("rst"), Bounds(2, 2), DELIVERIES).run(5)
 
 
 def test_a_call_that_was_first_made_apart_counts_when_a_run_makes_it():
