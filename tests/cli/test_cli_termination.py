@@ -174,7 +174,6 @@ def test_the_time_limit_ends_a_model_that_never_starts(ending, capsys, engine):
 
 SHORT_GRACE_SCRIPT = """
 from precede.checker.cli import main, supervisor
-from tests.common.support.platforms import needs_posix
 supervisor.PING_TIMEOUT = supervisor.PING_TIMEOUT_AFTER_LIMIT = 0.5
 main()
 """

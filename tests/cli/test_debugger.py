@@ -18,7 +18,6 @@ REPLAY = [sys.executable, "-m", "precede", "trace", "replay"]
 LEADER = ["l.json", "--model", "leader.py", "--pdb"]
 HOOKS = '''\
 from precede.models import Model, Packet, Step
-from tests.common.support.platforms import needs_posix
 
 def passed_on(method):
     import functools
