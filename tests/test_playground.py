@@ -154,7 +154,7 @@ def test_under_node_an_edit_counts_and_what_cannot_work_gets_one_line(built):
     assert (before["code"], after["code"]) == (12, 11) and "<=" in before["text"] and "<=" not in after["text"]
     assert before["page"].startswith("<!DOCTYPE html>") and not re.search("opened|precede trace", before["text"])
     assert endless["code"] == 75 and re.search(r"endless\.py(:|, line )[78]", endless["text"])
-    assert len(cut["text"]) < 300_000 and re.search(r"the middle is left out\]\nx+\nholds ", cut["text"])
+    assert len(cut["text"]) < 300_000 and re.search(r"middle is left out\]\nx+\ntalk.py:Clocks\nholds ", cut["text"])
     assert unquoted == {"code": 2, "text": "precede: the command cannot be read: No closing quotation\n", "page": ""}
     for result in refused:
         assert re.fullmatch(r"precede: .*which a browser does not have: install precede.*\n", result["text"]), result

@@ -144,7 +144,9 @@ def test_a_bug_of_one_process_is_not_lost_to_symmetry(monkeypatch: pytest.Monkey
     model = f"{CASES}/asymmetric.py:OneSlip"
     with pytest.raises(UsageError, match="renamed"):
         check(model, symmetry=True)
-    monkeypatch.setattr(process_symmetry, "SAMPLE_WALKS", 0)  # the random runs would notice the asymmetry
+    with pytest.raises(UsageError, match="a renamed run takes another course"):
+        check(model, symmetry=True, engine="states")
+    monkeypatch.setattr(process_symmetry, "SAMPLE_WALKS", 0)  # as if the random runs had missed the asymmetry
     assert check(model, symmetry=True, engine="states").properties["CausalOrder"].trace_length == 8
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from pathlib import Path
 
@@ -208,5 +209,5 @@ def test_a_binary_file_or_a_folder_is_refused(tmp_path: Path) -> None:
     path.write_bytes(b"x = 1\x00")
     with pytest.raises(SpecificationError, match=r"null bytes"):
         load_model(f"{path}:A")
-    with pytest.raises(UsageError, match=r"Is a directory|Permission denied"):
+    with pytest.raises(UsageError, match="Permission denied" if os.name == "nt" else "Is a directory"):
         load_model(f"{tmp_path}:A")

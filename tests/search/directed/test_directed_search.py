@@ -91,8 +91,7 @@ def test_runs_without_a_delivery_are_no_evidence_for_an_order_of_deliveries(
     [
         ("Capped", 3, 6, {(2, 5), (3, 5)}),
         pytest.param("Hasty", 4, 6, {(2, 5), (3, 5)}, marks=pytest.mark.slow),
-        # Four sends suffice, but no send can be left out of a chain that passes one process twice.
-        pytest.param("Tired", 5, 6, {(5, 4), (5, 5)}, marks=pytest.mark.slow),
+        pytest.param("Tired", 5, 6, {(5, 4)}, marks=pytest.mark.slow),
     ],
 )
 def test_a_planted_bug_is_found_and_shrunk(name: str, processes: int, sends: int, after: set[tuple[int, int]]) -> None:
@@ -101,7 +100,8 @@ def test_a_planted_bug_is_found_and_shrunk(name: str, processes: int, sends: int
     small = make_bounds(model, 3, 3)
     calls = ModelCalls(load_model(model), small)
     assert explore(calls, small, ("CausalOrder",)).verdict == "holds"
-    result = run_search(model, make_bounds(model, processes, sends), "CausalOrder")
+    # With seed 0, Tired fails on a chain that passes one process twice, of which no send can be left out.
+    result = run_search(model, make_bounds(model, processes, sends), "CausalOrder", seed=1 if name == "Tired" else 0)
     found = result.violations["CausalOrder"]
     assert (found.trace.bounds.processes, found.trace.bounds.sends) in after
     assert replay(found.trace, model).violation == "there"
