@@ -152,6 +152,16 @@ def describe_graph(value: Any, numbers: dict[int, int]) -> Any:
     return type(value), number, tuple(describe_graph(part, numbers) for part in parts)
 
 
+def test_a_copy_of_a_set_shares_its_tuples_only_if_they_hold_nothing_mutable() -> None:
+    class Box:
+        pass
+
+    ids, boxes = {(1, (2, 3))}, {(1, Box())}
+    copied_ids, copied_boxes = copy_value([ids, boxes])
+    assert copied_ids is not ids and next(iter(copied_ids)) is next(iter(ids))
+    assert next(iter(copied_boxes))[1] is not next(iter(boxes))[1]
+
+
 def test_forms_and_copies_keep_exactly_the_sharing_of_random_values() -> None:
     rng = random.Random(1)
     pairs = set()

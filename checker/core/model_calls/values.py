@@ -30,13 +30,13 @@ SCALAR_TYPES = frozenset({int, str, bool, float, complex, bytes, NoneType, range
 _all_scalars = SCALAR_TYPES.issuperset
 
 
-def is_plain(value: Any) -> bool:
-    """Return whether `value` is nested tuples and frozensets of scalars, and so is a valid, immutable state.
+def is_plain(value: Any, levels: int = MAX_DEPTH) -> bool:
+    """Return whether `value` is at most `levels` levels of tuples and frozensets of scalars: a valid, immutable state.
 
     This is many times as fast as `copy_value`, because it takes a whole level of the value at a time, in C.
     """
     level = [value]
-    for _ in range(MAX_DEPTH):
+    for _ in range(levels):
         types = set(map(type, level))
         if not types <= _plain_types:
             if not all(map(_holds_only_items, types - _plain_types)):
@@ -96,7 +96,10 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
             return value
         # A shortcut for the most frequent case: a container of scalars.
         is_flat = (kind is list or kind is set or kind is dict) and _all_scalars(map(type, value))
-        if is_flat and (kind is not dict or _all_scalars(map(type, value.values()))):
+        if is_flat and kind is dict:
+            is_flat = _all_scalars(map(type, value.values()))
+        # Likewise a set of tuples, such as the ids of messages, which may grow with each step of a long run.
+        if is_flat or (kind is set and is_plain(tuple(value), levels)):
             copy = value.copy()
             copies[address] = copy, value
             return copy
