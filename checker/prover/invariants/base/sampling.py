@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
+from functools import cache, partial
 from random import Random
 
 from precede.checker.core.bounds import Bounds
@@ -70,9 +70,10 @@ def take_walks(
 
     Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
     """
+    # Each step offers all packets in transit again, and runs of one size begin alike, so most calls are known.
+    get_calls = cache(partial(CachedCalls, loaded))
     for seed, run_bounds in enumerate(sized_bounds(bounds, RUNS)):
-        # Each step offers all packets in transit again, although only one process has changed its state.
-        walk = start(Run(CachedCalls(loaded, run_bounds), run_bounds), seed)
+        walk = start(Run(get_calls(run_bounds), run_bounds), seed)
         try:
             while walk.step():
                 on_progress(f"comparing the formulas with Python: {walk.samples.values:,} values")

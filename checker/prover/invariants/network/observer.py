@@ -17,10 +17,10 @@ from typing import Any, Self
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
-from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run, StepTaken
 from precede.checker.core.semantics.local_steps import Transit
+from precede.checker.search.directed.call_cache import CachedCalls
 from precede.models import Message, Packet
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Tables
@@ -66,7 +66,8 @@ class Observer:
         self.is_rendezvous = bounds.channel == "rendezvous"
         """A rendezvous is taken in parts: first the send, then all receipts."""
         bounds = replace(bounds, channel="unordered") if self.is_rendezvous else bounds
-        self.run = run_type(ModelCalls(loaded, bounds), bounds)
+        # Each step offers all packets in transit again, although only one process has changed its state.
+        self.run = run_type(CachedCalls(loaded, bounds), bounds)
         self.protocol = protocol  # the model as formulas
         self.history = Tables()
 

@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
+from functools import cache, partial
 from random import Random
 from typing import Any
 
@@ -166,8 +167,10 @@ def sample_protocol(
     """
     samples = Samples()
     states = defaultdict[int, list[Tables]](list)  # the global states, by their number of processes
+    # Runs of one size are forks of one observer. They share its model calls, of which only the first are repeated.
+    start = cache(partial(observe, loaded, protocol))
     for seed, run_bounds in enumerate(sized_bounds(bounds, runs)):
-        observer = observe(loaded, protocol, run_bounds)
+        observer = start(run_bounds).fork()
         run = observer.run
         processes = run_bounds.processes
         states[processes].append(observer.tabulate_state())
