@@ -7,13 +7,16 @@ import pytest
 
 from precede import prove
 from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.invariants.base.strategy import CausalPastStrategy
+from precede.checker.prover.invariants.base.strategy import CausalPastStrategy, translate_indirect
+from precede.checker.prover.invariants.network import strategy as network
+from precede.checker.prover.invariants.network.sampling import COMPARED_RUNS, RUNS
 from precede.checker.prover.invariants.outcome import Outcome
 from precede.checker.prover.invariants.rule import driver
 from precede.checker.prover.invariants.rule.buffer_search import observe_runs
 from precede.checker.prover.invariants.rule.result import RuleResult
 from precede.checker.prover.invariants.rule.wrapping import build_rule, with_model
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
+from precede.checker.prover.trusted.symexec.translation.handlers import Traffic
 from tests.common.support.model_proofs import has_late_counterexample, record_unproved_queries
 
 CASES = Path(__file__).parents[1] / "cases" / "prove" / "rules"
@@ -48,6 +51,18 @@ def test_the_rule_of_a_textbook_model_is_proved_and_the_model_is_not(name):
     assert text.splitlines()[1].startswith("the delivery rule is proved for any number of processes and broadcasts")
     assert f"the code for {rule['buffer']} is not proved, and agrees with the rule in all runs of 3 processes" in text
     assert "the invariant of the rule" in text and text.count("direct = True") == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("key", "runs"), [
+    ('packet.control["id"]', COMPARED_RUNS), ("packet.sender, packet.message.number", RUNS),
+])  # fmt: skip
+def test_few_runs_are_sampled_only_if_the_keys_of_a_buffer_do_not_give_the_sender(key, runs, tmp_path, monkeypatch):
+    (tmp_path / "keys.py").write_text((CASES / "n_deps.py").read_text().replace('packet.control["id"]', key))
+    problem = build_problem(str(tmp_path / "keys.py"))
+    protocol = translate_indirect(problem.calls.model, "broadcast", Traffic(False), needs_loops=True)
+    monkeypatch.setattr(network, "sample_protocol", lambda loaded, protocol, bounds, progress, runs, *_: runs)
+    assert network.NetworkStrategy(problem, protocol, print).sample_runs() == runs
 
 
 @pytest.mark.slow

@@ -88,7 +88,7 @@ def prove_model(
     - `may_lower_sends` gives the searches fewer sends if relays or crashes make them large.
     - `keep_induction` keeps the samples and the search, which are large, in the outcome, for `explain_outcome`.
     - `tests_refused` searches for a counterexample even if the model cannot be translated.
-    - `tests_open` searches for one if a property stays open.
+    - `tests_open` searches for one if a property stays open, and for a blocked sender if one is proved.
     - `has_default_bound` lets that search cover all that a plain `precede check` does.
 
     Raises UsageError for assumptions or properties that no proof covers, and the errors of a model or a property.
@@ -172,7 +172,7 @@ class _ProofAttempt:
             self._explain_refuted_lemma()
         if tests_open:
             self._search_counterexample()
-        self._search_blocked_sender()
+            self._search_blocked_sender()
 
     def _prove_with_late_own_copies(self) -> None:
         """Prove the model under `--self network`. Its runs include those in which each own copy is received at once."""

@@ -14,8 +14,8 @@ from functools import partial
 
 from precede.checker.core.problem import Problem
 from precede.proofs.framework.solver import defer_signals
-from ...trusted.smt.terms import Term
-from ...trusted.symexec.encoding.shapes import has_groups, walk_shapes
+from ...trusted.smt.terms import PROCESS, Term, expand
+from ...trusted.symexec.encoding.shapes import ENTRY, has_groups, walk_shapes
 from ...trusted.symexec.errors import Unsupported
 from ...trusted.symexec.loops.buffer_loops import translate_with_loops
 from ...trusted.symexec.loops.loop_variables import has_message
@@ -24,7 +24,12 @@ from ...trusted.symexec.translation.handlers import SymbolicProtocol
 from ...trusted.symexec.translation.model_interface import STATE
 from ...trusted.theories.network.axioms import basic_invariants
 from ...trusted.theories.network.conditions import DeltaConditions, NetworkConditions
-from ...trusted.theories.network.redundant_fields import find_buffer_axis, find_collections, find_id_axis
+from ...trusted.theories.network.redundant_fields import (
+    find_buffer_axis,
+    find_collections,
+    find_id_axis,
+    find_redundant_fields,
+)
 from ...trusted.theories.theory import SYSTEM, Conjunct, Theory
 from ..base.houdini import Budget, InvariantSearch
 from ..base.sampling import Samples
@@ -37,7 +42,7 @@ from .link_templates import find_batch_conjuncts, generate_link_families
 from .loop_observer import IteratingObserver
 from .mentions import has_entry_fields
 from .queue_templates import generate_queue_families
-from .sampling import RELAY_RUNS, RUNS, sample_protocol
+from .sampling import COMPARED_RUNS, RELAY_RUNS, RUNS, sample_protocol
 from .templates import generate_families
 
 
@@ -60,7 +65,11 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         if has_groups(protocol.state, protocol.control, *protocol.signals):
             what = "a set of processes is the key of an entry, and the model is not direct"
             raise Unsupported(what).at(protocol.handler("send").location)
-        runs = RELAY_RUNS if protocol.traffic.second_copies else RUNS
+        runs: Sequence[tuple[int, int]] = RUNS
+        if protocol.traffic.second_copies:
+            runs = RELAY_RUNS
+        elif self._delivers_unknown_sender():  # no samples can give a proof, and a few show where the induction fails
+            runs = COMPARED_RUNS
         try:
             return sample_protocol(
                 self.loaded, protocol, self.bounds, self.on_progress, runs, self.observer_type, self.interpret
@@ -74,6 +83,25 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
                 raise
         self.encoding = protocol
         return self.sample_runs()
+
+    def _delivers_unknown_sender(self) -> bool:
+        """Return whether a loop delivers a stored message whose sender does not follow from its key in the buffer.
+
+        That happens if the keys are ids from the control information. The proof must show that the delivered message
+        was sent, but no template describes a process that an entry stores.
+        """
+        entries = tuple(path + ENTRY for path in self._list_buffers())
+
+        def is_stored(sender: Term) -> bool:
+            return any(symbol.sort == PROCESS and symbol.name.startswith(entries) for symbol in sender.symbols)
+
+        deliveries = [branch for loop in self.encoding.loops for move in loop.moves for branch in move.deliveries]
+        senders = [branch.item.items[0] for branch in deliveries]
+        if not any(map(is_stored, senders)):  # the usual case needs no query to Z3
+            return False
+        with defer_signals():
+            definitions = find_redundant_fields(self.encoding)
+        return any(is_stored(expand(sender, definitions)) for sender in senders)
 
     def create_search(self, samples: Samples, hints: Sequence[Conjunct], budget: Budget) -> InvariantSearch:
         """Create the search among the hints, the clauses, and the meanings of the variables that need one."""

@@ -40,7 +40,9 @@ def list_items(value: Value) -> tuple[Value, ...] | None:
 
 def _to_integers(values: list[Value]) -> list[int] | None:
     """Return the values as Python's integers; None unless all are integer constants."""
-    return [x.data for x in values] if all(sym.is_integer(x) and x.op == "const" for x in values) else None
+    if all(sym.is_integer(value) and value.op == "const" for value in values):
+        return [value.data for value in values]
+    return None
 
 
 def _build_queue(kind: Any, items: Any) -> SymCollection:
