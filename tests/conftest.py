@@ -9,6 +9,7 @@ duration is long gets `slow` by itself (`tests.common.support.tiers`). `@pytest.
 from __future__ import annotations
 
 import compileall
+import gc
 import os
 import re
 import signal
@@ -37,6 +38,9 @@ os.environ["PRECEDE_GITHUB_API"] = "none:"  # no test may download from the real
 signal.signal(signal.SIGINT, signal.default_int_handler)
 """Commands that are started in the background ignore Ctrl-C, and so would all that tests start."""
 
+gc.set_threshold(50_000)
+"""Most tests call precede in this process. Collect young objects as seldom as its command does, which saves time."""
+
 if os.name == "nt":
     platforms.use_utf_8()
     platforms.refuse_symbolic_links()
@@ -58,7 +62,8 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
 
 def pytest_configure() -> None:
     """Compile the sources once. With PYTHONDONTWRITEBYTECODE each command that a test starts would do it again."""
-    compileall.compile_dir(Path(__file__).parent.parent / "checker", quiet=2)
+    for folder in ("checker", "models", "proofs"):
+        compileall.compile_dir(Path(__file__).parent.parent / folder, quiet=2)
 
 
 @pytest.hookimpl(tryfirst=True)
