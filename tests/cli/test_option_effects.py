@@ -96,6 +96,7 @@ BENCHMARKS = (
     "precede.checker.benchmarks.growth:measure_growth",
     "precede.checker.benchmarks.spark_audit:measure_audits",
     "precede.checker.benchmarks.runtime:measure_throughput",
+    "precede.checker.benchmarks.libraries:_install",
 )
 DEBUGGER = ("precede.checker.core.trace.debugging:debug_step",)
 NO_DIAGRAM = {"--ascii": "this mode prints no diagram"}
