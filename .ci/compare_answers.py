@@ -66,6 +66,8 @@ SEARCHES = (
 )
 """The options of `check` that are tried on each of the papers' algorithms."""
 PAPER_MODELS = ("rst", "ks", "jang", "gk", "sa")
+MODEL_KINDS = ("ks", "gk", "sa")
+"""A direct model, one with semantic order, and one with signals. The kind decides the engine, and so the fields."""
 LONG_VIOLATIONS = (
     "tests/cases/speed/trigger.py --lose 1",
     "tests/cases/speed/trigger.py --lose 1 --property CausalOrder --property Delivery",
@@ -156,7 +158,7 @@ def list_user_models() -> list[str]:
 
 def list_promised_commands() -> list[str]:
     """Return the commands for --promise: every kind of search, long and violated checks, and every other job."""
-    commands = [f"check {name} {search}" for name in PAPER_MODELS for search in SEARCHES]
+    commands = [f"check {name} {search}" for name in MODEL_KINDS for search in SEARCHES]
     commands += [f"check {arguments}" for arguments in LONG_VIOLATIONS]
     logs = [path.relative_to(ROOT) for folder in LOG_FOLDERS for path in sorted((ROOT / folder).iterdir())]
     return [*commands, *OTHER_COMMANDS, *(f"audit {log} --verbose" for log in logs)]
@@ -173,6 +175,7 @@ def list_commands() -> list[str]:
             for letter in reading.variants.keys() - {field.default}:
                 first_model_by_reading.setdefault(f"{reading.id}{letter}", name)
     commands += [f"check {name} --sends 2 --reading {id}" for id, name in sorted(first_model_by_reading.items())]
+    commands += [f"check {name} {search}" for name in PAPER_MODELS if name not in MODEL_KINDS for search in SEARCHES]
     commands += list_promised_commands()
     models = list_user_models()
     commands += [f"{kind} {model}" for kind in ("formulas", "symmetry", "tla") for model in (*CATALOG, *models)]
