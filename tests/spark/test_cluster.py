@@ -1,5 +1,8 @@
 """Tests of `study`, `audit` and `explore` on a standalone Spark cluster: with a shared path, with HDFS, and with a
-packed Python environment. The results must equal those of one process."""
+packed Python environment. The results must equal those of one process.
+
+test_hosts.py has a study and audits with plain folders, and test_audit_on_spark.py an audit that writes into one.
+"""
 
 from __future__ import annotations
 
@@ -33,17 +36,20 @@ def on_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[str]]:
         yield ["--master", url, "--memory", "512M"]
 
 
-@pytest.fixture(scope="module", params=["shared path", "hdfs"])
-def top(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[StoragePath]:
-    """A folder that all workers see."""
-    if request.param == "shared path":
-        yield tmp_path_factory.mktemp("shared") / "my runs"
-        return
+@pytest.fixture(scope="module")
+def on_hdfs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StoragePath]:
+    """A folder on HDFS."""
     pytest.importorskip("hdfs_native")
     if not JARS:
         pytest.skip("PRECEDE_HDFS_JARS is not set: see tests/common/support/hdfs_servers.py")
     with hdfs(tmp_path_factory.mktemp("hdfs")) as uri:
         yield parse_storage_path(f"{uri}/my runs", "--out")
+
+
+@pytest.fixture(params=["shared path", "hdfs"])
+def top(request: pytest.FixtureRequest, tmp_path: Path) -> StoragePath:
+    """A folder that all workers see."""
+    return tmp_path / "my runs" if request.param == "shared path" else request.getfixturevalue("on_hdfs")
 
 
 def run_command(code: int, *arguments: object) -> str:
@@ -52,6 +58,7 @@ def run_command(code: int, *arguments: object) -> str:
     return done.stdout
 
 
+@pytest.mark.parametrize("top", ["hdfs"], indirect=True)
 def test_a_study_gives_the_same_measurements_as_one_process(on_cluster: list[str], top: StoragePath) -> None:
     command = ["study", "jang", "--base-only", "--scale", "0.001", "--seeds", "1", "--out", top / "study", *on_cluster]
     assert "30 points, 30 of them run now" in run_command(0, *command)
@@ -63,6 +70,7 @@ def test_a_study_gives_the_same_measurements_as_one_process(on_cluster: list[str
     assert "30 kept from before" in run_command(0, *command)
 
 
+@pytest.mark.parametrize("top", ["hdfs"], indirect=True)
 def test_an_audit_gives_the_same_result_as_one_process(on_cluster: list[str], top: StoragePath) -> None:
     (top / "logs").mkdir(parents=True)
     for seed, name in enumerate(("one.ndjson", "two.parquet")):

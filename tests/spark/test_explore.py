@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import shutil
+from contextlib import nullcontext
 from pathlib import Path
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
@@ -20,11 +21,12 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.properties import UserProperty
-from precede.checker.search.explicit import Limits
+from precede.checker.search.explicit import Limits, explore
 from precede.checker.spark.explore import exploration, level_tasks, shuffle
-from precede.checker.spark.explore.exploration import describe_problem
+from precede.checker.spark.explore.exploration import describe_problem, explore_on_spark
 from precede.checker.spark.explore.fingerprints import collision_probability
 from precede.checker.spark.explore.folder import read_level_records
 from precede.checker.spark.explore.old_levels import with_stored_properties
@@ -35,6 +37,7 @@ from precede.models import Model
 from precede.models.catalog import CATALOG
 from tests.common.fixtures.protocol_models import Acknowledged, Dependent, Relay, Token, Views
 from tests.common.oracles.spark_comparison import (
+    PROPERTIES,
     assert_counterexamples_replay,
     calls_of,
     comparable_fields,
@@ -80,6 +83,16 @@ def test_counts_verdicts_and_lengths_are_those_of_the_engine(
     result = on_spark(spark, model, bounds, tmp_path / "out")
     assert comparable_fields(result) == comparable_fields(in_memory(model, bounds))
     assert_counterexamples_replay(model, bounds, result)
+
+
+@pytest.mark.external
+def test_driver_and_workers_together_count_the_labels_of_the_engine(spark: SparkSession, tmp_path: Path) -> None:
+    bounds, labelled = bounds_of(UNICAST), load_model("rst")
+    expected = explore(ModelCalls(labelled, bounds), bounds, PROPERTIES)
+    options = {"max_driver_states": 20, "start": lambda: nullcontext(spark)}
+    result = explore_on_spark(ModelCalls(labelled, bounds), bounds, PROPERTIES, tmp_path / "out", **options)
+    assert comparable_fields(result) == comparable_fields(expected)
+    assert result.labels and result.labels == expected.labels
 
 
 @pytest.mark.external

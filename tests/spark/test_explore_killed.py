@@ -1,12 +1,11 @@
-"""Tests that an exploration on Spark gives the in-memory engine's result after its driver or a worker is killed, and on
-a cluster of separate processes."""
+"""Tests that an exploration on Spark gives the in-memory engine's result after its driver or a worker is killed."""
 
 from __future__ import annotations
 
 import subprocess
 import sys
 import time
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
@@ -15,11 +14,8 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.properties import select_properties
 from precede.checker.search.explicit import explore
 from precede.checker.spark.explore.exploration import explore_on_spark
-from precede.checker.spark.explore.jobs import SPARK_SETTINGS
-from precede.checker.spark.session import spark_session
 from tests.common.oracles.spark_comparison import comparable_fields
 
 BOUNDS = Bounds(sends=2, dests="unicast")
@@ -39,19 +35,6 @@ explore_on_spark(ModelCalls(loaded, bounds), bounds, ("CausalOrder",), out, mast
 
 def rst_calls() -> ModelCalls:
     return ModelCalls(load_model("rst"), BOUNDS)
-
-
-@pytest.mark.external
-def test_a_cluster_of_two_workers_gives_the_same_result(tmp_path: Path) -> None:
-    """Two executors, each in its own process, expand the larger levels of the search."""
-    properties = select_properties((), load_model("rst").model, "rst")
-    with spark_session("tests", "local-cluster[2,1,1024]", 2**30, SPARK_SETTINGS) as session:
-        result = explore_on_spark(
-            rst_calls(), BOUNDS, properties, tmp_path / "out", max_driver_states=20, start=lambda: nullcontext(session)
-        )
-    in_memory = explore(rst_calls(), BOUNDS, properties)
-    assert comparable_fields(result) == comparable_fields(in_memory)
-    assert result.labels == in_memory.labels
 
 
 def kill_python_workers(driver: subprocess.Popen[bytes]) -> None:
