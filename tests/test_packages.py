@@ -1,4 +1,4 @@
-"""Tests of packaging: the wheel, the sdist and a git URL each install a precede that works outside the checkout."""
+"""Tests of packaging: the wheel, built from the sdist, and a git URL install a precede that works anywhere."""
 
 import os
 import re
@@ -9,6 +9,7 @@ import sysconfig
 import tarfile
 import venv
 import zipfile
+from functools import cache
 from pathlib import Path
 
 import numpy
@@ -90,21 +91,24 @@ def test_the_wheel_has_the_files_of_the_four_folders_and_no_others(built, tracke
     assert wheel_files == source_files | {"__init__.py", "__main__.py", "pytest_plugin.py", "runtime.py", "py.typed"}
 
 
-def install(package, folder):
-    """Install into a new environment, and return it with an empty folder.
+@pytest.fixture(scope="module")
+def install(built, tmp_path_factory):
+    """A function that returns an environment in which one kind of package is installed.
 
     The environment borrows the dependencies of this one, which take minutes to install, but not its precede.
     """
-    home, empty = folder / "environment", folder / "empty"
-    venv.create(home)
-    empty.mkdir()
-    run_command(
-        sys.executable, "-m", "pip", "--python", home / "bin/python", "install", "--no-deps", package, cwd=empty
-    )
-    Path(sysconfig.get_path("purelib", "venv", {"base": home}), "z.pth").write_text(
-        str(Path(numpy.__file__).parents[1])
-    )
-    return home, empty
+
+    @cache
+    def install_once(kind):
+        home = tmp_path_factory.mktemp(kind) / "environment"
+        venv.create(home)
+        pip = sys.executable, "-m", "pip", "--python", home / "bin/python"
+        run_command(*pip, "install", "--no-deps", built[kind], cwd=home.parent)
+        site = Path(sysconfig.get_path("purelib", "venv", {"base": home}))
+        (site / "z.pth").write_text(str(Path(numpy.__file__).parents[1]))
+        return home
+
+    return install_once
 
 
 USER_FILE = """\
@@ -121,26 +125,26 @@ from precede import chek
 
 
 @pytest.mark.parametrize("kind", ["wheel", "editable"])
-def test_mypy_finds_the_mistakes_in_a_users_file(kind, built, tmp_path):
-    home, empty = install(built[kind], tmp_path)
-    (empty / "mine.py").write_text(USER_FILE)
+def test_mypy_finds_the_mistakes_in_a_users_file(kind, install, tmp_path):
+    home = install(kind)
+    (tmp_path / "mine.py").write_text(USER_FILE)
     mypy = sys.executable, "-m", "mypy", "--strict", "--python-executable", home / "bin/python"
-    errors = run_command(*mypy, "mine.py", cwd=empty, code=1)
+    errors = run_command(*mypy, "mine.py", cwd=tmp_path, code=1)
     assert re.findall(r"^(\S+): error", errors, re.MULTILINE) == [f"mine.py:{line}" for line in range(4, 10)], errors
-    run_command(home / "bin/precede", "check", "ks", "--sends", "2", cwd=empty)
+    run_command(home / "bin/precede", "check", "ks", "--sends", "2", cwd=tmp_path)
 
 
-def test_the_main_commands_run_in_an_empty_folder(built, tmp_path):
-    home, empty = install(built["wheel"], tmp_path)
+def test_the_main_commands_run_in_an_empty_folder(install, tmp_path):
+    home = install("wheel")
     python = home / "bin/python"
-    assert run_command(python, "-c", "import precede.checker as c; print(c.__file__)", cwd=empty).startswith(str(home))
+    location = run_command(python, "-c", "import precede.checker as c; print(c.__file__)", cwd=tmp_path)
+    assert location.startswith(str(home))
     for command, code in COMMANDS.items():
-        run_command(home / "bin/precede", *command.split(), cwd=empty, code=code)
+        run_command(home / "bin/precede", *command.split(), cwd=tmp_path, code=code)
 
 
-@pytest.mark.parametrize("kind", ["sdist", "git"])
-def test_the_sources_install_the_same_files_as_the_wheel(kind, built, tmp_path):
-    home, empty = install(built[kind], tmp_path)
+def test_a_git_url_installs_the_same_files_as_the_wheel(built, install, tmp_path):
+    home = install("git")
     (package,) = home.glob("lib/*/site-packages/precede")
     installed = {
         path.relative_to(package).as_posix(): path.read_bytes()
@@ -150,4 +154,4 @@ def test_the_sources_install_the_same_files_as_the_wheel(kind, built, tmp_path):
     expected = read_wheel(built["wheel"])
     assert installed.keys() == expected.keys()
     assert [name for name in expected if installed[name] != expected[name]] == []
-    run_command(home / "bin/precede", "check", "ks", "--sends", "2", cwd=empty)
+    run_command(home / "bin/precede", "check", "ks", "--sends", "2", cwd=tmp_path)
