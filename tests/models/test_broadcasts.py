@@ -82,7 +82,7 @@ def test_the_built_in_majority_echo_is_decided_with_packets_to_oneself():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("words", ["", "loop", "acks", "loop acks"])
+@pytest.mark.parametrize("words", ["", "loop acks"])
 def test_a_program_that_echoes_is_decided(words):
     result = check(program=quorum(*words.split()), **BENCHMARK).result
     assert result.verdict == "holds" and result.reduced

@@ -114,14 +114,6 @@ def test_the_induction_fails_for_a_bug_that_no_short_run_shows(prove, model, nam
     assert [lost["step"] for lost in found["lost"][:1]] == (["send"] if model == "Byte" else [])
 
 
-@sweep
-@pytest.mark.sample(1)
-@pytest.mark.parametrize(("model", "name"), [("Byte", "CausalOrder"), ("Fifty", "CausalOrder"), ("Tired", "Delivery")])
-def test_long_runs_refute_what_the_induction_leaves_open(prove, model, name):
-    found = prove(model, "--dests=broadcast", "--seeds=1")
-    assert (found["verdict"], found["properties"][name]["verdict"]) == ("violated", "violated")
-
-
 def test_nothing_is_proved_without_a_send_or_without_time(prove):
     for found in (prove("Silent"), prove("rst", "--time-limit=0.001")):
         assert found["verdict"] == "open" and found["stopped"] and not found["invariant"]

@@ -63,30 +63,20 @@ def with_sorted_dicts(page):
     ids=list(CLASS_NAMES),
 )
 def test_the_command_in_the_first_comment_finds_the_states_of_the_python_page(
-    name, sends, states, python_states, copied, capsys
+    name, sends, states, python_states, copied, capsys, monkeypatch
 ):
     """A Python dict remembers the order of its insertions, and a model could read that order. So precede tells states
     apart that are one in TLA+. With sorted dicts, the numbers are equal."""
+    find_argument, found = spec_runner.find_stale_argument, []
+    monkeypatch.setattr(spec_runner, "find_stale_argument", lambda formulas: found.append(find_argument(formulas)))
     assert run([*first_command(copied), "--json", "-"]) == 0
+    assert found == [None], "an argument with a prime makes precede search again, for a defect of older versions of TLC"
     tlc = json.loads(capsys.readouterr().out)
     page = getattr(import_module(f"precede.models.one_page.{name}"), CLASS_NAMES[name])
     as_written, as_sorted = (check(model, sends=sends, engine="states") for model in (page, with_sorted_dicts(page)))
     assert (tlc["verdict"], as_written.verdict, as_sorted.verdict) == ("holds",) * 3
     assert (tlc["distinct_states"], as_sorted.distinct_states) == (states, states)
     assert as_written.distinct_states == python_states
-
-
-@pytest.mark.parametrize(("name", "sends"), [("ks", 2), ("jang", 2), ("gk", 2), ("sa", 3)], ids=list(CLASS_NAMES))
-def test_one_search_suffices(name, sends, copied, capsys, monkeypatch):
-    """An argument with a prime makes precede search again, to guard against a defect of older versions of TLC."""
-    find_argument, found = spec_runner.find_stale_argument, []
-    monkeypatch.setattr(spec_runner, "find_stale_argument", lambda formulas: found.append(find_argument(formulas)))
-    plant(copied.with_suffix(".cfg"), f"MaxSends = {sends + 1}", f"MaxSends = {sends}")
-    assert run([*first_command(copied), "--json", "-"]) == 0
-    assert found == [None]
-    page = getattr(import_module(f"precede.models.one_page.{name}"), CLASS_NAMES[name])
-    python = check(with_sorted_dicts(page), sends=sends, engine="states")
-    assert json.loads(capsys.readouterr().out)["distinct_states"] == python.distinct_states
 
 
 OUT_OF_ORDER = "Invariant CausalOrder is violated"
