@@ -129,9 +129,13 @@ def _names_a_word(line: ClockLine) -> bool:
 def infer_clock_layout(lines: Sequence[Line]) -> ClockLayout | None:
     """Infer the layout from a log's first lines. Return None if they have no clocks with hosts."""
     lines = _group_by_container(lines)
-    parsed = ((number, split) for number, line in lines if (split := parse_clock_line(line)))
-    sample = list(islice(parsed, SAMPLE_SIZE))
-    by_type = {form: [split for _, split in sample if isinstance(split.clock, form)] for form in (dict, list)}
+    parsed = ((number, parse_clock_line(line)) for number, line in lines)
+    with_clocks = ((number, split) for number, split in parsed if split)
+    sample = list(islice(with_clocks, SAMPLE_SIZE))
+    # A clock is a map or an array. Choose its type and the position of the host together.
+    by_type: dict[type, list[ClockLine]] = {}
+    for form in (dict, list):
+        by_type[form] = [split for _, split in sample if isinstance(split.clock, form)]
     scores = {(form, at): _score_host_position(by_type[form], at) for form in by_type for at in HOST_POSITIONS}
     clock_type, best = max(scores, key=scores.__getitem__)
     if not scores[clock_type, best]:
@@ -161,7 +165,10 @@ def count_texts(lines: Sequence[Line], clocks: set[int], among: range) -> Counte
     """Count for each side how many of the lines `clocks`, with an index in `among`, have a text there."""
     texts = {i for i, (_, line) in enumerate(lines) if not (RUN_HEADING.match(line) or line.strip().isdigit())}
     texts -= clocks
-    return Counter({side: sum(i + side in texts for i in clocks if i in among) for side in (TEXT_BELOW, TEXT_ABOVE)})
+    counted = [index for index in clocks if index in among]
+    below = sum(index + TEXT_BELOW in texts for index in counted)
+    above = sum(index + TEXT_ABOVE in texts for index in counted)
+    return Counter({TEXT_BELOW: below, TEXT_ABOVE: above})
 
 
 def choose_text_side(layout: ClockLayout, counts: Counter[int]) -> int:

@@ -8,7 +8,7 @@ message id should occur in both sends and receipts. --field overrides the choice
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -65,16 +65,20 @@ class FieldSample:
         if name in self.values:
             return name
         normal = normalise_name(name)
-        if respelled := [other for other in self.values if normalise_name(other) == normal]:
+        respelled = [other for other in self.values if normalise_name(other) == normal]
+        if respelled:
             return respelled[-1]
         inner = [other for other in self.values if normalise_inner_name(other) == normal]
+        if len(inner) == 1:
+            return inner[0]
         longer = [other for other in self.values if other.endswith(f".{name}")]
-        return next((matches[0] for matches in (inner, longer) if len(matches) == 1), name)
+        return longer[0] if len(longer) == 1 else name
 
     def layout(self) -> FieldLayout:
         """Assign fields to all meanings, and return the layout with the ignored fields and the warnings."""
         self._assign_all()
-        ignored, reasons = self._unassigned_fields(), self._list_incomplete_reasons()
+        ignored = self._unassigned_fields()
+        reasons = self._list_incomplete_reasons()
         if self.fields["kind"] and self.fields["message"] and "clock" not in self.overrides:
             ignored += self.fields.pop("clock")  # message ids are more informative than clocks
         for meaning in ALWAYS_READ:
@@ -83,7 +87,8 @@ class FieldSample:
         examples = self._choose_examples()
         used = self._assigned_fields()
         ignored = [name for name in ignored if name not in (CONTAINER, TIMESTAMP, ENVELOPE)]
-        ignored = [name for name in ignored if not any(other.startswith(f"{name}.") for other in used)]
+        # An object does not count as ignored if one of its inner fields is used.
+        ignored = [name for name in ignored if not _has_inner_field(name, used)]
         layout = FieldLayout(self.fields, self.words, examples, ignored, reasons, is_wrapped=ENVELOPE in self.values)
         return replace(layout, has_other_output=self._has_other_output())
 
@@ -129,7 +134,11 @@ class FieldSample:
 
     def _choose_examples(self) -> Record:
         """Return the first value of each field; an empty list only if it has no other."""
-        return {name: next((one for one in column.values() if one != []), []) for name, column in self.values.items()}
+        examples: Record = {}
+        for name, column in self.values.items():
+            filled = (value for value in column.values() if value != [])
+            examples[name] = next(filled, [])
+        return examples
 
     def _assigned_fields(self) -> set[str]:
         return {name for names in self.fields.values() for name in names}
@@ -175,10 +184,10 @@ class FieldSample:
     def _choose_kind(self) -> None:
         """Choose the field that says send, receive or deliver: by its name, or else by the verbs among its values."""
         named = self._candidates("kind")
-        kinds_in = {
-            name: [kind for v in self.values[name].values() if isinstance(v, str) and (kind := self.words.kind(v))]
-            for name in dict.fromkeys([*named, *self._unassigned_fields()])
-        }
+        kinds_in: dict[str, list[int]] = {}  # for each field, the kinds of those values that are known verbs
+        for field in dict.fromkeys([*named, *self._unassigned_fields()]):
+            strings = (value for value in self.values[field].values() if isinstance(value, str))
+            kinds_in[field] = [kind for kind in map(self.words.kind, strings) if kind]
         fitting = [name for name, kinds in kinds_in.items() if kinds and name in named]
         if not self.fields["clock"] and not fitting:
             fitting = [name for name, kinds in kinds_in.items() if 2 * len(kinds) > len(self.values[name])]
@@ -281,3 +290,7 @@ class FieldSample:
                     f"{option}, or --field destinations= if these are no destinations"
                 )
         return reasons
+
+
+def _has_inner_field(name: str, names: Iterable[str]) -> bool:
+    return any(other.startswith(f"{name}.") for other in names)

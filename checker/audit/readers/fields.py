@@ -161,8 +161,10 @@ def normalise_inner_name(name: str) -> str:
 
 def guess_key_field(names: Iterable[str]) -> list[str]:
     """Return the field that most likely holds the key of a message, in a list; an empty list if none does."""
-    # `lastindex` is the number of the group of `KEY_NAMES` that matched.
-    ranks = {name: match.lastindex or 0 for name in names if (match := KEY_NAMES.fullmatch(normalise_name(name)))}
+    ranks: dict[str, int] = {}
+    for name in names:
+        if match := KEY_NAMES.fullmatch(normalise_name(name)):
+            ranks[name] = match.lastindex or 0  # the number of the group that matched
     return sorted(ranks, key=ranks.__getitem__)[:1]
 
 
@@ -198,6 +200,9 @@ def to_string(value: Any) -> str:
 def parse_process_list(value: Any) -> list[str] | None:
     """Return the process names in a list, or in a string such as "b, c" or "['b', 'c']"; None for other values."""
     if isinstance(value, str):
-        return [name for part in re.split(r"[,;|]", value) if (name := part.strip(" \t\xa0[](){}'\""))]
+        names = (part.strip(" \t\xa0[](){}'\"") for part in re.split(r"[,;|]", value))
+        return [name for name in names if name]
     values = value if isinstance(value, list) else [value]
-    return [to_string(v).strip() for v in values] if all(type(v) in (str, int, float) for v in values) else None
+    if all(type(one) in (str, int, float) for one in values):  # `isinstance` would take a Boolean for a number
+        return [to_string(one).strip() for one in values]
+    return None

@@ -159,7 +159,7 @@ def _read_query_result(rows: list[Any]) -> list[Any]:
     try:
         # CloudWatch: each row is a list of {"field", "value"}. Loki: each has labels, and a list of [time, line].
         if isinstance(rows[0], list):
-            records = [{cell["field"]: cell["value"] for cell in row if cell["field"] != "@ptr"} for row in rows]
+            records = [_read_cloudwatch_row(row) for row in rows]
             return _sort_oldest_first([records], "@timestamp") if "@timestamp" in records[0] else records
         streams = [
             [{"labels": row["stream"], "line": line, "timestamp": int(time)} for time, line, *_ in row["values"]]
@@ -170,8 +170,16 @@ def _read_query_result(rows: list[Any]) -> list[Any]:
         return []
 
 
+def _read_cloudwatch_row(cells: list[Any]) -> Record:
+    """Return the record of a row of Logs Insights, without CloudWatch's own pointer to the log event."""
+    return {cell["field"]: cell["value"] for cell in cells if cell["field"] != "@ptr"}
+
+
 def _sort_oldest_first(streams: list[list[Record]], time: str) -> list[Record]:
     """Merge streams by their field `time`. They list the newest first, also at equal times, unless a time rises."""
     is_forward = any(earlier[time] < later[time] for stream in streams for earlier, later in pairwise(stream))
-    records = (record for stream in streams for record in (stream if is_forward else stream[::-1]))
+    # The sort is stable, so records with equal times keep the order that they have here.
+    records: list[Record] = []
+    for stream in streams:
+        records += stream if is_forward else stream[::-1]
     return sorted(records, key=itemgetter(time))

@@ -50,8 +50,14 @@ def _list_outer_names(name: str) -> list[str]:
 
 def find_message_id(names: Collection[str]) -> list[str]:
     """Return the outermost field that can only be the id of a message, in a list. A plain `id` may be an entity's."""
-    ids = [name for name in names if any(_ID.fullmatch("".join(split_name(name)[-n:])) for n in (1, 2))]
+    ids = [name for name in names if _is_message_id(name)]
     return sorted(ids, key=lambda name: name.count("."))[:1]
+
+
+def _is_message_id(name: str) -> bool:
+    """Return whether the last part of a name says so, or the last two do together, as in `message.id`."""
+    parts = split_name(name)
+    return any(_ID.fullmatch("".join(ending)) for ending in (parts[-1:], parts[-2:]))
 
 
 def is_likely_content(name: str) -> bool:
@@ -110,7 +116,7 @@ def sort_content(values: Mapping[str, Mapping[int, Any]], unassigned: Collection
 
     An object counts by its inner fields, and a string with JSON as a whole.
     """
-    objects = {name for name, column in values.items() if any(isinstance(one, dict) for one in column.values())}
+    objects = {name for name, column in values.items() if _holds_object(column)}
     # The objects whose inner fields are listed too, and so stand for them.
     opened = objects & {outer for name in values for outer in _list_outer_names(name)}
     has_logger = any(map(is_level_field, values)) or "@t" in values  # Serilog omits the usual level
@@ -130,3 +136,7 @@ def sort_content(values: Mapping[str, Mapping[int, Any]], unassigned: Collection
         elif is_likely_content(name) or not is_own:
             details.append(name)
     return content, details
+
+
+def _holds_object(column: Mapping[int, Any]) -> bool:
+    return any(isinstance(value, dict) for value in column.values())

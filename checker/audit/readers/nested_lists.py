@@ -59,17 +59,24 @@ def infer_layout(records: Sequence[Record], overrides: Mapping[str, str], words:
 def infer_nested_layout(records: Sequence[Record], overrides: Mapping[str, str], words: Vocabulary) -> FieldLayout:
     """Like `infer_layout`, but look into lists for the fields of --sequence and --key if the records lack them."""
     layout = infer_layout(records, overrides, words)
-    named = [meaning for meaning in ("sequence", "key") if overrides.get(meaning)] if layout.has_sequence else []
-    if missing := [meaning for meaning in named if not layout.sampled_fields(meaning)]:
+    missing: list[str] = []
+    if layout.has_sequence:
+        named = [meaning for meaning in ("sequence", "key") if overrides.get(meaning)]
+        missing = [meaning for meaning in named if not layout.sampled_fields(meaning)]
+    if missing:
         opener = _ListOpener(overrides, words)
         items = [item for record in records for item in opener.open(record) if isinstance(item, dict)]
-        nested = infer_layout([*items[:SAMPLE_ITEMS], *items[SAMPLE_ITEMS:][-SAMPLE_ITEMS // 4 :]], overrides, words)
+        last_items = items[SAMPLE_ITEMS:][-SAMPLE_ITEMS // 4 :]  # the first slice keeps an item from being taken twice
+        nested = infer_layout([*items[:SAMPLE_ITEMS], *last_items], overrides, words)
         if any(map(nested.sampled_fields, missing)):
             return replace(nested, sought_in_lists=dict(overrides))
     wanted = overrides.get("sequence", "")
-    for chosen in (one for one in layout.sampled_fields("sequence") if one.count(".") > wanted.count(".")):
-        if rival := next((name for record in records for name in _list_in_batches(record, wanted)), None):
-            options = " or ".join(format_option("--sequence", name) for name in (chosen, rival))
+    # If `seq` was found only as `outer.seq`, the user may just as well mean a field of the items of a list.
+    in_objects = [one for one in layout.sampled_fields("sequence") if one.count(".") > wanted.count(".")]
+    if in_objects:
+        in_lists = (name for record in records for name in _list_in_batches(record, wanted))
+        if rival := next(in_lists, None):
+            options = " or ".join(format_option("--sequence", name) for name in (in_objects[0], rival))
             reason = f"both an object and the items of a list have `{shorten(wanted)}`; give {options}"
             return replace(layout, incomplete_reasons=[*layout.incomplete_reasons, reason])
     return layout
@@ -128,7 +135,7 @@ class _ListOpener:
             return [record]
         batches = dict(_list_batches(record))
         # The objects around a batch are left out too: their other fields are there as "outer.inner".
-        outer = {name: value for name, value in record.items() if not any(_is_within(one, name) for one in batches)}
+        outer = {name: value for name, value in record.items() if not _holds_batch(name, batches)}
         context = {name: value for name, value in outer.items() if _describes_items(name, self.named)}
         opened: list[Record | Skipped] = []
         for name, batch in batches.items():
@@ -190,6 +197,11 @@ def _list_batches(record: Record) -> Iterator[tuple[str, list[Any]]]:
             yield name, items
 
 
+def _holds_batch(name: str, batches: Iterable[str]) -> bool:
+    """Return whether a field is one of these batches, or an object around one."""
+    return any(_is_within(batch, name) for batch in batches)
+
+
 def _list_in_batches(record: Record, wanted: str, depth: int = MAX_NESTING) -> Iterator[str]:
     """Yield the full names of the fields that `wanted` may stand for in the first item of each batch."""
     for name, (first, *_) in _list_batches(record) if depth else ():
@@ -212,7 +224,9 @@ def _list_rows(record: Record) -> Iterator[tuple[str, Record]]:
 
 
 def _find_fields(record: Record, wanted: str) -> list[str]:
-    return [wanted] if wanted in record else [name for name in record if _is_called(name, wanted)]
+    if wanted in record:
+        return [wanted]
+    return [name for name in record if _is_called(name, wanted)]
 
 
 def _has_field(record: Record, wanted: str) -> bool:

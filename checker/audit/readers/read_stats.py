@@ -137,8 +137,10 @@ class ReadStats:
 
     def as_json(self, file: str) -> dict[str, Any]:
         """Return this log's entry in the `logs` list of the precede-audit JSON format."""
-        layout, first = self.log.form.layout, self.log.form.first_record
-        fields = {meaning: names for meaning in layout.fields if (names := layout.sampled_fields(meaning))}
+        layout = self.log.form.layout
+        first = self.log.form.first_record
+        sampled = {meaning: layout.sampled_fields(meaning) for meaning in layout.fields}
+        fields = {meaning: names for meaning, names in sampled.items() if names}
         if self.log.form.parser and "key" in fields:  # a group such as `topic` is read under another name
             named = {GROUP_FIELDS.get(name): name for name in layout.words.sought}
             fields["key"] = [named.get(name, name) for name in fields["key"]]
@@ -178,12 +180,17 @@ def _advise_on_missing_fields(layout: FieldLayout) -> str:
     if "resourceSpans" in layout.examples:
         return "spans are wrapped in the records of another log; extract them first, for Docker with `jq -j .log`"
     texts = {name: value for name, value in layout.examples.items() if isinstance(value, str) and " " in value}
-    if "kind" in layout.missing and (prose := next((n for n in texts if layout.words.find_verb(texts[n])), None)):
-        where = "the lines" if prose == LINE else f"`{shorten(prose)}`"
-        groups = "(?<host>...), (?<kind>...) and (?<message>...); add groups for any channel, partition, time and key"
-        return f"events seem to be in the text of {where} (`{shorten(texts[prose])}`); give --parser with {groups}"
+    if "kind" in layout.missing:
+        with_verb = (name for name, text in texts.items() if layout.words.find_verb(text))
+        if prose := next(with_verb, None):
+            where = "the lines" if prose == LINE else f"`{shorten(prose)}`"
+            example = shorten(texts[prose])
+            groups = "(?<host>...), (?<kind>...) and (?<message>...)"
+            advice = f"give --parser with {groups}; add groups for any channel, partition, time and key"
+            return f"events seem to be in the text of {where} (`{example}`); {advice}"
     lists = (name for name, value in layout.examples.items() if isinstance(value, list))
-    if pages := next((name for name in lists if layout.words.find_verb(to_string(layout.examples[name]))), None):
+    lists_with_verb = (name for name in lists if layout.words.find_verb(to_string(layout.examples[name])))
+    if pages := next(lists_with_verb, None):
         advice = "save each JSON document as a file, and audit them with --together NAME and without --follow"
         return f"events seem to be in the list `{shorten(pages)}`; {advice}"
     if len(unused) < len(layout.missing):

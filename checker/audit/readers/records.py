@@ -89,24 +89,28 @@ def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int,
         records = [record for _, record in batch if isinstance(record, dict)]
         # The key may have a second meaning, such as the destination. That comes later, and so decides the conversion.
         meanings = sorted(layout.fields, key=lambda meaning: meaning != "key")
-        columns = {
-            name: _to_arrow_array([record.get(name) for record in records], meaning)
-            for meaning in meanings
-            for name in layout.fields[meaning]
-        }
+        columns: dict[str, pa.Array] = {}
+        for meaning in meanings:
+            for name in layout.fields[meaning]:
+                columns[name] = _to_arrow_array([record.get(name) for record in records], meaning)
         lines = [line for line, record in batch if isinstance(record, dict)]
         parts.append(normalise_table(pa.table(columns), lines, file, default, layout))
-        if others := [(line, one) for line, one in batch if isinstance(one, Skipped)]:
-            parts.append(_build_skipped_rows(others, file, default))
+        skipped = [(line, one) for line, one in batch if isinstance(one, Skipped)]
+        if skipped:
+            parts.append(_build_skipped_rows(skipped, file, default))
     return pa.concat_tables(parts)
 
 
 def _build_skipped_rows(lines: list[tuple[int, Skipped]], file: int, default: str) -> pa.Table:
+    """Return rows of `EVENTS` for lines that are no events. A line is broken if it has a reason, and else ignored."""
+    skipped = [one for _, one in lines]
+    kinds = [BROKEN if one.reason else IGNORED for one in skipped]
+    unusable = [UNUSABLE_BITS["status"] if one.may_report_failure else None for one in skipped]
     columns = {
         "execution": [default] * len(lines),
-        "kind": [BROKEN if one.reason else IGNORED for _, one in lines],
-        "text": [one.reason for _, one in lines],
-        "unusable": [UNUSABLE_BITS["status"] if one.may_report_failure else None for _, one in lines],
+        "kind": kinds,
+        "text": [one.reason for one in skipped],
+        "unusable": unusable,
         "file": [file] * len(lines),
         "line": [line for line, _ in lines],
     }
@@ -178,13 +182,16 @@ def normalise_table(
         return EVENTS.empty_table()
     # Read the main fields, and take each event's kind from its verb (`word`).
     fields = _Columns(table, layout)
-    word, clock = fields.read("kind"), fields.read("clock", lambda column: _to_trimmed_strings(spell_clocks(column)))
+    word = fields.read("kind")
+    clock = fields.read("clock", lambda column: _to_trimmed_strings(spell_clocks(column)))
     message = _read_positions(fields) if layout.has_sequence else fields.read("message")
-    kind, has_id, has_clock = _to_kinds(word, layout.words), is_valid(message), is_valid(clock)
+    kind = _to_kinds(word, layout.words)
+    has_id, has_clock = is_valid(message), is_valid(clock)
     if layout.has_sequence:  # a record without a verb is one that the consumer took
         kind[has_id & ~is_valid(word)] = DELIVER
     is_message = (kind > OTHER) & (kind != UNCLEAR)
-    sender, time = fields.read("sender"), fields.read("time", _to_times)
+    sender = fields.read("sender")
+    time = fields.read("time", _to_times)
     destinations, has_bad_destinations = _drop_unusable_lists(fields.read("destinations", _to_destination_lists))
     process = _read_processes(fields, is_message & (kind != SEND), sender, destinations)
     execution = pc.fill_null(fields.read("execution"), default)
@@ -195,14 +202,16 @@ def normalise_table(
     for reason, is_wrong in _find_defects(process, message, execution, needs_id=is_message & ~has_clock).items():
         if (is_broken := is_wrong & (kind >= OTHER)).any():
             kind[is_broken] = BROKEN
-            text, execution = pc.if_else(is_broken, reason, text), pc.if_else(is_broken, default, execution)
+            text = pc.if_else(is_broken, reason, text)
+            execution = pc.if_else(is_broken, default, execution)
 
     # A bad value in an optional field does not break the event, but is reported.
     unusable = np.where(has_bad_destinations, UNUSABLE_BITS["destinations"], 0)
     if time.null_count:
         unusable[is_valid(fields.read("time")) & ~is_valid(time)] |= UNUSABLE_BITS["time"]
     topic, partition = fields.read("channel"), fields.read("partition")
-    outcome, key = _read_outcomes(fields, is_failure), _read_keys(fields, text, topic)
+    outcome = _read_outcomes(fields, is_failure)
+    key = _read_keys(fields, text, topic)
     if layout.has_sequence:
         unusable |= _mark_missing_streams(fields, kind, topic, partition)
         unusable[_find_unclear_attempts(outcome, has_id, key)] |= UNUSABLE_BITS["status"]
@@ -229,10 +238,13 @@ def normalise_table(
         "instance": _read_instances(fields),
         "end": _read_ends(fields, time),
         "failed": pa.array(outcome == Outcome.FAILURE, mask=outcome == NO_OUTCOME),
-        "disposition": _read_dispositions(fields) if layout.has_sequence else None,
-        **(_read_identities(fields) if layout.has_sequence else {}),
-        **{name: fields.read(name) for name in ("group", "service", "namespace", "trace") if fields.has(name)},
     }
+    if layout.has_sequence:
+        columns["disposition"] = _read_dispositions(fields)
+        columns.update(_read_identities(fields))
+    for optional in ("group", "service", "namespace", "trace"):
+        if fields.has(optional):
+            columns[optional] = fields.read(optional)
     # Empty columns are left out, so that they share their memory.
     filled = {name: one for name, one in columns.items() if one is not None and one.null_count < rows}
     return tables.events_from_columns(filled, rows)
@@ -365,7 +377,8 @@ def _read_keys(fields: _Columns, text: pa.ChunkedArray, topic: pa.ChunkedArray) 
     """Return the key of each row; None if the layout has none. A partition number is prefixed with its topic."""
     if not fields.has("key"):
         return None
-    name, keys = fields.layout.fields["key"][0], fields.read("key")
+    name = fields.layout.fields["key"][0]
+    keys = fields.read("key")
     if fields.layout.has_sequence and isinstance(fields.layout.examples.get(name), dict):  # a key of several columns
         keys = pa.chunked_array([[key and _sort_json_keys(key) for key in keys.to_pylist()]], pa.string())
     if not fields.layout.sampled_fields("key") and text.null_count < len(text):  # it may be in "send m1 cart=7"
@@ -373,8 +386,11 @@ def _read_keys(fields: _Columns, text: pa.ChunkedArray, topic: pa.ChunkedArray) 
         pattern = rf"(?:^|[\s,;(])\Q{literal}\E(?:=|: ?)(?P<key>[^\s,;)]+)"
         keys = pc.coalesce(keys, pc.struct_field(pc.extract_regex(text, pattern), "key"))
     subkeys = fields.layout.fields.get("subkey", ())
+    # Debezium's `before.id` is read together with `after.id`, and so is no further part of the key.
     twins = {twin for one in subkeys for twin in add_key_twin(one)[1:]}
-    if parts := [fields.read_named(add_key_twin(one)) for one in subkeys if one not in twins]:
+    parts = [fields.read_named(add_key_twin(one)) for one in subkeys if one not in twins]
+    if parts:
+        # Commas and backslashes are escaped, so that different parts never join into the same key.
         escaped = (pc.replace_substring_regex(part, r"[\\,]", r"\\\0") for part in (keys, *parts))
         keys = pc.binary_join_element_wise(*escaped, ",")  # null if a part is missing
     has_partition = any(map(is_partition, (name, *subkeys)))
@@ -491,10 +507,7 @@ def _to_trimmed_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
     """Convert any column to strings without surrounding spaces. Empty strings become null."""
     if pa.types.is_nested(column.type):
         values = [dict(value) if value and pa.types.is_map(column.type) else value for value in column.to_pylist()]
-        known = [
-            {name: part for name, part in value.items() if part is not None} if isinstance(value, dict) else value
-            for value in values
-        ]
+        known = [_drop_null_fields(value) for value in values]
         column = pa.chunked_array([_to_arrow_array(known, "text")])
     if column.null_count == len(column) or pa.types.is_integer(column.type):
         return column.cast(pa.string())
@@ -506,6 +519,13 @@ def _to_trimmed_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
         normalised = [text and _normalise_unicode(text) for text in texts.to_pylist()]
         texts = pa.chunked_array([pa.array(normalised, pa.string())])
     return drop_empty_texts(texts)
+
+
+def _drop_null_fields(value: Any) -> Any:
+    """Drop the null fields of an object. Arrow gives each struct of a column all the fields that any of them has."""
+    if not isinstance(value, dict):
+        return value
+    return {name: part for name, part in value.items() if part is not None}
 
 
 def _is_trimmed_ascii(texts: pa.StringArray) -> bool:

@@ -56,7 +56,8 @@ def order_logs(logs: Sequence[Log], reading: ReadOptions, order: str | None) -> 
     parts = _list_continued_parts(logs, reading, order)
     paths = {str(log.place) for log in logs}
     parts = [replace(part, times=(), is_undated=True) if _has_only_time_of_day(part) else part for part in parts]
-    ordered, currents = list(logs), _find_current_files(logs)
+    ordered = list(logs)
+    currents = _find_current_files(logs)
     # The files with dates form one group, and those without one for each log. Each is sorted within its own places.
     for group in filter(None, [[part for part in parts if part.times], *_group_undated(parts)]):
         by_age, unordered = _sort_by_age(group, paths)
@@ -68,7 +69,8 @@ def order_logs(logs: Sequence[Log], reading: ReadOptions, order: str | None) -> 
                 is_unordered=part.log.number in unordered,
             )
     is_sequence = "sequence" in reading.fields
-    if names := [reading.name(log.path) for log in ordered if log.is_unordered]:
+    names = [reading.name(log.path) for log in ordered if log.is_unordered]
+    if names:
         reading.doubts.append(
             f"no dates show whether {names[0]} is older than {names[1]}; name the files from the oldest to the newest, "
             f"with --order lines{'' if is_sequence else ' and --together NAME'}"
@@ -138,7 +140,8 @@ def _list_continued_parts(logs: Sequence[Log], reading: ReadOptions, order: str 
         return []
     certain = _find_current_files(logs)
     currents = [certain.get(log.number) or _remove_marks(log, _ROTATION_MARKS) for log in logs]
-    paths, rotations = {str(log.place) for log in logs}, Counter(currents)
+    paths = {str(log.place) for log in logs}
+    rotations = Counter(currents)
     parts = []
     for log, current in zip(logs, currents, strict=True):
         layout = log.form.layout
@@ -153,8 +156,9 @@ def _list_continued_parts(logs: Sequence[Log], reading: ReadOptions, order: str 
             parts.append(_summarise(log, current, reading, execution=""))
         elif log.number in certain:  # `read_stats` may join these into one execution
             parts.append(_summarise(log, current, reading, execution=current))
-    files = Counter(process for part in parts for process in part.processes)
-    return [part for part in parts if any(files[process] > 1 for process in part.processes)]
+    file_counts = Counter(process for part in parts for process in part.processes)
+    shared = {process for process, count in file_counts.items() if count > 1}
+    return [part for part in parts if not shared.isdisjoint(part.processes)]
 
 
 def _summarise(log: Log, current: str, reading: ReadOptions, execution: str) -> _Part:
@@ -205,9 +209,9 @@ def _find_unordered(parts: Sequence[_Part]) -> set[int]:
         # The pages of an export, `a-1.json` and so on, count forwards. Times of day show a logger, which may not.
         if _has_index(part.log, "-._" if part.is_undated else "."):
             tied[part.current, part.times].append(part)
-    doubtful = {
-        current
-        for (current, _), files in tied.items()
-        if any(first.processes & second.processes for first, second in combinations(files, 2))
-    }
+    doubtful = set()
+    for (current, _), files in tied.items():
+        # The order of two files matters only if some process has written to both.
+        if any(first.processes & second.processes for first, second in combinations(files, 2)):
+            doubtful.add(current)
     return {part.log.number for part in parts if part.current in doubtful}

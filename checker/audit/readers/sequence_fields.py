@@ -118,7 +118,8 @@ def guess_sequence_field(examples: Mapping[str, Any]) -> str | None:
         for name, value in examples.items()
         if not (isinstance(value, dict | list) or name.endswith(_DEBEZIUM_CONSTANTS)) and re.search(r"\d", str(value))
     ]
-    if cluster_time := next((name for name in examples if _last_word(name) == "clustertime"), None):
+    cluster_times = (name for name in examples if _last_word(name) == "clustertime")
+    if cluster_time := next(cluster_times, None):
         return cluster_time  # MongoDB's, which is an object
     # Offsets come last: if a Kafka record holds a database's change, the position of that change tells more.
     positions = sorted(filter(is_log_position, numbered), key=is_offset)
@@ -157,7 +158,10 @@ def is_consumer_group(name: str) -> bool:
 
 def find_consumer_times(names: Iterable[str]) -> list[str]:
     """Return the fields that tell when the consumer took a record; `processed_at` and the like before `consumed_at`."""
-    steps = {name: match.lastindex or 0 for name in names if (match := _CONSUMER_TIME.fullmatch(_last_word(name)))}
+    steps: dict[str, int] = {}
+    for name in names:
+        if match := _CONSUMER_TIME.fullmatch(_last_word(name)):
+            steps[name] = match.lastindex or 0  # the number of the group that matched
     return sorted(steps, key=steps.__getitem__)
 
 

@@ -102,15 +102,25 @@ def parser_layout(parser: Parser, key: str | None, words: Vocabulary) -> FieldLa
     """Return the layout of the records of a parser. `key` names a group. Raises UsageError if there is none such."""
     expression, _ = parser
     groups = list(re.compile(expression).groupindex)
-    parts = [key] if key and to_group_name(key) in groups else split_compound(key) if key else []
+    parts: list[str]
+    if not key:
+        parts = []
+    elif to_group_name(key) in groups:  # one group, even if the key has a comma
+        parts = [key]
+    else:
+        parts = split_compound(key)
     named = list(map(to_group_name, parts))
-    if group := next((one for one in named if one not in groups), None):
+    lacking = (one for one in named if one not in groups)
+    if group := next(lacking, None):
         raise UsageError(f"--key {key}: the expression of --parser has no group (?<{group}>...)")
     captured = {GROUP_FIELDS.get(group) for group in groups}
     # Keep the standard fields that some group captures. Every record also has an execution and a text.
     fields = {m: names for m, names in STANDARD_LAYOUT.fields.items() if m in captured or m in ("execution", "text")}
     keys = [GROUP_FIELDS.get(name, name) for name in named or guess_key_field(groups)]
-    return FieldLayout(fields | {"key": keys[:1]} | ({"subkey": keys[1:]} if keys[1:] else {}), words)
+    fields["key"] = keys[:1]
+    if keys[1:]:
+        fields["subkey"] = keys[1:]
+    return FieldLayout(fields, words)
 
 
 def add_sequence_group(layout: FieldLayout, name: str, has_key: bool, parser: Parser | None = None) -> FieldLayout:
@@ -120,7 +130,8 @@ def add_sequence_group(layout: FieldLayout, name: str, has_key: bool, parser: Pa
     """
     name = to_group_name(name)
     field = GROUP_FIELDS.get(name, name)
-    groups = [group for group in re.compile(parser[0] if parser else "").groupindex if group != name]
+    expression = parser[0] if parser else ""
+    groups = [group for group in re.compile(expression).groupindex if group != name]
     failures = [group for group in groups if is_error_field(group) or is_level_field(group)]
     fields = {
         **layout.fields,

@@ -41,7 +41,10 @@ class SpanGraph:
         for span in self.spans:
             self._by_id[span.id].append(span)
             self._by_trace_and_id[shorten_trace_id(span.trace), span.id].append(span)
-        self.parent = {span: parent for span in self.spans if (parent := self._find_parent(span))}
+        self.parent: dict[Span, Span] = {}
+        for span in self.spans:
+            if parent := self._find_parent(span):
+                self.parent[span] = parent
 
     def value(self, meaning: str, *holders: Attributes) -> str | None:
         """Return the value for a meaning, such as "key", from the first of the `holders` that has one."""

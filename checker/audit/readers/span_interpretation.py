@@ -55,7 +55,11 @@ class ResolvedGraph(SpanGraph):
         parents = zip(spans, table["parent_address"].to_numpy().tolist(), strict=True)
         self.parent = {span: at[parent] for span, parent in parents if parent in at}
         targets = iter(pc.list_flatten(table["targets"]).to_numpy().tolist())
-        self._targets = {span: [at.get(next(targets)) for _ in span.links] for span in spans if span.links}
+        # `targets` has an address for each link of each span, in order. One outside this table becomes None.
+        self._targets: dict[Span, list[Span | None]] = {}
+        for span in spans:
+            if span.links:
+                self._targets[span] = [at.get(next(targets)) for _ in span.links]
         self._active = [spans[row] for row in np.flatnonzero(table["is_active"].to_numpy())]
 
     def list_targets(self, span: Span) -> list[Span | None]:

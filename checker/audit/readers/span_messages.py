@@ -297,11 +297,14 @@ class MessageMatcher:
         # A span inside or around a matched consumer span is part of that handler, and has no message of its own.
         matched = (span for span, messages in self.consumed.items() if messages)
         around = {outer for span in matched for outer in graph.local_ancestors(span)}
-        self.outside = [
-            span
-            for span in self.outside
-            if span not in around and not any(self.consumed.get(outer) for outer in graph.local_ancestors(span))
-        ]
+        independent = []
+        for handler in self.outside:
+            if handler in around:
+                continue
+            is_inside = any(self.consumed.get(outer) for outer in graph.local_ancestors(handler))
+            if not is_inside:
+                independent.append(handler)
+        self.outside = independent
 
     # Retries
 

@@ -65,14 +65,24 @@ def locate(values: Array, sought: Array) -> Array:
 
 def join_rows(sought: Array, values: Array, limit: int | None = None) -> tuple[Array, Array]:
     """Return the pairs (i, j) with `sought[i] == values[j]`, in order; for each i only the first `limit`."""
+    # Number the distinct sought values from 0. A row of `values` gets the same code, or -1 if nobody seeks it.
     distinct = pc.dictionary_encode(pa.array(sought))
-    codes = np.asarray(pc.index_in(pa.array(values), distinct.dictionary).fill_null(-1))
-    matching, wanted = np.flatnonzero(codes >= 0), np.asarray(distinct.indices)
-    sizes = np.bincount(codes[matching], minlength=len(distinct.dictionary))
-    counts = np.minimum(sizes[wanted], limit or len(values))
-    left = np.repeat(np.arange(len(sought)), counts)
-    shifts = (np.cumsum(sizes) - sizes)[wanted] - (np.cumsum(counts) - counts)
-    return left, matching[np.argsort(codes[matching], kind="stable")][np.arange(len(left)) + shifts[left]]
+    sought_codes = np.asarray(distinct.indices)
+    value_codes = np.asarray(pc.index_in(pa.array(values), distinct.dictionary).fill_null(-1))
+
+    # Group the matching rows by their code. The sort is stable, so the rows of a group still rise.
+    matching = np.flatnonzero(value_codes >= 0)
+    grouped = matching[np.argsort(value_codes[matching], kind="stable")]
+    group_sizes = np.bincount(value_codes[matching], minlength=len(distinct.dictionary))
+    group_starts = np.cumsum(group_sizes) - group_sizes
+
+    # Each i gets a run of pairs in the result, and the k-th pair of its run takes the k-th row of its group.
+    run_sizes = np.minimum(group_sizes[sought_codes], limit or len(values))
+    run_starts = np.cumsum(run_sizes) - run_sizes
+    left = np.repeat(np.arange(len(sought)), run_sizes)
+    shifts = group_starts[sought_codes] - run_starts  # from an index in the result to one in `grouped`
+    right = grouped[np.arange(len(left)) + shifts[left]]
+    return left, right
 
 
 def is_producing(operation: Array) -> Array:

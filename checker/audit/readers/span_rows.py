@@ -67,7 +67,11 @@ def find_span_columns(names: Iterable[str]) -> dict[str, str]:
 
 def parse_span_row(row: Mapping[str, Any], columns: Mapping[str, str]) -> Span:
     """Return the span of a row, given the result of `find_span_columns`. Raises one of `PARSE_ERRORS`."""
-    cells = {part: value for part, name in columns.items() if (value := row.get(name)) is not None}
+    cells: dict[str, Any] = {}
+    for part, name in columns.items():
+        value = row.get(name)
+        if value is not None:
+            cells[part] = value
     start = _to_nanoseconds(cells["start"])
     end = _to_nanoseconds(cells["end"]) if "end" in cells else start + int(float(cells["duration"]))
     service = {"service.name": cells["service"]} if cells.get("service") else {}

@@ -99,7 +99,9 @@ class SpanSurvey:
 
     def choose_attributes(self) -> dict[str, list[str]]:
         """Return the attributes that the spans have for each meaning. Raises UsageError for an unusable --field."""
-        chosen = {meaning: [name for name in usual if name in self.names] for meaning, usual in ATTRIBUTES.items()}
+        chosen: dict[str, list[str]] = {}
+        for meaning, usual in ATTRIBUTES.items():
+            chosen[meaning] = [name for name in usual if name in self.names]
         if "process" in self.overrides:  # that attribute alone tells processes apart; the service still groups them
             chosen |= {"namespace": [], "instance": [], "service": chosen["process"]}
         chosen["key"] = guess_key_field([name for name in self.messaging_names if isinstance(name, str)])

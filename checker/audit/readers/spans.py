@@ -335,7 +335,10 @@ def _time_reply(server: Span, caller: Span) -> int | None:
 def _find_keys_nearby(matcher: MessageMatcher) -> dict[Span, str]:
     """If only the application's own spans have the key, give it to the sends below and the handlers above them."""
     graph = matcher.graph
-    keyed = {span: key for span in graph.spans if (key := graph.value("key", *list_attribute_maps(span)))}
+    keyed: dict[Span, str] = {}
+    for span in graph.spans:
+        if own_key := graph.value("key", *list_attribute_maps(span)):
+            keyed[span] = own_key
     if not keyed:
         return {}
     keys_below: dict[Span, set[str]] = defaultdict(set)
@@ -346,7 +349,8 @@ def _find_keys_nearby(matcher: MessageMatcher) -> dict[Span, str]:
     # A handler that works on several keys does not show which is that of its message.
     nearby = {handler: keys.pop() for handler, keys in keys_below.items() if len(keys) == 1}
     for send in graph.with_operation("send"):
-        if nearest := next((keyed[above] for above in graph.local_ancestors(send) if above in keyed), None):
+        keys_above = (keyed[above] for above in graph.local_ancestors(send) if above in keyed)
+        if nearest := next(keys_above, None):
             nearby[send] = nearest
     return nearby
 

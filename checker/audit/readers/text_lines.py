@@ -113,10 +113,15 @@ def has_message(layout: FieldLayout) -> bool:
 
 def _hides_streams(scans: Sequence[Scan], records: Sequence[Scan], words: Vocabulary) -> bool:
     """Return `TextReader.hides_partitions`. Clients list topics at the start, so there must be one for each record."""
-    topics = [("topic", len(records) - 1)]  # the sample may end between a record and the line with its topic
-    with_key = topics if is_offset(words.sought[0]) else []
-    for name, least in with_key if words.sought[1:] else [("partition", 2), *topics]:
-        named = [value for scan in scans if (value := scan.get(name))]
+    has_key = len(words.sought) > 1
+    least_lines: dict[str, int] = {}  # the fields that may tell streams apart, and how many lines must have each
+    if not has_key:
+        least_lines["partition"] = 2
+    if not has_key or is_offset(words.sought[0]):  # the versions of a key may count across topics
+        least_lines["topic"] = len(records) - 1  # the sample may end between a record and the line with its topic
+    for name, least in least_lines.items():
+        values = (scan.get(name) for scan in scans)
+        named = [value for value in values if value]
         if len(named) >= least and len(set(named)) > 1 and not any(one.find(name) for one in records):
             return True
     return False
@@ -167,20 +172,30 @@ def _is_one_record(block: list[Line], words: Vocabulary) -> bool:
 
 def _scan_batch(line: Line, words: Vocabulary) -> list[Scan]:
     """Return the scan of a line, or one for each item if it lists several with a position: `[{...}, {...}]`."""
-    whole, position = scan_line(line, words), words.sought[0]
+    whole = scan_line(line, words)
+    position = words.sought[0]
     if whole.find(position) not in whole.conflicts:
         return [whole]
-    texts, label = [""], re.compile(build_label(position), re.IGNORECASE)
-    for part in _BETWEEN_ITEMS.split(line[1]):  # a part without the position belongs to the item before it
-        texts[-1:] = [texts[-1], part] if label.search(part) and label.search(texts[-1]) else [f"{texts[-1]} {part}"]
-    first, *_ = items = [scan_line((line[0], text.strip()), words) for text in texts]
+    label = re.compile(build_label(position), re.IGNORECASE)
+    texts = [""]
+    for part in _BETWEEN_ITEMS.split(line[1]):
+        if label.search(part) and label.search(texts[-1]):
+            texts.append(part)
+        else:  # a part without the position belongs to the item before it
+            texts[-1] += f" {part}"
+    items = [scan_line((line[0], text.strip()), words) for text in texts]
+    first = items[0]
     # Fields that only some items have stand before or after the list.
     shared = set(first.fields).intersection(*(item.fields for item in items)) | set(list_sought(words))
     outer = {name: value for name, value in first.fields.items() if name in ("partition", "topic") or name[0] == "("}
-    fields = ({name: value for name, value in item.fields.items() if name in shared} for item in items)
+    fields = (_select_fields(item, shared) for item in items)
     heading = first.rest.partition(BLANK)[0]
     batch = [replace(item, rest=heading, fields=outer | own) for item, own in zip(items, fields, strict=True)]
     return batch if all(item.find(position) for item in items) else [whole]
+
+
+def _select_fields(scan: Scan, names: set[str]) -> Record:
+    return {name: value for name, value in scan.fields.items() if name in names}
 
 
 def _find_spread(lines: Sequence[Scan], words: Vocabulary) -> tuple[str, ...]:
@@ -188,28 +203,48 @@ def _find_spread(lines: Sequence[Scan], words: Vocabulary) -> tuple[str, ...]:
 
     Only the first line may have words of its own. Else it is another statement, such as "Forwarded to topic a".
     """
-    having = {name: [line for line in lines if line.find(name)] for name in list_sought(words)}
+    having = _find_lines_having(lines, list_sought(words))
     position = words.sought[0]
+    with_position = having[position]
     # A long sample may end in the middle of a record.
-    least = max(2, len(having[position]) - (len(lines) >= MAX_RECORD_LINES))
-    lacking = [name for name in having if not any(line.find(name) for line in having[position])]
-    names = [position, *(name for name in lacking if len(having[name]) >= least)]
-    for first in sorted(names, key=lambda name: having[name][0].line) if having[position] and names[1:] else ():
+    least = max(2, len(with_position) - (len(lines) >= MAX_RECORD_LINES))
+    names = [position]
+    for field, carrying in having.items():
+        is_beside_position = any(line.find(field) for line in with_position)
+        if not is_beside_position and len(carrying) >= least:
+            names.append(field)
+    if not with_position or len(names) == 1:
+        return ()
+    # Try each field as that of a record's first line, in the order in which they first appear.
+    for first in sorted(names, key=lambda name: having[name][0].line):
         spread = tuple(dict.fromkeys([first, *names]))
         records = [carriers for _, carriers in _group_spread(lines, spread) if carriers]
         starts = {tuple(list_words(record[first].rest.partition(BLANK)[0])) for record in records}
-        prose = ({name: set(list_words(scan.rest)) for name, scan in record.items()} for record in records)
-        if len(records) >= least and len(starts) == 1 and all(w <= one[first] for one in prose for w in one.values()):
+        if len(records) >= least and len(starts) == 1 and all(_is_one_statement(one, first) for one in records):
             return spread
     return ()
+
+
+def _is_one_statement(record: dict[str, Scan], first: str) -> bool:
+    """Return whether the lines of a record have only words that the line with the field `first` has too."""
+    heading = set(list_words(record[first].rest))
+    return all(heading.issuperset(list_words(scan.rest)) for scan in record.values())
 
 
 def _group_spread(scans: Iterable[Scan], spread: Sequence[str]) -> Iterator[tuple[list[Scan], dict[str, Scan]]]:
     """Yield the lines from each with the first of these fields to the next, and the one line that has each, if any."""
     for group in _group(scans, lambda _, scan: bool(spread) and not scan.find(spread[0])):
-        having = {name: [scan for scan in group if scan.find(name)] for name in spread}
+        having = _find_lines_having(group, spread)
         is_record = all(len(own) == 1 for own in having.values())
         yield group, {name: own[0] for name, own in having.items() if is_record}
+
+
+def _find_lines_having(scans: Sequence[Scan], names: Iterable[str]) -> dict[str, list[Scan]]:
+    """Return the lines that have each of these fields."""
+    having = {}
+    for name in names:
+        having[name] = [scan for scan in scans if scan.find(name)]
+    return having
 
 
 def _parse(
@@ -227,7 +262,9 @@ def _parse(
 
 def _skip(scan: Scan, statement: Statement, words: Vocabulary) -> Skipped | None:
     """Return the entry for a line that is no record, with a reason if it may have been one."""
-    (_, text), name, position = scan.line, words.sought[0], statement.message[0]
+    _, text = scan.line
+    name = words.sought[0]
+    position = statement.message[0]
     if text == TOO_LONG:
         return skip_line(text, words)
     is_unwanted = statement.kind == OTHER or (words.selects_lines and statement.verb not in words.custom)
@@ -237,12 +274,15 @@ def _skip(scan: Scan, statement: Statement, words: Vocabulary) -> Skipped | None
         return Skipped(f"a damaged record: {shorten(text.strip())}")
     if is_unwanted or is_unread:
         may_count = is_unread and (not statement.verb or statement.kind in (RECEIVE, DELIVER))
-        return Skipped(reason) if may_count and (reason := _explain_unread(text, name)) else pass_over(text, words)
+        if may_count and (reason := _explain_unread(text, name)):
+            return Skipped(reason)
+        return pass_over(text, words)
     # An error may follow the record of its attempt, or stand for it. With a verb in the past, it is that record.
     levels = [read_outcome(n, to_string(value)) for n, value in scan.fields.items() if is_level_field(n)]
     if Outcome.FAILURE in levels and list_words(scan.rest) and not (statement.verb or "").endswith("ed"):
         return Skipped(may_report_failure=True)
-    if twice := next((one for one in words.sought if scan.find(one) in scan.conflicts), None):
+    conflicting = (one for one in words.sought if scan.find(one) in scan.conflicts)
+    if twice := next(conflicting, None):
         return Skipped(f"`{shorten(twice)}` occurs twice, as `{shorten(scan.get(twice) or '')}` and otherwise")
     if text[0].isspace() and not list_words(scan.rest) and len(scan.fields) == 1:
         return Skipped(f"`{shorten(name)}` stands alone, apart from the other fields of its record")

@@ -95,7 +95,9 @@ def _find_verb(scan: Scan, text: str, words: Vocabulary) -> tuple[str | None, in
     if words.custom:
         values = (value.lower() for value in scan.fields.values() if isinstance(value, str))
         own = [*list_selectors(text), *(value for value in values if words.custom.get(value) == DELIVER)]
-        if custom := sorted((word for word in own if word in words.custom), key=lambda x: words.custom[x] != OTHER):
+        custom = [word for word in own if word in words.custom]
+        custom.sort(key=lambda word: words.custom[word] != OTHER)  # a word of --other wins, and so excludes the line
+        if custom:
             return custom[0], words.custom[custom[0]]
     prose = list_words(text)
     for word, following in zip(prose, [*prose[1:], ""], strict=False):
@@ -135,30 +137,49 @@ class Templates:
         records = [one for one in records if all(one.message[: len(set(words.sought))])] or records  # with the key
         data = _find_data([one for one in lines if one.message], words)
         names = [cls(data).spell(one)[0] for one in records]
-        first, sizes = dict(zip(names, records, strict=True)), Counter(names)
-        messages = Counter(name for name, _ in {*zip(names, (one.message for one in records), strict=True)})
+
+        # For each template: one of its lines, the number of its lines, and that of its distinct messages.
+        example = dict(zip(names, records, strict=True))
+        sizes = Counter(names)
+        occurrences = {(name, one.message) for name, one in zip(names, records, strict=True)}
+        messages = Counter(name for name, _ in occurrences)
         most = max(messages.values(), default=0)
-        usual = {name for name in first if 2 * messages[name] > most and sizes[name] > 1}
-        plain = _find_plain({one.wording: one.verb for one in lines if one.verb}, {one.wording for one in records})
-        finished = (name for name, one in first.items() if one.kind == DELIVER)
-        has_deliveries = any(first[name].wording in plain or 2 * messages[name] >= most for name in finished)
+        recurring = {name for name in example if sizes[name] > 1}
+        usual = {name for name in recurring if 2 * messages[name] > most}
+
+        verbs = {one.wording: one.verb for one in lines if one.verb}
+        wordings = {one.wording for one in records}
+        plain = _find_plain(verbs, wordings)
+        finished = (name for name, one in example.items() if one.kind == DELIVER)
+        has_deliveries = any(example[name].wording in plain or 2 * messages[name] >= most for name in finished)
         # Beside a frequent template with unknown words, a receipt may be only the step before the delivery.
-        kind = DELIVER if has_deliveries or not all(first[name].verb for name in usual) else RECEIVE
-        certain = {name for name, one in first.items() if one.kind == kind and one.wording in plain}
+        kind = DELIVER if has_deliveries or not all(example[name].verb for name in usual) else RECEIVE
+        certain = {name for name, one in example.items() if one.kind == kind and one.wording in plain}
+
         # In a log of some length, a single line is not all that counts, nor is a rare template beside a known verb.
-        candidates = usual if any(first[name].verb for name in usual) else {name for name in first if sizes[name] > 1}
-        candidates = candidates if most >= MIN_COUNTER_VALUES else set(first)
-        counting = {first[name].wording for name in certain or usual or candidates}
-        steps = {str(first[name].verb).endswith("ing") if first[name].kind == RECEIVE else None for name in usual}
+        if most < MIN_COUNTER_VALUES:
+            candidates = set(example)
+        elif any(example[name].verb for name in usual):
+            candidates = usual
+        else:
+            candidates = recurring
+        counting = {example[name].wording for name in certain or usual or candidates}
+        unrelated = _find_unrelated(lines, counting if has_attempts else set())
+
+        # A verb such as "processing" tells a start, and one such as "received" an arrival.
+        are_all_receipts = all(example[name].kind == RECEIVE for name in usual)
+        is_start = {str(example[name].verb).endswith("ing") for name in usual}
+        has_both_steps = are_all_receipts and is_start == {True, False}
+
         counts_all = words.selects_lines or TEMPLATE in words.sought
         return cls(
             data,
             certain=None if counts_all else frozenset(certain),
             candidates=frozenset(candidates | certain),
-            main=frozenset(one.wording for one in records) if counts_all else frozenset(counting),
-            harmless=frozenset(plain | counting | _find_unrelated(lines, counting if has_attempts else set())),
+            main=frozenset(wordings if counts_all else counting),
+            harmless=frozenset(plain | counting | unrelated),
             has_deliveries=has_deliveries,
-            has_starts=steps == {True, False} and not has_deliveries,
+            has_starts=has_both_steps and not has_deliveries,
         )
 
     def spell(self, line: Statement) -> tuple[str, str, str]:
@@ -196,14 +217,17 @@ def _find_plain(verbs: dict[str, str], records: set[str]) -> set[str]:
     shared: dict[str, set[str]] = {}  # for each verb, the words that all its records have
     for one in records & verbs.keys():
         shared[verbs[one]] = shared.get(verbs[one], prose[one]) & prose[one]
-    subjects = {word for word, count in Counter(word for word, _ in pairs).items() if count > 1}
+    verb_counts = Counter(word for word, _ in pairs)  # beside how many different verbs each word stands
+    subjects = {word for word, count in verb_counts.items() if count > 1}
     subjects -= {word for word, verb in pairs if verb in shared and word not in shared[verb]}
     return {one for one in verbs if prose[one] <= subjects | {verbs[one]}}
 
 
 def _find_data(records: Iterable[Statement], words: Vocabulary) -> frozenset[tuple[str, str]]:
     """Return `Templates.data`. A small number may be a partition that has only one line, unless it counts the lines."""
-    columns, unpartitioned, sought = defaultdict(list), set(), list_sought(words)
+    columns = defaultdict(list)  # for each wording and place, the position and the value in each of its lines
+    unpartitioned = set()  # the wordings of the lines that name no partition
+    sought = list_sought(words)
     for one in records:
         if words.partition and not one.message[sought.index(words.partition)]:
             unpartitioned.add(one.wording)
@@ -211,11 +235,18 @@ def _find_data(records: Iterable[Statement], words: Vocabulary) -> frozenset[tup
             columns[one.wording, name].append((one.message[0], value))
 
     def is_data(wording: str, pairs: list[tuple[str, str]]) -> bool:
-        if not len(set(pairs)) == len({value for _, value in pairs}) >= MIN_COUNTER_VALUES:
+        distinct = {value for _, value in pairs}
+        recurs_at_other_position = len(distinct) < len(set(pairs))
+        if recurs_at_other_position or len(distinct) < MIN_COUNTER_VALUES:
             return False
-        numbers = [(position, match[1]) for position, value in pairs if (match := _SMALL_NUMBER.fullmatch(value))]
+        numbers: list[tuple[str, str]] = []
+        for position, value in pairs:
+            if match := _SMALL_NUMBER.fullmatch(value):
+                numbers.append((position, match[1]))
         if len(numbers) < len(pairs) or wording not in unpartitioned:
             return True
+        # The numbers also count the lines if they rise with the positions: the k-th least of each belong together.
+        # Sorting by length first puts "9" before "10".
         ranked = (sorted(set(column), key=lambda text: (len(text), text)) for column in zip(*numbers, strict=True))
         return counts_records(numbers) or set(numbers) == set(zip(*ranked, strict=False))
 

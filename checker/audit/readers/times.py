@@ -47,8 +47,9 @@ def _parse_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
             return column.cast(arrow_type)
     texts = pc.fill_null(column, "").to_pylist()
     thousands = _detect_thousands_separator(texts)
-    orders = ("%d %m", "%m %d")
-    candidates = [[_parse_time(text, order, thousands) if text else None for text in texts] for order in orders]
+    candidates = []
+    for order in ("%d %m", "%m %d"):  # if both fit equally well, `min` takes the day to come first
+        candidates.append([_parse_time(text, order, thousands) if text else None for text in texts])
     return pa.chunked_array([pa.array(min(candidates, key=_date_order_key), pa.float64())])
 
 
@@ -85,8 +86,10 @@ def _parse_number(text: str, thousands: str) -> float | None:
 
 def _detect_thousands_separator(texts: list[str]) -> str:
     """Infer the separator from a value such as 1,234.5 or 1.234.567. Without one, a comma is a decimal comma."""
-    marks = (match[1] for text in texts if (match := _GROUPED_NUMBER.fullmatch(text[:MAX_LENGTH])))
-    return next(marks, "")
+    for text in texts:
+        if match := _GROUPED_NUMBER.fullmatch(text[:MAX_LENGTH]):
+            return match[1]
+    return ""
 
 
 @lru_cache(1024)
