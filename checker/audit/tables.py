@@ -159,5 +159,7 @@ def list_some(names: Sequence[str], limit: int, more: str = "...") -> str:
 
 def events_from_columns(columns: dict[str, pa.Array], rows: int) -> pa.Table:
     """Build an `EVENTS` table from some of its columns, filling the others with nulls."""
-    nulls = {kind: pa.nulls(rows, kind) for kind in {field.type for field in EVENTS if field.name not in columns}}
+    # The missing columns of one type share one array of nulls, which saves memory.
+    missing_types = {field.type for field in EVENTS if field.name not in columns}
+    nulls = {kind: pa.nulls(rows, kind) for kind in missing_types}
     return pa.table([columns.get(field.name, nulls.get(field.type)) for field in EVENTS], schema=EVENTS)

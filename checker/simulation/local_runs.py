@@ -131,8 +131,12 @@ def simulate_seeds(
         except KeyboardInterrupt:
             if not by_seed:
                 raise
-    violating_seeds = [seed for seed, metrics in by_seed.items() if any(metrics[name] for name in COUNTS)]
+    violating_seeds = [seed for seed, metrics in by_seed.items() if _has_violation(metrics)]
     return _combine_metrics(list(by_seed.values())), violating_seeds
+
+
+def _has_violation(metrics: dict[str, Any]) -> bool:
+    return any(metrics[name] for name in COUNTS)
 
 
 def _combine_metrics(runs: list[dict[str, Any]]) -> dict[str, Any]:

@@ -113,7 +113,9 @@ class HdfsPath:
 
     def glob(self, pattern: str) -> list[HdfsPath]:
         """Return the entries whose names match `pattern`; none if this is not a folder."""
-        return [entry for entry in self.iterdir() if fnmatchcase(entry.name, pattern)] if self.is_dir() else []
+        if not self.is_dir():
+            return []
+        return [entry for entry in self.iterdir() if fnmatchcase(entry.name, pattern)]
 
     def mkdir(self, parents: bool = False, exist_ok: bool = True) -> None:
         """Create this folder. HDFS never reports an error if it already exists."""

@@ -170,9 +170,9 @@ class _Audit:
             by_likely_key = main.checker.check(per_key=True, listing=findings.listing)
             self.fields["within_key"] = findings.compare_with_key(by_likely_key)
         self.violations, keys = findings.fetch_lists()
+        self.fields |= {name: findings.counts[name] for name in COUNTED_FIELDS}
+        self.fields |= {name: messages.sizes[name] for name in ("messages", "copies", "undelivered")}
         self.fields |= {
-            **{name: findings.counts[name] for name in COUNTED_FIELDS},
-            **{name: messages.sizes[name] for name in ("messages", "copies", "undelivered")},
             "processes": len(messages.facts.directory.execution.processes),
             "violations": self.violations[:SHOWN_VIOLATIONS],
             "delays": findings.merge_delays(),
@@ -181,8 +181,8 @@ class _Audit:
             "compares_clocks": findings.counts["compares_clocks"] > 0,
             "uncertain_spans": sum(survey.uncertain_spans for survey in ranges.surveys.values()),
             "groups": findings.merge_groups(),
-            "keys": add_uncertain_keys(keys, analysis.uncertain_keys) if self.rules.key else None,
         }
+        self.fields["keys"] = add_uncertain_keys(keys, analysis.uncertain_keys) if self.rules.key else None
         self._classify(main)
 
     def _compare_with_times(self, ranges: Ranges, main: _Reading) -> None:

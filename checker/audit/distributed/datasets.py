@@ -142,7 +142,9 @@ def drop_empty_columns(table: pa.Table) -> pa.Table:
 def restore_columns(table: pa.Table, schema: pa.Schema) -> pa.Table:
     """Undo `drop_empty_columns`: return the columns of `schema`, followed by any others."""
     present = dict(zip(table.column_names, table.columns, strict=True))
-    nulls = {kind: pa.nulls(table.num_rows, kind) for kind in {one.type for one in schema if one.name not in present}}
+    # The missing columns of one type share one array of nulls, which saves memory.
+    missing_types = {field.type for field in schema if field.name not in present}
+    nulls = {kind: pa.nulls(table.num_rows, kind) for kind in missing_types}
     return pa.table({field.name: nulls.get(field.type) for field in schema} | present)
 
 

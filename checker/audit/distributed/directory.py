@@ -64,7 +64,8 @@ def build_directory(ranges: Ranges) -> Directory:
     head, execution = _add_destinations(rows, destinations)
     # A name is vague if it stands for everyone, or for a service with replicas. A list with one is ignored as a whole.
     is_exact = execution.known[len(rows) :]
-    if vague := [name for name, exact in zip(destinations, is_exact, strict=True) if not exact]:
+    vague = [name for name, exact in zip(destinations, is_exact, strict=True) if not exact]
+    if vague:
         reports = ranges.blocks.select("rows").map(partial(_list_used_destinations, vague)).collect_reports()
         used = dict.fromkeys(name for _, names in reports for name in names)
         head, execution = _add_destinations(rows, list(used))

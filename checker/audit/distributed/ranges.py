@@ -118,7 +118,8 @@ def sort_events(
 
     With `words`, the lines without a kind are listed with the ids that they mention.
     """
-    rows, partitions = events.select("rows"), partitioning.count_partitions(count, size)
+    rows = events.select("rows")
+    partitions = partitioning.count_partitions(count, size)
     divide = partial(_divide, prepare, keys)
     fetched = merge_blocks(rows.map(partial(_sample_keys, prepare, keys, size)).collect())
     if "ends" in fetched and _are_ranges(fetched["ends"], keys, size, partitions):
@@ -134,14 +135,16 @@ def sort_events(
         blocks = blocks.reduce(partial(_sort_range, keys, size, partitions, words), partitions).cache()
     listed = blocks.collect_reports()
     reports = {number: _RangeReport(*report) for number, report in listed}
-    assert len(reports) == len(listed)
+    assert len(reports) == len(listed)  # no range reports twice
+    surveys = {number: RangeSurvey.from_json(report.survey) for number, report in reports.items() if report.survey}
+    files = {file for report in reports.values() for file in report.files}
     return Ranges(
         blocks=blocks,
-        surveys={number: RangeSurvey.from_json(report.survey) for number, report in reports.items() if report.survey},
+        surveys=surveys,
         size=size,
         partitions=partitions,
         problems=[report.problems for report in reports.values()],
-        files={file for report in reports.values() for file in report.files},
+        files=files,
         has_mentions=any(report.has_mentions for report in reports.values()),
     )
 

@@ -192,7 +192,8 @@ class Monitor:
         dests = [name for name in dict.fromkeys(event.destinations or ()) if name.lower() not in BROADCAST_NAMES]
         origin = event.process, event.channel
         repeats = [s for s in self.by_id.get(event.message, ()) if (s.event.process, s.event.channel) == origin]
-        dests = [name for name in dests if not any(name in sent.dests for sent in repeats)]
+        for earlier in repeats:
+            dests = [name for name in dests if name not in earlier.dests]
         if repeats and not dests:
             yield _problem(event, f"is sent again (first in line {repeats[0].event.line:,})")
             return
@@ -220,8 +221,12 @@ class Monitor:
             self.receipts.pop(sent.event.message, None)
         for name in sent.delivered:
             self.processes[name].numbers[self.processes[sent.event.process].index].popleft()
-        if left := [name for name in sent.dests if self._remove_undelivered(sent, name)]:
-            yield _problem(sent.event, f"has not reached {shorten(left[0])} within --window")
+        unreached = []
+        for name in sent.dests:
+            if self._remove_undelivered(sent, name):
+                unreached.append(name)
+        if unreached:
+            yield _problem(sent.event, f"has not reached {shorten(unreached[0])} within --window")
 
     def _remove_undelivered(self, sent: _SentMessage, name: str) -> bool:
         """Remove a message from the undelivered messages of destination `name`; return whether it was among them."""

@@ -100,8 +100,11 @@ class Inference:
             if self.limit is None or seen[code] <= self.limit:
                 hint = one.hint if index < MAX_HINTS else ""
                 problems.append(LogProblem(one.file, one.line, code, one.text + hint))
-        totals = {code: sum(self.totals[group] for group in code_of if code_of[group] == code) for code in seen}
-        return problems, Counter(totals)
+        totals: Counter[str] = Counter()
+        for code in seen:  # `nothing-new` has a group of findings for each verb
+            groups = [group for group in code_of if code_of[group] == code]
+            totals[code] = sum(self.totals[group] for group in groups)
+        return problems, totals
 
     def report(
         self,

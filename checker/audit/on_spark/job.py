@@ -139,13 +139,16 @@ def open_sequence_check(
 
 def _parse(context: Context, survey: LogSurvey) -> tuple[Dataset, list[Report]]:
     """Return the `EVENTS` of all logs but skipped lines, and reports on them. Give the logs of spans their fields."""
-    logs, parts, reports = list(survey.logs), [], []
-    if with_spans := [log for log in logs if log.format == SPANS]:
+    logs = list(survey.logs)
+    with_spans = [log for log in logs if log.format == SPANS]
+    others = [log for log in logs if log.format != SPANS]
+    parts, reports = [], []
+    if with_spans:
         parsed = parse_blocks(context, with_spans, SpanParser(context.options.fields))
         spans, survey.logs = interpret_parsed(parsed, logs, context.options, context.progress)
         parts.append(spans)
         reports += spans.select("rows").map(partial(report_block, survey.logs)).collect_reports()
-    if others := [log for log in logs if log.format != SPANS]:
+    if others:
         events = parse_blocks(context, others, EventParser(context.options), partial(_report_and_drop_skipped, logs))
         parts.append(events)
         reports += events.collect_reports()

@@ -191,9 +191,18 @@ def _encode(finish: Mapper | None, parsed: Parsed, file: int, task: int) -> Iter
     """Yield tables of `FILE_BLOCKS`."""
     blocks = gather_blocks(parsed, task)
     if finish:
-        blocks = (new for block in blocks for new in (finish(block) if block.stream == "rows" else [block]))
+        blocks = _finish_rows(blocks, finish)
     for table in encode_blocks(blocks, task):
         yield set_columns(table, file=np.full(table.num_rows, file, np.int32))
+
+
+def _finish_rows(blocks: Iterable[Block], finish: Mapper) -> Iterator[Block]:
+    """Apply `finish` to the blocks of the stream "rows", and pass the others on."""
+    for block in blocks:
+        if block.stream == "rows":
+            yield from finish(block)
+        else:
+            yield block
 
 
 # Through Spark's own readers

@@ -260,11 +260,11 @@ def _attach(rows: DataFrame, combinations: pa.Table, chosen: Any, answers: dict[
     The join has only the columns that vary. The other answers are literals, which Spark does not carry along.
     """
     by = {f"by_{name}": name for name in combinations.column_names if _varies(combinations[name])}
-    constants = {
-        name: F.lit(column[0].as_py() if len(column) else None).cast(format_type(column.type))
-        for name, column in answers.items()
-        if not _varies(column)
-    }
+    constants = {}
+    for name, column in answers.items():
+        if not _varies(column):
+            value = column[0].as_py() if len(column) else None
+            constants[name] = F.lit(value).cast(format_type(column.type))
     if not by:
         return rows.where(F.lit(len(chosen) > 0)).withColumns(constants)
     columns = {alias: combinations[name].take(chosen) for alias, name in by.items()}
@@ -298,7 +298,8 @@ def _select_records(rows: DataFrame, combinations: pa.Table, events: pa.Table, r
     """Decide which combinations are records and in which ordering groups, and return their rows."""
     # Apply the rules to the combinations, and count the rows of those that are left out, by cause. The `line` of a
     # record is the index of its combination.
-    delivering, left_out = list_delivering_processes(events), Counter[str]()
+    delivering = list_delivering_processes(events)
+    left_out = Counter[str]()
     records, _ = select_records(events, rules, delivering)
     sizes = combinations["count"].to_pylist()
     for index in set(range(events.num_rows)) - set(records["line"].to_pylist()):
@@ -308,7 +309,8 @@ def _select_records(rows: DataFrame, combinations: pa.Table, events: pa.Table, r
     count = sum(sizes[row["line"]] for row in compared)
     left_out.update(unusable=0, keyless=sum(sizes[index] for index in records["line"].to_pylist()) - count)
     # Give each row the answers for its combination.
-    codes = {name: code for code, name in enumerate({one for label in LABELS for one in records[label].to_pylist()})}
+    distinct_labels = {one for label in LABELS for one in records[label].to_pylist()}
+    codes = {name: code for code, name in enumerate(distinct_labels)}
     answers = {label: pa.array([codes[name] for name in records[label].to_pylist()], pa.int32()) for label in LABELS}
     answers |= {"shared_key": records["key"], "disposition": records["disposition"]}
     frame = _attach(rows, combinations.drop_columns("count"), records["line"], answers)

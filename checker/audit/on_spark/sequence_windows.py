@@ -171,7 +171,9 @@ class SparkRows:
     def merge(self, others: Sequence[SparkRows], by: str) -> SparkRows:
         """Unite the tables. Of several rows for one record, keep that with the least value of `by`."""
         parts = [self, *others]
-        shared = [name for name in self.frame.columns if all(name in part.frame.columns for part in others)]
+        shared = self.frame.columns
+        for other in others:
+            shared = [name for name in shared if name in other.frame.columns]
         united = reduce(lambda first, second: first.union(second), (part.frame.select(*shared) for part in parts))
         ranked = united.withColumn("rank", F.row_number().over(Window.partitionBy(*self.place).orderBy(by)))
         return replace(self, frame=ranked.where("rank = 1").drop("rank"), max_size=sum(one.max_size for one in parts))

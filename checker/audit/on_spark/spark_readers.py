@@ -144,8 +144,9 @@ def _number_files(logs: Sequence[Log], uris: set[str]) -> dict[str, int]:
         server, path = urlsplit(uri).netloc, unquote(urlsplit(uri).path)
         numbers[uri] = known.get((server, path), known.get(("", path), -1))  # Spark names the default server of HDFS
     matched = set(numbers.values())
-    if missing := [log for log in logs if log.number not in matched]:
-        raise EnvironmentProblem(f"{missing[0].path}: Spark did not find this log, or found nothing in it")
+    for log in logs:
+        if log.number not in matched:
+            raise EnvironmentProblem(f"{log.path}: Spark did not find this log, or found nothing in it")
     return numbers
 
 

@@ -123,7 +123,7 @@ def survey_groups(logs: Sequence[Log], groups: list[Group], events: DataFrame) -
     """
     groups = sorted(groups, key=lambda group: (group["file"], group["first"]))
     examples = [_survey_one(logs[group["file"]], group) for group in groups]
-    listed = [index for index, one in enumerate(examples) if any(tally.count for tally in _list_tallies(one))]
+    listed = [index for index, one in enumerate(examples) if _has_lines_to_list(one)]
     lines = _find_first_lines(events, {index: groups[index] for index in listed}) if listed else {}
     reports = []
     for index, (group, one) in enumerate(zip(groups, examples, strict=True)):
@@ -134,6 +134,10 @@ def survey_groups(logs: Sequence[Log], groups: list[Group], events: DataFrame) -
         counts |= {name: value * group["count"] for name, value in counts.items() if isinstance(value, int)}
         reports.append({"file": group["file"], "line": group["first"], "statistics": counts})
     return sum_statistics(logs, reports)
+
+
+def _has_lines_to_list(stats: ReadStats) -> bool:
+    return any(tally.count for tally in _list_tallies(stats))
 
 
 def _survey_one(log: Log, group: Group) -> ReadStats:

@@ -128,27 +128,30 @@ class DocumentBuilder:
         show which of two deliveries came first). An *ordered pair* is two deliveries that had to be in order.
         """
         # `handlers` knows the consumer, topic and key of each delivery.
-        handlers, check, by_likely_key = self.analysis.handlers, self.analysis.check, self.analysis.key_check
+        handlers = self.analysis.handlers
+        check, by_likely_key = self.analysis.check, self.analysis.key_check
         if handlers is None:
             return dict(NOTHING_COMPARED)
         kinds = {"early": check.early, "race": check.races, "undecided": check.undecided}
         keys = {kind: list_keys(handlers, pairs) for kind, pairs in kinds.items()}
-        groups = (describe_groups(handlers, kind, pairs, self.files) for kind, pairs in kinds.items())
+        groups_by_kind = (describe_groups(handlers, kind, pairs, self.files) for kind, pairs in kinds.items())
         within = None
         if by_likely_key:
             # No --key was given, but a field looks like a key. Say how much would remain if it were given.
             # `by_likely_key` is the result of the same check with that field as the key.
             involved = np.concatenate([by_likely_key.early.event, by_likely_key.races.other])
             within = {"early": int(np.isin(check.early.event, involved).sum()), **count_key_findings(by_likely_key)}
+        groups = [group for by_event in groups_by_kind for group in by_event.values()]
+        not_compared = {cause: count for cause, count in check.not_compared.items() if count}
         return {
             "ordered_pairs": check.pairs,
             "why_no_pairs": self.analysis.why_no_pairs,
-            "not_compared": {cause: count for cause, count in check.not_compared.items() if count},
+            "not_compared": not_compared,
             "reversed_by_time": len(check.reversed.event),
             "compares_clocks": check.uses_clocks,
             "uncertain_spans": count_uncertain_spans(handlers.table),
             "races": len(check.races.event),
-            "groups": [group for by_event in groups for group in by_event.values()],
+            "groups": groups,
             "keys": add_uncertain_keys(keys, self.analysis.uncertain_keys) if handlers.rules.key else None,
             "within_key": within,
         }
@@ -176,22 +179,27 @@ class DocumentBuilder:
         execution, paired = self.analysis.execution, self.analysis.paired
         if execution is None or paired is None:
             return []
-        against_fifo, pairs = set(self.analysis.early_fifo.tolist()), self.analysis.check.early
-        columns = (self.analysis.early, pairs.event, pairs.other, self.delays.events, self.delays.time)
-        return [
-            {
+        against_fifo = set(self.analysis.early_fifo.tolist())
+        pairs = self.analysis.check.early
+        arrays = (self.analysis.early, pairs.event, pairs.other, self.delays.events, self.delays.time)
+        columns = [array[:limit].tolist() for array in arrays]
+        rows = []
+        # `here` is the event of the early delivery, and `until` that of the delivery for which it should have waited.
+        for copy, here, until, events, time in zip(*columns, strict=False):
+            has_late = until >= 0  # otherwise the awaited message is never delivered
+            row = {
                 "early": execution.message_name(int(paired.message_of[copy])),
                 "process": execution.process_name(int(paired.to[copy])),
                 "early_file": self.files[int(execution.file[here])],
                 "early_line": int(execution.line[here]),
-                "late": None if until < 0 else execution.message_name(int(execution.message[until])),
-                "late_line": None if until < 0 else int(execution.line[until]),
+                "late": execution.message_name(int(execution.message[until])) if has_late else None,
+                "late_line": int(execution.line[until]) if has_late else None,
                 "fifo": copy in against_fifo,
-                "held_events": None if until < 0 else events,
+                "held_events": events if has_late else None,
                 "held_time": time if isfinite(time) else None,
             }
-            for copy, here, until, events, time in zip(*(column[:limit].tolist() for column in columns), strict=False)
-        ]
+            rows.append(row)
+        return rows
 
     def _describe_event(self, event: int) -> dict[str, Any] | None:
         execution = self.analysis.execution

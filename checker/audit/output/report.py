@@ -507,7 +507,11 @@ class AuditResult(JobResult):
         """With `key`: the keys with an "early" delivery, with a "race", and with an "undecided" order."""
         documents = self.details.documents if self.details else []
         by_execution = [document["keys"] for document in documents if document["keys"]]
-        return {kind: list(dict.fromkeys(key for keys in by_execution for key in keys[kind])) for kind in GROUP_NOUNS}
+        by_kind = {}
+        for kind in GROUP_NOUNS:
+            listed = (key for keys in by_execution for key in keys[kind])
+            by_kind[kind] = list(dict.fromkeys(listed))  # several executions may have the same key
+        return by_kind
 
     @property
     def trace(self) -> Trace | None:

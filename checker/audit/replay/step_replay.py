@@ -61,7 +61,10 @@ def replay_steps(table: pa.Table, model: Model, files: Sequence[str], paths: Map
     try:
         indices = np.unique(execution.file).tolist()
         first_lines = {index: int(execution.line[execution.file == index].min()) for index in indices if index in paths}
-        by_log = {index: steps for index, line in first_lines.items() if (steps := open_steps(paths[index], line))}
+        by_log: dict[int, StepFile] = {}
+        for index, line in first_lines.items():
+            if opened := open_steps(paths[index], line):  # the steps of the epoch in which this execution begins
+                by_log[index] = opened
         if not by_log or len(by_log) < len(indices):
             return None
         runs = {(steps.processes, steps.algorithm) for steps in by_log.values()}
@@ -156,7 +159,7 @@ class _StepReplay:
                 for node in self.nodes.values():
                     stack.enter_context(closing(node.steps))
                     node.advance()
-                while ready := [node for node in self.nodes.values() if self._is_ready(node)]:
+                while ready := self._list_ready_nodes():
                     for node in ready:
                         self._replay_step(node)
                         node.advance()
@@ -173,6 +176,9 @@ class _StepReplay:
                 explanation = f"{finding.explanation}; the nodes ran {shorten(self.algorithm)}"
                 finding = finding._replace(explanation=explanation)
         return finding._replace(evaluated=sum(node.deliveries for node in self.nodes.values()))
+
+    def _list_ready_nodes(self) -> list[_Node]:
+        return [node for node in self.nodes.values() if self._is_ready(node)]
 
     def _is_ready(self, node: _Node) -> bool:
         """Return whether a node has a next step, and the packet for it has been transmitted."""

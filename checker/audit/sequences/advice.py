@@ -137,7 +137,12 @@ class _Search:
             self.base = sample.audit(reading, rules, detects_fields=False)
 
     def list_alternatives(self) -> Iterator[Alternative]:
-        """Yield the alternatives, the likeliest first."""
+        """Yield the alternatives, the likeliest first.
+
+        A log that holds is tried without each guessed field, which may reveal a fault. One whose positions only fall is
+        sorted by time. Otherwise leaving out a guessed field may fill all gaps, one more field in the key may remove
+        most faults, or several files may have a fault as one log.
+        """
         if self.outcome.verdict == Verdict.HOLDS:
             yield from self._reveal_faults()
         elif only_falls(self.base.counts):

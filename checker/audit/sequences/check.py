@@ -176,10 +176,13 @@ class ArrayRows:
 
     def merge(self, others: Sequence[ArrayRows], by: str) -> ArrayRows:
         parts = [self, *others]
-        shared = (name for name in self.added if all(name in part.added for part in others))
+        shared = list(self.added)
+        for other in others:
+            shared = [name for name in shared if name in other.added]
         added = {name: np.concatenate([part[name] for part in parts]) for name in shared}
         record = np.concatenate([part.record for part in parts])
         united = replace(self, record=record, added=added)
+        # `np.unique` gives the index of each first occurrence, which after this sort has the least value of `by`.
         least_first = united._take(np.argsort(united[by], kind="stable"))
         _, first_row_of_each_record = np.unique(least_first.record, return_index=True)
         return least_first._take(first_row_of_each_record)

@@ -71,19 +71,24 @@ def describe_fields(all_stats: Sequence[ReadStats], reading: ReadOptions) -> Fie
         for name in layout.sampled_fields("sequence")
         if not layout.sampled_fields("subposition")
     )
+    differing = (name for layout in layouts for name in layout.differing)
+    dividers = (layout.divider for layout in layouts if layout.divider)
+    text_formats = {stats.log.number: stats.log.form for stats in all_stats if stats.log.form.statements}
+    other_verbs = {verb for stats in all_stats for verb in stats.other if not says_failure(verb)}
+    has_only_spans = all(stats.log.format == SPANS for stats in all_stats)
     return FieldSummary(
         failure=list_fields("status", "possible_status"),
-        has_outcomes=names_status or has_status or all(stats.log.format == SPANS for stats in all_stats),
+        has_outcomes=names_status or has_status or has_only_spans,
         unclear_attempts=0 if "status" in reading.fields else unclear,
         disposition=list_fields("disposition"),
         identity=list_fields("message", "content"),
         details=list_fields("details"),
-        differing=list(dict.fromkeys(name for layout in layouts for name in layout.differing)),
+        differing=list(dict.fromkeys(differing)),
         names_message="message" in reading.fields,
         has_parser=bool(reading.parser),
         finer_position=next(filter(None, finer), None),
         names_status=names_status,
-        divider=next((layout.divider for layout in layouts if layout.divider), None),
-        texts={stats.log.number: stats.log.form for stats in all_stats if stats.log.form.statements},
-        other_verbs=sorted({verb for stats in all_stats for verb in stats.other if not says_failure(verb)}),
+        divider=next(dividers, None),
+        texts=text_formats,
+        other_verbs=sorted(other_verbs),
     )

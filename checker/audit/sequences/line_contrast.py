@@ -96,7 +96,9 @@ def _list_words(template: str) -> tuple[list[str], list[str]]:
     """Return the words by which --other can select a template, a known verb first, and those for --deliver."""
     wording, *fields = template.split(" | ")
     words = sorted(list_selectors("" if wording == "-" else wording), key=lambda word: word not in TEXT_VERBS)
-    return words, words + [value.lower() for one in fields if (value := one.partition("=")[2]).isalpha()]
+    # Each field is "name=value". Only --deliver looks at the values of fields.
+    values = (field.partition("=")[2] for field in fields)
+    return words, words + [value.lower() for value in values if value.isalpha()]
 
 
 def _select(template: str, others: Sequence[str], has_selection: bool) -> str | None:

@@ -32,12 +32,11 @@ def list_stream_fields(rules: SequenceRules) -> tuple[str, ...]:
 def share_stream_fields(logs: Sequence[Log], rules: SequenceRules) -> list[Log]:
     """Have each log expect the stream fields that another has, so that its records count as lacking them."""
     layouts = [log.form.layout for log in logs if log.form.layout.has_sequence]
-    expected = {
-        meaning: names
-        for meaning in list_stream_fields(rules)
-        for layout in layouts
-        if (names := layout.fields.get(meaning))
-    }
+    expected: dict[str, Sequence[str]] = {}
+    for meaning in list_stream_fields(rules):
+        for layout in layouts:
+            if names := layout.fields.get(meaning):
+                expected[meaning] = names
 
     def complete(log: Log) -> Log:
         layout = log.form.layout

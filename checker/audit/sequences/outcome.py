@@ -148,17 +148,24 @@ class SequenceOutcome:
 
     def _list_faults(self, counts: SequenceCounts | None) -> list[SequenceFinding]:
         """Return the examples of records that are out of order."""
+        if counts is None:
+            return []
         kinds = (REGRESSION,) if self.rules.allow_repeats else (REGRESSION, REPEAT)
-        return [one for one in counts.examples if one.kind in kinds] if counts else []
+        return [one for one in counts.examples if one.kind in kinds]
 
     def _list_gaps(self, counts: SequenceCounts | None) -> list[SequenceFinding]:
         """Return the examples of gaps that no grouping removes, once for each template that has them."""
         if counts is None or len(counts.extents) >= MAX_EXTENTS:
             return []
-        groups, gaps = group_extents(counts.extents), []
+        groups = group_extents(counts.extents)
+        gaps = []
         for gap in (one for one in counts.examples if one.kind == GAP):
-            own, (after,) = groups.get((gap.consumer, gap.stream, gap.key)), parse_position(gap.value) or ()
-            around = {one.template for one in own if one.lowest < after <= one.highest} if own else {gap.template}
+            extents = groups.get((gap.consumer, gap.stream, gap.key))
+            (after_gap,) = parse_position(gap.value) or ()
+            if extents:  # only an extent that reaches from below the gap to above it has that gap by itself
+                around = {one.template for one in extents if one.lowest < after_gap <= one.highest}
+            else:  # the group has a single extent, so there is no other grouping
+                around = {gap.template}
             gaps += [gap._replace(template=template) for template in around]
         return gaps
 
@@ -175,22 +182,29 @@ class SequenceOutcome:
         texts = self.rules.templates
         if not texts or any(text.certain is None for text in texts):
             return faults
-        if certain := [one for one in faults if any(one.template in (text.certain or ()) for text in texts)]:
-            return certain
+        certain = {name for text in texts for name in text.certain or ()}
+        certain_faults = [one for one in faults if one.template in certain]
+        if certain_faults:
+            return certain_faults
+        # At least one of the candidates reports records. If each has a fault, it does not matter which.
         faulty = {one.template for one in (*faults, *self._drop_retries(self._list_faults(self.unfiltered)))}
         candidates = {name for text in texts for name in text.candidates}
-        return [one for one in faults if one.template in candidates] if candidates <= faulty else []
+        if not candidates <= faulty:
+            return []
+        return [one for one in faults if one.template in candidates]
 
     @property
     def rests_on_templates(self) -> bool:
         """Whether the answer depends on which lines of text count, or on whether they are one stream."""
-        texts, faults = self.rules.templates, self._list_faults(self.counts) + self._list_gaps(self.counts)
+        texts = self.rules.templates
+        faults = self._list_faults(self.counts) + self._list_gaps(self.counts)
         if "statements" in self._open_groupings:
             return not self.violating_kinds
         # Receipts were left out for a verb that unknown words may qualify, as in "will be processed".
         doubtful = {name for text in texts if text.certain == frozenset() for name in text.candidates}
         left_out = {one.template for one in (*self._list_faults(self.unfiltered), *self._list_gaps(self.unfiltered))}
-        left_out |= {one.template for one in (self.unfiltered.extents if self.unfiltered else ()) if one.has_gap}
+        if self.unfiltered:
+            left_out |= {one.template for one in self.unfiltered.extents if one.has_gap}
         return bool(texts and (faults or left_out & doubtful)) and not self._select_counting(faults)
 
     @property

@@ -117,7 +117,9 @@ def _parse_compound(value: Any) -> Position | None:
         return _parse_object({name.lower().replace("_", ""): part for name, part in value.items()})
     if isinstance(value, list):
         parts = list(map(_parse_compound, value))
-        return tuple(number for part in parts for number in part or ()) if parts and all(parts) else None
+        if not parts or not all(parts):
+            return None
+        return tuple(number for part in parts for number in part or ())
     return parse_position(str(value)) if type(value) in (int, float, str) else None
 
 

@@ -199,22 +199,26 @@ def _classify(counts: SequenceCounts, related: Sequence[tuple[Comparison, Rows]]
     if not related:
         return
     # A *case* is a number for a comparison and a relation. Earlier comparisons have lower numbers.
-    parts, kinds = [], {}
+    parts = []  # for each comparison, its rows with a finding
+    kinds = {}  # the kind of finding of each case
     guesses: dict[int, str | None] = {}
     for index, (comparison, rows) in enumerate(related):
         start = index * len(Relation)
-        kind_of_case = {
-            start + relation: kind for relation in Relation if (kind := rules.classify(comparison, relation))
-        }
+        kind_of_case = {}
+        for relation in Relation:
+            if found := rules.classify(comparison, relation):
+                kind_of_case[start + relation] = found
         kinds.update(kind_of_case)
         guesses.update(dict.fromkeys(kind_of_case, comparison.guess))
         numbered = rows.assign(case=rows["relation"] + start)
         parts.append(numbered.where(_is_among(numbered["case"], kind_of_case)))
+    # `merge` keeps each record's least case, which is that of the first comparison with a finding.
     findings = parts[0].merge(parts[1:], "case").cache() if parts[1:] else parts[0]
     totals = dict(zip(kinds, findings.sum(*(findings["case"] == case for case in kinds)), strict=True))
     counts.undecided_by.update(guess for case, guess in guesses.items() if guess and totals[case])
     for kind in (REGRESSION, REPEAT, UNDECIDED):
-        if cases := [case for case in kinds if kinds[case] == kind and totals[case]]:
+        cases = [case for case in kinds if kinds[case] == kind and totals[case]]
+        if cases:
             counts.findings[kind] = sum(totals[case] for case in cases)
             _add_examples(counts, kind, findings.where(_is_among(findings["case"], cases)), has_keys=bool(rules.key))
 

@@ -104,6 +104,12 @@ class SequenceResult(AuditResult):
         """Return the JSON object of `precede audit --sequence`."""
         outcome, counts, files = self.outcome, self.outcome.counts, self.outcome.files
         examples = sorted(counts.examples, key=lambda one: (KINDS.index(one.kind), one.file, one.line))
+        findings = []
+        for example in examples:
+            finding = example._asdict()
+            del finding["template"]
+            # A finding knows its files only by their numbers.
+            findings.append(finding | {"file": files[example.file], "other_file": files[example.other_file]})
         return SEQUENCE_AUDIT.document(
             verdict=outcome.verdict,
             outcome=outcome.verdict,
@@ -122,15 +128,11 @@ class SequenceResult(AuditResult):
             gaps=counts.findings[GAP] if outcome.rules.gaps else None,
             missing=counts.missing if outcome.rules.gaps else None,
             undecided=counts.findings[UNDECIDED],
-            findings=[
-                {name: value for name, value in one._asdict().items() if name != "template"}
-                | {"file": files[one.file], "other_file": files[one.other_file]}
-                for one in examples
-            ],
+            findings=findings,
             templates=self._templates,
             **describe_groupings(outcome, self._alternative),
             keys=self.keys,
-            not_compared=dict(sorted((+counts.left_out).items())),
+            not_compared=dict(sorted((+counts.left_out).items())),  # the plus drops the counts of zero
             notes=list(outcome.notes),
             logs=outcome.logs,
         )

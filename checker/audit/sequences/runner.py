@@ -158,19 +158,24 @@ def build_outcome(survey: LogSurvey, rules: SequenceRules, counts: SequenceCount
     files = [reading.name(log.path) for log in survey.logs]
     read = [stats for stats in survey.stats if stats.log.path not in reading.left_out]
     reasons = [reason for stats in read for reason in stats.list_incomplete_reasons()]
+    reasons += list_field_reasons(read, rules)
+    reasons += reading.doubts
+    logs = [stats.as_json(files[stats.log.number]) for stats in survey.stats]
+    layouts = [stats.log.form.layout for stats in read]
+    time_fields = (name for log in survey.logs for name in log.form.layout.sampled_fields("time"))
     return SequenceOutcome(
         rules,
         counts,
         files,
-        unread_reasons=[*reasons, *list_field_reasons(read, rules), *reading.doubts],
-        logs=[stats.as_json(files[stats.log.number]) for stats in survey.stats],
+        unread_reasons=reasons,
+        logs=logs,
         notes=reading.notes,
         sources=[stats.log for stats in read],
-        grouping=list_grouping_fields([stats.log.form.layout for stats in read], has_key=bool(rules.key)),
+        grouping=list_grouping_fields(layouts, has_key=bool(rules.key)),
         named_meanings=reading.fields.keys(),
         fields=describe_fields(read, reading),
         key_field=find_likely_key(survey.logs, rules),
-        time_field=next((name for log in survey.logs for name in log.form.layout.sampled_fields("time")), None),
+        time_field=next(time_fields, None),
     )
 
 

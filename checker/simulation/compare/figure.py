@@ -33,12 +33,13 @@ def render_figure(points: Sequence[Point], caption: Sequence[str]) -> dict[str, 
     models = list(dict.fromkeys(point.model for point in points))
     delays = sorted({point.delay for point in points})
     if len({point.processes for point in points}) == 1 and len(delays) > 1:
-        x_field, points_by_title = "delay", {f"{points[0].processes} processes": list(points)}
+        x_field = "delay"
+        points_by_title = {f"{points[0].processes} processes": list(points)}
     else:
-        x_field, points_by_title = (
-            "processes",
-            {f"mean delay {d:g} s": [p for p in points if p.delay == d] for d in delays},
-        )
+        x_field = "processes"
+        points_by_title = {}
+        for delay in delays:
+            points_by_title[f"mean delay {delay:g} s"] = [point for point in points if point.delay == delay]
     if any(point.is_growing for point in points):
         caption = [*caption, "Hollow marks: bytes or latency were still growing when the measurement ended."]
     with mpl.rc_context(STYLE):

@@ -77,8 +77,11 @@ def aggregate_points(rows: Sequence[Row], models: Sequence[str], header: int) ->
         grouped.setdefault(key, []).append(row | {"bytes": size})
     points = []
     for (delay, processes, index), runs in sorted(grouped.items()):
-        measured = [name for name in COLUMNS if all(run[name] is not None for run in runs)]
-        means = {name: estimate_mean(run[name] * COLUMNS[name].factor for run in runs) for name in measured}
+        means = {}
+        for name, column in COLUMNS.items():
+            values = [run[name] for run in runs]
+            if None not in values:  # a metric has a mean only if every run has measured it
+                means[name] = estimate_mean(value * column.factor for value in values)
         points.append(Point(models[index], processes, delay, runs, means))
     return points
 
@@ -128,7 +131,8 @@ def format_remarks(points: Sequence[Point]) -> list[str]:
     for model in dict.fromkeys(point.model for point in points):
         runs = [run for point in points if point.model == model for run in point.runs]
         counts = {label: count_violations(runs, name) for name, label in VIOLATION_LABELS.items()}
-        if wrong := [f"{count:,} were {label}" for label, count in counts.items() if count]:
+        wrong = [f"{count:,} were {label}" for label, count in counts.items() if count]
+        if wrong:
             copies = sum(run["copies"] for run in runs)
             lines.append(f"violated: {model}: of {copies:,} copies, {' and '.join(wrong)}. Try `precede check` on it.")
         if any(run["cut_off"] for run in runs):

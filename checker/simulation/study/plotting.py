@@ -74,7 +74,11 @@ def write_plot(plot: Plot, rows: ResultRows, missing: int, out: StoragePath) -> 
     from matplotlib import pyplot as plt
 
     names = list(dict.fromkeys(line.name for panel in plot.panels for line in panel.lines))
-    max_rows = max(len([line for line in panel.lines if line.points]) for panel in plot.panels)
+    # The table below a panel has a row for each line with points, and all tables get the same height.
+    max_rows = 0
+    for panel in plot.panels:
+        drawn = [line for line in panel.lines if line.points]
+        max_rows = max(max_rows, len(drawn))
     heights = [PANEL_HEIGHT, ROW_HEIGHT * (max_rows + 1)]
     size = PANEL_WIDTH * len(plot.panels), sum(heights) + 0.9
     with mpl.rc_context({"svg.hashsalt": "precede", "font.size": 10, "axes.grid": True, "grid.alpha": 0.3}):

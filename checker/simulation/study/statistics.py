@@ -59,7 +59,10 @@ class ResultRows:
 
     def where(self, **wanted: Any) -> ResultRows:
         """Return the rows whose columns have the given values."""
-        return ResultRows([r for r in self.rows if all(r[name] == value for name, value in wanted.items())])
+        rows = list(self.rows)
+        for name, value in wanted.items():
+            rows = [row for row in rows if row[name] == value]
+        return ResultRows(rows)
 
     def values(self, column: str) -> list[Any]:
         """Return the distinct values of a column, sorted."""

@@ -105,7 +105,9 @@ class StudySettings:
     def points(self) -> list[Point]:
         """Return all points of the study, with every seed."""
         points = list(dict.fromkeys(STUDIES[self.study](self)))
-        return [point for point in points if point.group == BASE_GROUP] if self.base_only else points
+        if self.base_only:
+            return [point for point in points if point.group == BASE_GROUP]
+        return points
 
     def limits(self) -> list[str]:
         """Return a sentence for each part of the study that runs smaller than `scale` and `seeds` request."""

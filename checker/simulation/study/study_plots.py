@@ -29,13 +29,17 @@ def draw_figures(
     written = []
     missing = missing or {}
     for plot in PLOT_BUILDERS[study](rows):
-        panels = [p for p in plot.panels if any(line.points for line in p.lines)]
+        panels = [panel for panel in plot.panels if _has_points(panel)]
         if panels:
             plotted, unfinished = rows, sum(missing.values())
             if plot.group is not None:
                 plotted, unfinished = rows.where(group=plot.group), missing.get(plot.group, 0)
             written += write_plot(plot._replace(panels=panels), plotted, unfinished, out)
     return written
+
+
+def _has_points(panel: Panel) -> bool:
+    return any(line.points for line in panel.lines)
 
 
 def _line(rows: ResultRows, column: str, metric: Metric, name: str) -> Line:

@@ -99,7 +99,8 @@ def _cast(sql: str, type: str, name: str | None = None) -> Term:
 
 def _format_name(pattern: str, *terms: Term) -> str | None:
     """Return Spark's column name for an expression of these operands; None if one of theirs is unknown."""
-    return pattern.format(*(term.name for term in terms)) if all(term.name for term in terms) else None
+    names = [term.name for term in terms]
+    return pattern.format(*names) if all(names) else None
 
 
 def _integer_literal(value: int | None) -> Term:
@@ -295,7 +296,9 @@ def translate_order_by(order: Node, sql_of: Callable[[Node], str]) -> list[str]:
     """Translate the keys of an ORDER BY node (or None), each with its direction and the position of nulls."""
     nodes = only_child(order, "expressions") if order else []
     keys = [node_args(key, "this", "desc", "nulls_first") for key in nodes]
-    return [
-        f"{sql_of(key)} {'DESC' if descending else 'ASC'} NULLS {'FIRST' if nulls_first else 'LAST'}"
-        for key, descending, nulls_first in keys
-    ]
+    translated = []
+    for key, descending, nulls_first in keys:
+        direction = "DESC" if descending else "ASC"
+        nulls = "FIRST" if nulls_first else "LAST"
+        translated.append(f"{sql_of(key)} {direction} NULLS {nulls}")
+    return translated

@@ -91,7 +91,8 @@ class LocalTableWriter:
         }
 
     def _packet_columns(self) -> dict[str, Any]:
-        space, begin, end = self.space, self._next_packet, int(self.space.packets.size[0])
+        space = self.space
+        begin, end = self._next_packet, int(space.packets.size[0])
         calls = space.calls
         # Packets that differ only in their causal past share one packet of the model (`copy`), which is measured once.
         numbers, copy_of_row = np.unique(space.packets.copy[begin:end], return_inverse=True)
@@ -99,6 +100,9 @@ class LocalTableWriter:
 
         def column(value_of: Callable[[Packet | Signal], Any], type: pa.DataType = INT) -> pa.Array:
             return pa.array([value_of(copy) for copy in copies], type).take(pa.array(copy_of_row))
+
+        def count_facts(copy: Packet | Signal) -> int | None:
+            return _len_or_none(calls.facts_of_packet(copy)) if isinstance(copy, Packet) else None
 
         high, low = self.fingerprints.packets.lanes[begin:end].view(np.int64).T
         return {
@@ -111,9 +115,7 @@ class LocalTableWriter:
             "control": column(lambda copy: value_to_json(copy.control), TEXT),
             "units": column(lambda copy: packet_size(calls.model, "units", copy)),
             "bytes": column(lambda copy: packet_size(calls.model, "bytes", copy)),
-            "facts": column(
-                lambda copy: _len_or_none(calls.facts_of_packet(copy)) if isinstance(copy, Packet) else None
-            ),
+            "facts": column(count_facts),
             "violations": name_violations(space.packets.flags[begin:end], self.bits),
         }
 

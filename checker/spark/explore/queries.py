@@ -87,7 +87,8 @@ def read_verified_levels(path: StoragePath) -> list[LevelRecord]:
 def committed_parts(path: StoragePath, table: str, levels: int) -> dict[int, StoragePath]:
     """Return the folders of a table by level, given that `levels` levels are committed."""
     last = levels if table == "states" else levels - 1  # the others describe the expansion of a level
-    return {level: part for level in range(last) if (part := path / table / f"level={level}").is_dir()}
+    parts = {level: path / table / f"level={level}" for level in range(last)}
+    return {level: part for level, part in parts.items() if part.is_dir()}
 
 
 def register_views(session: SparkSession, path: StoragePath) -> None:
@@ -184,8 +185,10 @@ class QueryResult(JobResult):
 
     def lines(self) -> list[Text]:
         """Return the rows in aligned columns, with numbers to the right."""
-        columns = range(len(self.columns))
-        numeric = [i for i in columns if all(isinstance(row[i], int | float | None) for row in self.rows)]
+        numeric = []
+        for index in range(len(self.columns)):
+            if all(isinstance(row[index], int | float | None) for row in self.rows):
+                numeric.append(index)
         cells = [[Text(format_cell(value)) for value in row] for row in (self.columns, *self.rows)]
         return format_table(cells, right=numeric)
 

@@ -105,8 +105,11 @@ def _list_transmitted(space: StateSpace, step: Array, has_step: Array, is_fault:
 
 def name_violations(flags: Array, bits: dict[str, int]) -> pa.Array:
     """Convert violation flags to comma-separated property names."""
-    coded = pa.array(flags).dictionary_encode()
-    texts = [", ".join(name for name, mask in bits.items() if mask & value) for value in coded.dictionary.to_pylist()]
+    coded = pa.array(flags).dictionary_encode()  # so each distinct combination of flags is spelled only once
+    texts = []
+    for value in coded.dictionary.to_pylist():
+        violated = [name for name, mask in bits.items() if mask & value]
+        texts.append(", ".join(violated))
     return pa.array(texts, TEXT).take(coded.indices)
 
 

@@ -71,7 +71,8 @@ def interpret_parsed(
 
     Raises EnvironmentProblem or UsageError.
     """
-    size, summaries = choose_range_size(), summarise_files(parsed, options.fields)
+    size = choose_range_size()
+    summaries = summarise_files(parsed, options.fields)
     files = {file: summary for file, summary in summaries.items() if summary.spans}
     for log in logs:
         if log.format == SPANS and log.number not in files and log.path not in options.left_out:
@@ -81,8 +82,11 @@ def interpret_parsed(
     if not files:
         return parsed.create([]), list(logs)
     progress(f"Spark matches the sends and deliveries of {sum(file.spans for file in files.values()):,} spans")
-    units, parts = _form_units(parsed, files, logs, options), []  # `parts` gets the events
-    if small := [unit for unit in units if unit.rows <= size]:
+    units = _form_units(parsed, files, logs, options)
+    parts: list[Dataset] = []  # the events
+    # A unit that fits into one range is interpreted whole, by one task.
+    small = [unit for unit in units if unit.rows <= size]
+    if small:
         numbers = {file: number for number, unit in enumerate(small) for file in unit.files}
         blocks = parsed.select("spans", "broken").map(partial(_address_files, numbers))
         parts.append(blocks.reduce(partial(_interpret_whole, small), len(small)))
@@ -97,23 +101,29 @@ def interpret_parsed(
 def _form_units(
     parsed: Dataset, files: dict[int, FileSummary], logs: Sequence[Log], options: ReadOptions
 ) -> list[_Unit]:
+    """Return one unit for all files, or one for each if they repeat each other's ids and --together is not given."""
+
     def merge_surveys(numbers: list[int]) -> SpanSurvey:
         return reduce(SpanSurvey.merge, (files[file].survey for file in numbers), SpanSurvey(options.fields))
 
     attributes = merge_surveys(list(files)).choose_attributes()
     partitions = count_partitions(sum(file.spans for file in files.values()))
     is_one_execution = options.together or len(files) == 1 or not _has_repeated_ids(parsed.select("spans"), partitions)
-    return [
-        _Unit(
+
+    def build_unit(numbers: list[int]) -> _Unit:
+        summaries = [files[file] for file in numbers]
+        return _Unit(
             execution=name_span_execution(logs, numbers, options),
             files=numbers,
             facts=merge_surveys(numbers).conclude(attributes),
-            rows=sum(files[file].spans + files[file].broken for file in numbers),
-            has_fragments=any(files[file].has_fragments for file in numbers),
-            has_broken_lines=any(files[file].broken for file in numbers),
+            rows=sum(one.spans + one.broken for one in summaries),
+            has_fragments=any(one.has_fragments for one in summaries),
+            has_broken_lines=any(one.broken for one in summaries),
         )
-        for numbers in ([list(files)] if is_one_execution else [[file] for file in files])
-    ]
+
+    if is_one_execution:
+        return [build_unit(list(files))]
+    return [build_unit([file]) for file in files]
 
 
 def _scatter_by_id(partitions: int, block: Block) -> Iterator[Block]:

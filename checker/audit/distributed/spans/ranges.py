@@ -68,7 +68,8 @@ def reduce_within_limits(blocks: Dataset, function: Reducer, ranges: int, *fetch
         for block in function(partition, streams):
             loads[block.partition] += block.table.num_rows
             yield block
-        if large := {to: rows for to, rows in loads.items() if rows > fair_share and to != partition}:
+        large = {to: rows for to, rows in loads.items() if rows > fair_share and to != partition}
+        if large:
             yield Block("loads", partition, pa.table({"to": list(large), "rows": list(large.values())}))
 
     run.__name__ = getattr(function, "func", function).__name__
