@@ -280,7 +280,9 @@ class CheckOptions(LimitOptions, ProblemOptions):
         mode = self.mode
         validate(self)
         if mode in ACCEPTED:
-            accepted = ACCEPTED[mode] | ({"search"} if self.search == "bfs" else set())  # which was the default
+            accepted = ACCEPTED[mode]
+            if self.search == "bfs":  # the default of earlier releases, so existing callers may pass it in any mode
+                accepted = accepted | {"search"}
             refuse_other_options(self, accepted, f"cannot be used with {mode.value}")
         for name, needed in ONLY_IN.items():
             if needed is not mode:
@@ -299,6 +301,7 @@ class CheckOptions(LimitOptions, ProblemOptions):
             Mode.Z3: self.engine == "z3",
             Mode.DIRECTED: self.search == "directed",
         }
+        # If several are selected, the first refuses the options of the others, in `__post_init__`.
         return next((mode for mode, is_selected in selected.items() if is_selected), Mode.EXPLORE)
 
     @property
@@ -322,6 +325,7 @@ class CheckOptions(LimitOptions, ProblemOptions):
     @property
     def samples_first(self) -> bool:
         """Whether a long check may pause for directed runs. A program's calls are too slow for that."""
+        # With an engine, an order or a limit on states, the user has asked for one particular search.
         is_free = self.engine == self.search == "auto" and self.max_states is None
         return is_free and self.scenario is None and self.program is None
 
@@ -407,7 +411,9 @@ class CheckOptions(LimitOptions, ProblemOptions):
             return self.fixed_sends
         if self.mode is Mode.SILENCE:
             return DEFAULT_STARVATION_SENDS
-        return self.max_steps if self.mode is Mode.Z3 else self.smaller_default_sends
+        if self.mode is Mode.Z3:
+            return self.max_steps  # every step may be a send, so this is no further restriction
+        return self.smaller_default_sends
 
     def build_problem(self, **overrides: Any) -> Problem:
         """Load the model and return the verification problem. Raises a PrecedeError for a mistake in either."""

@@ -47,10 +47,11 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Jo
     """Run the mode that the options select, and show `progress` if given. Raises a PrecedeError for a mistake."""
     with (
         use_workers(options.workers),
-        options.program_model or nullcontext(),
+        options.program_model or nullcontext(),  # leaving it ends the program's processes
         show_all_prints(options.verbose),
         limit_model_calls(options.answer_limit),
     ):
+        # This comes first and inside the block, because it may start the program to ask whether that is a replica.
         if replica_options := options.select_replica():
             from precede.checker.replicas.check import run_replica_check
 
@@ -125,7 +126,8 @@ def _search_with_fallback(options: CheckOptions, problem: Problem, progress: Pro
             was_long = forecast.is_long
             show(counts)
             forecast(counts)
-            if forecast.is_long and not was_long and not problem.calls.program:
+            has_become_long = forecast.is_long and not was_long  # so the hint is given once
+            if has_become_long and not problem.calls.program:
                 progress.log(f"{DIRECTED_HINT}, and {PROVE_HINT}" if options.samples_first else PROVE_HINT)
 
     with copy.calls.program or nullcontext():
@@ -227,7 +229,7 @@ def check(
     Ctrl-C and SIGTERM stop the search and then act as elsewhere in your program: by default, Ctrl-C raises
     KeyboardInterrupt and SIGTERM ends the process.
     """
-    options = build_options(CheckOptions, locals())
+    options = build_options(CheckOptions, locals())  # as the first statement, it sees only the arguments
     with limit_report(options.time_limit):
         try:
             with library_call():

@@ -110,6 +110,7 @@ def run(arguments: Sequence[str] | None = None) -> int:
             code = cli.main(arguments, prog_name="precede", standalone_mode=False)
         _flush_stdout()
         return code if isinstance(code, int) else 0
+    # The order matters: each class comes before its base class, whose message says less.
     except NoArgsIsHelpError as error:
         click.echo(error.format_message(), err=True)
         return USAGE
@@ -158,6 +159,7 @@ def main() -> None:
     notice_handlers.append(_print_notice)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
+            # A model's values may have characters that the terminal's encoding lacks.
             stream.reconfigure(errors="backslashreplace")
     gc.set_threshold(*GC_THRESHOLDS)
     warnings.showwarning = lambda message, *_, **__: click.echo(f"precede: {message}", err=True)

@@ -112,6 +112,7 @@ class ProblemOptions:
 
         Raises UsageError, ConfigurationError, SpecificationError or EnvironmentProblem.
         """
+        # A subclass validates further fields of its own, which `overrides` might contradict, so only these are copied.
         options = ProblemOptions(**{name: getattr(self, name) for name in PROBLEM_FIELDS} | overrides)
         reading = find_default_reading(options.model, options.readings)
         problem = _build_problem(options, (reading,) if reading else ())
@@ -122,6 +123,8 @@ class ProblemOptions:
             )
         if not self.takes_default_settings or options.scenario is not None or isinstance(options.model, Model):
             return problem  # a scenario is written for particular parameters, and an instance has its own
+        # A default setting depends on the model's class and the number of processes, which only a built problem tells.
+        # So the problem is built again if there is one.
         loaded = problem.calls.loaded
         setting = find_default_setting(loaded.model, tuple(loaded.settings), problem.bounds.processes)
         return problem if setting is None else _build_problem(options, (*loaded.check_defaults, setting))
@@ -164,7 +167,7 @@ def build_problem(
     A model may also be a class or an instance, and a property a function. A scenario fixes the processes and messages.
     Raises UsageError, ConfigurationError, SpecificationError or EnvironmentProblem.
     """
-    return ProblemOptions(**locals()).build_problem()
+    return ProblemOptions(**locals()).build_problem()  # the parameters are exactly its fields
 
 
 def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) -> Problem:
@@ -183,6 +186,7 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
     scenario = _load_scenario(options)
     is_faulty = any((options.duplicates, options.losses, options.crashes, options.restarts))
     properties = select_properties(options.properties, loaded.model, loaded.name, faulty=is_faulty)
+    # The bounds come last, since the model and the properties supply their defaults.
     bounds = _choose_bounds(options, loaded.model, properties)
     # A model with a parameter `groups` must know the groups of the bounds, so it is loaded again with them.
     if bounds.groups and "groups" in loaded.parameters and "groups" not in loaded.settings:
@@ -218,7 +222,10 @@ def watch_inherited_steps(problem: Problem) -> Problem:
     from .model_calls import ModelCalls
 
     calls = problem.calls
-    if calls.program or not (steps := find_inherited_steps(calls.loaded.model)):
+    if calls.program:
+        return problem
+    steps = find_inherited_steps(calls.loaded.model)
+    if not steps:
         return problem
     return replace(problem, calls=ModelCalls(replace(calls.loaded, inherited_steps=steps), calls.bounds))
 
@@ -251,6 +258,7 @@ def _choose_bounds(options: ProblemOptions, model: Model, properties: tuple[str 
             defaults["processes"] = own.processes
     values = {field.name: getattr(options, field.name) for field in fields(Bounds)}
     given = {name: value for name, value in values.items() if value is not None}
+    # The option `groups` is text, and the field of `Bounds` has sets.
     given["groups"] = parse_process_sets(options.groups, f"--groups {options.groups}") if options.groups else ()
     given |= {name: bool(getattr(options, name)) for name in BOUND_FLAGS}
     return Bounds(**defaults | given)

@@ -333,6 +333,7 @@ class Result:
     def exit_code(self) -> int:
         """The exit code, as in TLC: 12 (safety) before 11 (stuck) before 13 (cycle); then 3 (incomplete) or 0."""
         violated = [p for p in self.properties if p.verdict == Verdict.VIOLATED]
+        # A program that fails has a counterexample, but its code is that of a model that raises.
         if self.program is not None and any(p.name == "NoFailure" for p in violated):
             return ModelError.exit_code
         codes = (violation_exit_code(p.name, p.is_lasso) for p in violated)

@@ -80,6 +80,7 @@ def apply_evidence(result: PropertyResult, evidence: Evidence) -> PropertyResult
     """Return a verdict with its counts of instances, after `require_evidence`. Its note says what was skipped."""
     if result.verdict == Verdict.NOT_APPLICABLE:
         return replace(result, evaluated=0)
+    # A counterexample is an instance, even if the search ended before it was counted.
     evaluated = max(evidence.evaluated, 1) if result.verdict == Verdict.VIOLATED else evidence.evaluated
     result = replace(result, evaluated=evaluated, skipped=evidence.skipped)
     checked = require_evidence(result.verdict, evaluated, reason=evidence.reason, remedy=evidence.remedy)
@@ -109,7 +110,7 @@ def qualify_unbreakable_order(result: Result) -> Result:
     If nothing else was checked, the result is incomplete. Otherwise the property holds, with the reason as its note.
     """
     applicable = [each.name for each in result.properties if each.verdict != Verdict.NOT_APPLICABLE]
-    is_alone = len(list_sought(applicable)) == 1
+    is_alone = len(list_sought(applicable)) == 1  # an `Incidental` property, which nobody asked for, does not count
 
     def qualify(each: PropertyResult) -> PropertyResult:
         evidence = _explain_small_bounds(each, result.bounds)

@@ -8,7 +8,7 @@ from precede.checker.support.errors import EnvironmentProblem
 
 def main() -> None:
     """Run the command line, or say which of its packages is missing."""
-    try:
+    try:  # `cli` imports click, so it cannot report that package as missing itself
         from precede.checker.cli import main as run_command_line
     except ModuleNotFoundError as error:
         if not (explanation := explain_missing_package(error)):

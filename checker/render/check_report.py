@@ -61,7 +61,7 @@ def _verdict_lines(result: Result, shown: str | None) -> list[Text]:
     if result.completed is not None:
         lines.append(Text(format_completed(result.completed)))
         warnings = list(dict.fromkeys((*warnings, *result.completed.warnings)))
-    if result.auto_stopped not in (None, result.stopped):
+    if result.auto_stopped not in (None, result.stopped):  # the verdict's line has `stopped` already
         lines.append(Text(f"--sends auto went no further: {result.auto_stopped}"))
     return [*lines, *warning_lines(warnings), *(Text(f"reading: {notice}") for notice in result.departures)]
 
@@ -75,8 +75,11 @@ def _verbose_summary(result: Result) -> list[Text]:
 
 
 def _brief_summary(result: Result) -> list[Text]:
-    is_decided = all(p.verdict != Verdict.INCOMPLETE or isinstance(p.name, Incidental) for p in result.properties)
-    return [*_brief_property_lines(result), *([] if is_decided else _ending_lines(result)), *_unexecuted_lines(result)]
+    lines = _brief_property_lines(result)
+    # No search goes on for an `Incidental` property, so it needs no excuse if that is left open.
+    if any(p.verdict == Verdict.INCOMPLETE and not isinstance(p.name, Incidental) for p in result.properties):
+        lines += _ending_lines(result)
+    return [*lines, *_unexecuted_lines(result)]
 
 
 def _ending_lines(result: Result) -> list[Text]:
@@ -108,14 +111,15 @@ def property_lines(properties: Sequence[PropertyResult], counterexample: str) ->
 def _brief_property_lines(result: Result) -> list[Text]:
     """Give the verdicts on the properties in one line, followed by the notes that the overall verdict lacks."""
     clauses = describe_verdicts(p for p in result.properties if p.witness is None)
-    if lengths := {p.name: counted(len(p.witness.schedule), "step") for p in rank_violations(result) if p.witness}:
+    lengths = {p.name: counted(len(p.witness.schedule), "step") for p in rank_violations(result) if p.witness}
+    if lengths:
         listed = (steps if len(lengths) == 1 else f"{steps} for {name}" for name, steps in lengths.items())
         clauses.insert(0, f"{counterexample_heading(result)}: {', '.join(listed)}")
     else:
         clauses.append(_describe_coverage(result))
     notes: dict[str, list[str]] = {}
     for p in result.properties:
-        if not isinstance(p.note, Detail) and p.note not in format_verdict(result):
+        if not isinstance(p.note, Detail) and p.note not in format_verdict(result):  # this skips an empty note too
             notes.setdefault(p.note, []).append(p.name)
     return [Text("; ".join(clauses)), *(Text(f"  {', '.join(names)}: {note}") for note, names in notes.items())]
 
@@ -127,8 +131,9 @@ def _describe_coverage(result: Result) -> str:
         counts = [(result.transitions, "step")]
     elif result.distinct_states is None:
         counts = [(result.local_states, "distinct process state"), (result.packets, "distinct packet")]
-    covered = " and ".join(f"{n:,} {noun}{'' if n == 1 else 's'}" for n, noun in counts if n is not None)
-    return f"explored {covered or 'nothing'} in {result.seconds:.2f} s{REDUCED_SUFFIX if result.reduced else ''}"
+    covered = " and ".join(counted(n, noun) for n, noun in counts if n is not None)
+    suffix = REDUCED_SUFFIX if result.reduced else ""
+    return f"explored {covered or 'nothing'} in {result.seconds:.2f} s{suffix}"
 
 
 def _unexecuted_lines(result: Result) -> list[Text]:

@@ -45,7 +45,7 @@ def counterexample_lines(trace: Trace, verbose: bool = False) -> list[Text]:
     if shows_values and not verbose:
         return lines
     lists_all = verbose or len(trace.steps) <= MAX_ROWS
-    skipped = 0 if lists_all else max(trace.violated_after - MAX_STEPS, 0)
+    skipped = 0 if lists_all else max(trace.violated_after - MAX_STEPS, 0)  # the run may go on after its violation
     lines.append(Text())
     if skipped:
         lines += fit_lines([f"{skipped:,} steps are not listed; `precede trace show` lists all", ""])
@@ -66,10 +66,11 @@ def trace_lines(
         lines.append(Text())
     if process is None:
         lines += draw_text(chart_of(trace), max_rows=None if verbose else 2 * MAX_ROWS)
-        lines += _cause_lines(trace, explain_messages(trace), verbose) if trace.violation else []
+        if trace.violation:
+            lines += _cause_lines(trace, explain_messages(trace), verbose)
         lines.append(Text())
     elif frames := _cause_lines(trace, [], verbose):
-        lines += [*frames[1:], Text()]
+        lines += [*frames[1:], Text()]  # with no diagram above them, their empty line moves to the end
     return lines + fit_lines([*steps, "", *heading_lines(trace, default_readings=verbose, violation=False)])
 
 
@@ -104,10 +105,11 @@ def _exception_lines(failure: Failure) -> list[Text]:
 
 def _compared_views(trace: Trace) -> list[Text]:
     """Return the last views of the replicas that disagree: the values that they show, as the program wrote them."""
+    # The last answer of each replica overwrites its earlier ones.
     answers = {exchange.process: exchange.answer for exchange in trace.program.exchanges} if trace.program else {}
     lines = []
     for replica in trace.compared:
-        with suppress(LookupError, ValueError, TypeError, RecursionError):
+        with suppress(LookupError, ValueError, TypeError, RecursionError):  # a stored answer may be any text
             view = json.dumps(json.loads(answers[replica])["view"], sort_keys=True, ensure_ascii=False)
             lines.append(f"  {trace.names.process(replica)}: {excerpt(view, MAX_VIEW_LENGTH)}")
     return fit_lines(lines)

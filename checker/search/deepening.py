@@ -69,8 +69,11 @@ def check_with_smaller_bounds(
         return _with_result(outcome, result)
     small = max(violated, key=lambda small: sum(p.verdict == Verdict.VIOLATED for p in small.result.properties))
     found = {p.name: p for p in small.result.properties if p.verdict == Verdict.VIOLATED}
+    # The counts of a small search are those of another bound, so only its verdicts and runs are taken.
     properties = tuple(replace(found[p.name], counts=p.counts) if p.name in found else p for p in result.properties)
     note = f"the violation was found by a search with {_describe_sends(small.result)}"
+    # A run with more sends may have fewer steps. The small search's outcome has the problem on which the run is
+    # replayed.
     result = replace(result, properties=properties, shortest=False, notes=(*result.notes, note))
     return _with_result(small.outcome, result)
 
@@ -102,15 +105,18 @@ class _Schedule:
         # Pause only the main search: not a small one, nor a later one (as for blocked senders), which names no engine.
         if series.running_sends or (self._progress.engine and not progress.engine):
             return
-        self._progress, self._own_seconds = progress, elapsed - series.extension_seconds
+        self._progress = progress
+        self._own_seconds = elapsed - series.extension_seconds
         if progress.memory_bytes > self._pause_memory:
-            self._pause_memory = inf
+            self._pause_memory = inf  # memory causes only this one pause
         elif elapsed < self._next_pause:
             return
         left = self._time_limit - elapsed
-        # Without a time limit, a pause may last about as long as the check has run. With one, all get half of it.
-        used = series.extension_seconds - series.sampling_seconds
-        seconds = max(FIRST_PAUSE, self._own_seconds) if left == inf else min(left, self._time_limit / 2 - used)
+        if left == inf:  # a pause may last about as long as the check has run
+            seconds = max(FIRST_PAUSE, self._own_seconds)
+        else:  # all pauses for small searches together get half of the time limit
+            used = series.extension_seconds - series.sampling_seconds
+            seconds = min(left, self._time_limit / 2 - used)
         with use_workers(1):  # the workers belong to the paused search
             series.extend(seconds, progress.engine, self._is_worth_a_pause, self._on_progress)
         elapsed = self._elapsed()
@@ -126,9 +132,10 @@ class _Schedule:
         if stopped.reason is StopReason.INTERRUPT:
             seconds, engine, is_worth_trying = SECONDS_AFTER_STOP, self._progress.engine, self._fits_in_time
         elif stopped.reason is StopReason.TIME_LIMIT:
+            # The limit is overrun only if the answer would otherwise have no completed bound at all.
             seconds = 0 if series.list_finished() else min(SECONDS_AFTER_STOP, self._time_limit / 10)
             engine, is_worth_trying = self._progress.engine, self._fits_in_time
-        else:
+        else:  # the limit was one on states or memory, so the rest of the time is free
             seconds, engine, is_worth_trying = self._time_limit - self._elapsed(), "", self._fits_in_memory
         if stopped.reason is StopReason.MEMORY:
             gc.collect()
@@ -179,6 +186,7 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
     if (limits.states, limits.seconds, limits.memory_bytes) == (None, None, None):
         limits = replace(limits, seconds=AUTO_SECONDS)
     memory = limits.memory_bytes or current_memory() + int(AUTO_MEMORY_SHARE * free_memory())
+    # One monitor holds the time limit for the whole series. A nested search stops when that does.
     nested = replace(limits, seconds=None, memory_bytes=memory, is_nested=True)
     last: SmallSearch[Outcome] | None = None
     reason = "no larger bound is possible"
@@ -186,7 +194,7 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
         try:
             for sends in range(1, series.max_sends + 1):
                 small = series.search(sends, series.engine, nested, on_progress)
-                result, sending = small.result, small.result.sending
+                result = small.result
                 if result.verdict == Verdict.VIOLATED:
                     return _with_result(small.outcome, replace(result, auto_stopped="a violation was found"))
                 if not small.is_finished and (last is None or is_interrupt(result.stopped)):
@@ -197,11 +205,13 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
                     break
                 last = small
                 # The model refuses further sends: no run has as many as this bound allows.
+                sending = result.sending
                 if sending is not None and sending.reached is not None and sending.reached < sends:
                     reason = "a larger bound has no further runs"
                     break
                 gc.collect()
         except (Aborted, ConfigurationError, UsageError) as error:
+            # A larger bound may be refused or hang where a smaller one was fine. The answer for that one stands.
             if last is None or is_interrupt(watch.reason):
                 raise
             reason = f"with {_describe_sends(last.result, more=1)}, {watch.reason or error}"

@@ -130,9 +130,11 @@ def build_series(
         # `--sends auto`, whose bound is MAX_SENDS, each is a check of its own.
         if search.engine != "states" and problem.bounds.sends < MAX_SENDS and may_rely_on_source(problem):
             search = replace(search, auto_symmetry="always")
+        # Calls of its own, so that a small search adds nothing to the label counts of the check that it interrupts.
         calls = series.running_calls = ModelCalls(problem.calls.loaded, bounds)
         return check(replace(problem, calls=calls, bounds=bounds, search=search, limits=limits), on_progress, series)
 
+    # `run` refers to this variable, so that a small search shares the series with the check itself.
     series: Series = SearchSeries(run, problem.bounds, problem.limits or Limits(), problem.search.engine)
     return series
 
@@ -205,7 +207,8 @@ class _EngineRunner:
 
     def run_states(self, problem: Problem, max_states: int | None = None) -> Result:
         """Run the state engine, on about `max_states` global states at most if that is given."""
-        search, keep = problem.search, "orbits" if problem.search.symmetry else problem.search.keep
+        search = problem.search
+        keep = "orbits" if search.symmetry else search.keep
         if (search.order, keep) == ("random", "rows"):
             from .directed.sampling import search_randomly
 
@@ -281,9 +284,9 @@ class _EngineRunner:
                 only_buffers=problem.search.engine != "histories",
             )  # fmt: skip
         except (UnconfirmedCallError, SymmetryRefused, MoreThanBuffers):
-            self.seconds += time.monotonic() - started
+            self.seconds += time.monotonic() - started  # another search follows, and gets only the time that is left
             raise
-        except (ForwardingNeeded, ImpureModel, CallDoesNotReturn):
+        except (ForwardingNeeded, ImpureModel, CallDoesNotReturn):  # these are ModelErrors too, but need no run
             raise
         except (ModelError, PropertyError) as failure:
             self.seconds += time.monotonic() - started
@@ -299,12 +302,16 @@ class _EngineRunner:
             trial = self.series.search(sends, "states", self._remaining_limits(max_states), self.on_progress)
         finally:
             self.seconds += search_time() - started
+        # The series may have had this search already, so the clock counts and not the search's own `seconds`.
         self._account_for(replace(trial.result, seconds=0.0))
         return trial
 
     def with_totals(self, result: Result) -> Result:
         """Return the result with the total time of all searches, and with what has interrupted any of them."""
-        return replace(result, seconds=self.seconds, stopped=result.stopped and (self.interrupted or result.stopped))
+        stopped = result.stopped
+        if stopped and self.interrupted:  # a search after an interrupt gets no time, and would blame the time limit
+            stopped = self.interrupted
+        return replace(result, seconds=self.seconds, stopped=stopped)
 
     def _account_for(self, result: Result) -> Result:
         """Add the time of a search to the total, remember whether it was interrupted, and return its result."""
@@ -332,6 +339,7 @@ def _drop_undecided_incidentals(result: Result) -> Result:
 def _allows_histories(problem: Problem) -> bool:
     """Return whether histories apply, and no option or property requires global states."""
     search, limits = problem.search, problem.limits or Limits()
+    # An order, fingerprints and --max-states are all about global states.
     if search.order != "bfs" or search.keep != "rows" or limits.states is not None:
         return False
     reason = explain_unsupported(problem.calls, problem.bounds, problem.scenario)
@@ -354,14 +362,17 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
         is_small = states < SMALL_PROBLEM_STATES
         is_left_to_states = is_small or not is_long_search(problem.bounds)  # by the rules below
         has_costly_calls = calls >= MANY_CALLS and not problem.calls.loaded.built_in
-        if may_buffer and has_costly_calls and is_left_to_states and (result := _try_buffers(problem, engines)):
-            return result
+        if may_buffer and has_costly_calls and is_left_to_states:
+            result = _try_buffers(problem, engines)
+            if result is not None:
+                return result
         if is_small or _needs_no_first_search(problem, engines.series):
             return search_states(problem, engines.run_states, is_large=not is_small)
     max_states = INITIAL_SEARCH_STATES if problem.scenario else SHORT_SEARCH_STATES
     first = engines.run_states(problem, max_states)
     if first.stop_reason is not StopReason.STATE_LIMIT:
         return first
+    # Breadth-first search has found shortest counterexamples for what it has violated, so that is settled.
     rest = without_violated(problem, first)
     if _allows_histories(rest) and is_faster_than_states(rest.calls, rest.bounds, rest.properties, rest.scenario):
         with suppress(MoreThanBuffers):
@@ -412,9 +423,9 @@ def _estimate_size(problem: Problem, engines: _EngineRunner) -> tuple[float, flo
             return inf, inf
         states.append(trial.result.distinct_states or 1)
         calls.append(sum(trial.outcome.problem.calls.marks.values()))
-    return extrapolate_geometrically(states, problem.bounds.sends), extrapolate_geometrically(
-        calls, problem.bounds.sends
-    )
+    expected_states = extrapolate_geometrically(states, problem.bounds.sends)
+    expected_calls = extrapolate_geometrically(calls, problem.bounds.sends)
+    return expected_states, expected_calls
 
 
 def _run_histories_then_states(problem: Problem, engines: _EngineRunner, shorter_within: int) -> Result:
@@ -426,6 +437,7 @@ def _run_histories_then_states(problem: Problem, engines: _EngineRunner, shorter
         calls.forget_marks()
         states = search_states(problem, engines.run_states)
         return replace(states, notes=(*states.notes, Detail(CALLED_IN_NO_RUN)))
+    # No engine can decide an `empty` property, which no run puts to the test. After a limit, none has room left.
     undecided = [p.name for p in result.properties if p.verdict == Verdict.INCOMPLETE and not p.empty]
     if result.stop_reason not in (None, StopReason.UNBOUNDED_HISTORY) or not undecided:
         return result
@@ -443,11 +455,12 @@ def _merge_results(histories: Result, states: Result) -> Result:
     by_name = {p.name: p for p in states.properties}
     properties = tuple(by_name.get(p.name, p) for p in histories.properties)
     counts = ("judged", "distinct_states", "transitions", "depth", "reduced", "peak_memory_bytes", "labels")
+    incomplete = [p for p in properties if p.verdict == Verdict.INCOMPLETE]
     return replace(
         histories,
         properties=properties,
-        complete=all(p.verdict != Verdict.INCOMPLETE or p.empty for p in properties),
-        stopped=states.stopped if any(p.verdict == Verdict.INCOMPLETE for p in properties) else None,
+        complete=all(p.empty for p in incomplete),  # for an `empty` one, all runs were covered
+        stopped=states.stopped if incomplete else None,
         repeated_delivery=histories.repeated_delivery or states.repeated_delivery,
         shortest=histories.shortest and (states.shortest or not states.reduced),
         notes=(*histories.notes, Detail(f"{', '.join(by_name)}: checked on global states (engine states)")),

@@ -49,13 +49,18 @@ class CheckOutcome(JobResult):
             return None
         from precede.checker.core.trace.recorder import record_trace
 
-        calls, bounds, scenario, run = self.problem.calls, self.problem.bounds, self.problem.scenario, violation.witness
-        return record_trace(calls, bounds, run.schedule, property=violation.name, witness=run, scenario=scenario)
+        problem = self.problem
+        run = violation.witness
+        return record_trace(
+            problem.calls, problem.bounds, run.schedule, property=violation.name, witness=run, scenario=problem.scenario
+        )
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the verdict, the shortest counterexample if there is one, and what was covered."""
-        yield from filter(None, [self.hint])
-        model, run = self.problem.calls.model, []
+        if self.hint:
+            yield self.hint
+        model = self.problem.calls.model
+        run: list[Text] = []
         try:
             trace = self.trace
         except PrecedeError:  # the verdict stands, although its run cannot be recorded
@@ -80,4 +85,5 @@ class CheckOutcome(JobResult):
             assert self.trace is not None
             lines = list(map(str, counterexample_lines(self.trace)))
         text = "\n".join(lines).strip("\n")
+        # The text has the model's values, which must not control the terminal.
         return CONTROL_CHARACTERS.sub("\ufffd", f"found so far: {violation.name} is violated\n\n{text}\n")

@@ -54,7 +54,7 @@ def search_states(problem: Problem, run: RunStates, first: Result | None = None,
     problem.calls.forget_marks()
     if may_reduce(problem):
         reduced = run(replace(without_violated(problem, first), search=REDUCED_SEARCH), None)
-        if reduced.stopped != NOTHING_REDUCED:
+        if reduced.stopped != NOTHING_REDUCED:  # else it has given up early, and the full search starts again
             with problem.calls.marks_apart():
                 return merge_violations(first, complete_reduced_result(problem, run, reduced))
         problem.calls.forget_marks()
@@ -69,8 +69,10 @@ def complete_reduced_result(problem: Problem, run: RunStates, reduced: Result) -
     if not has_cycles and (not violated or reduced.stop_reason not in (None, StopReason.OTHER)):
         return replace(reduced, shortest=not violated)
     cyclic = {p.name for p in reduced.properties if p.name in LIVENESS and p.verdict == Verdict.INCOMPLETE}
-    names = violated | cyclic if has_cycles else violated
-    full = run(_with_properties(problem, names), None if has_cycles else SHORTENING_STATES)
+    if has_cycles:  # a verdict depends on the full search, so it gets no limit of its own
+        full = run(_with_properties(problem, violated | cyclic), None)
+    else:
+        full = run(_with_properties(problem, violated), SHORTENING_STATES)
     # Take a result of the full search unless it has merely failed to reach a violation that is already known.
     found = {p.name: p for p in full.properties if p.verdict == Verdict.VIOLATED or p.name not in violated}
     properties = tuple(_take_shorter(p, found[p.name]) if p.name in found else p for p in reduced.properties)
@@ -108,5 +110,5 @@ def merge_violations(first: Result, later: Result) -> Result:
     by_name = {p.name: p for p in later.properties}
     violated = {p.name for p in later.properties if p.verdict == Verdict.VIOLATED}
     by_name |= {p.name: p for p in first.properties if p.verdict == Verdict.VIOLATED and p.name not in violated}
-    properties = tuple(by_name[p.name] for p in first.properties)
+    properties = tuple(by_name[p.name] for p in first.properties)  # only `first` has them all, in the user's order
     return replace(later, properties=properties, repeated_delivery=first.repeated_delivery or later.repeated_delivery)

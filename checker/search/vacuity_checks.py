@@ -72,11 +72,11 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
         return result
     allowed = count_allowed_sends(problem)
     # If no send was ever refused, a run can have them all. For a scenario, a "holds" shows that one run finishes it.
-    if not result.refuses_sends and (
-        problem.scenario is None or any(p.verdict == Verdict.HOLDS for p in result.properties)
-    ):
+    allows_all_sends = problem.scenario is None or any(p.verdict == Verdict.HOLDS for p in result.properties)
+    if allows_all_sends and not result.refuses_sends:
         return replace(result, sending=SendingReport(allowed, reached=allowed, blocked=False))
-    watch = _new_monitor(problem, result, MAX_STATES_AFTER_WALKS if has_walked else _state_budget(result), on_progress)
+    max_states = MAX_STATES_AFTER_WALKS if has_walked else _state_budget(result)
+    watch = _new_monitor(problem, result, max_states, on_progress)
     with calls.program or nullcontext(), calls.marks_apart(), watch:
         sending = check_send_progress(calls, bounds, problem.scenario, allowed, watch)
     return replace(result, sending=sending, seconds=result.seconds + watch.seconds)
@@ -87,7 +87,7 @@ def _state_budget(result: Result) -> int:
     if result.engine == "spark" or result.omission_probability is not None:  # its states were not all in memory
         return MAX_STATES
     known_to_fit = (result.distinct_states or 0) * (REDUCTION_FACTOR if result.reduced else 1)
-    return max(MAX_STATES, known_to_fit + 1)
+    return max(MAX_STATES, known_to_fit + 1)  # a search stops as soon as it has as many states as its limit
 
 
 def _new_monitor(problem: Problem, result: Result, states: int | None, on_progress: OnProgress) -> LimitMonitor:
@@ -109,6 +109,7 @@ class _SendProgressSearch(BreadthFirstSearch):
 
     @property
     def is_decided(self) -> bool:
+        # A blocked sender alone does not end the search, which must also find the most sends of any run.
         return self.reached_sends == self.allowed_sends and super().is_decided
 
     def _frontier(self) -> Array:
@@ -139,10 +140,12 @@ def check_send_progress(
         if search.complete and bit not in search.violations and (lasso := search.search_lasso(find_livelock)):
             counterexample = build_lasso_result(search, SEND_PROGRESS.name, *lasso).witness
     except (Aborted, MemoryError):
-        search.complete, watch.reason = False, watch.reason or OUT_OF_MEMORY
+        search.complete = False
+        watch.reason = watch.reason or OUT_OF_MEMORY
     watch.finished = True
     if bit in search.violations:
         counterexample = build_counterexample(search, bit, SEND_PROGRESS.name)
+    # In an unfinished search, the most sends so far are only a lower bound, unless no run can have more.
     reached = search.reached_sends if search.complete or search.reached_sends == allowed else None
     if counterexample is None:
         return SendingReport(allowed, reached, blocked=False if search.complete else None, stopped=watch.reason)
@@ -189,6 +192,7 @@ def explain_unfinished_scenario(
 
 def _describe_missing_event(space: StateSpace, reached: Array, scenario: Scenario) -> str:
     """Describe the first send, or else delivery, that is in none of the `reached` states."""
+    # For each process, over all states: the most messages that it has sent, and the union of its deliveries.
     sent = space.count_sends(reached).max(axis=0)
     delivered = np.bitwise_or.reduce(space.delivery_masks(reached), axis=0)
     for message in scenario.messages:

@@ -82,9 +82,11 @@ def worst_exit_code(codes: Iterable[int]) -> int:
 
     The code of an error, such as 75, beats all findings. Among errors, the first one counts.
     """
-    return min(
-        codes, key=lambda code: EXIT_CODE_PRECEDENCE.index(code) if code in EXIT_CODE_PRECEDENCE else -1, default=HOLDS
-    )
+
+    def rank(code: int) -> int:
+        return EXIT_CODE_PRECEDENCE.index(code) if code in EXIT_CODE_PRECEDENCE else -1
+
+    return min(codes, key=rank, default=HOLDS)  # of equal ranks, `min` returns the first
 
 
 def verdict_exit_code(verdict: str, violations: Iterable[int] = (VIOLATED,)) -> int:

@@ -25,7 +25,9 @@ class _CheckCommand(click.Command):
         words: list[str] = []
         for word in args:
             follows_known_file = len(words) >= 2 and words[-2] == "--known"
-            words += ["--known", word] if follows_known_file and not word.startswith("-") else [word]
+            if follows_known_file and not word.startswith("-"):
+                words.append("--known")  # so the next word follows a known file too
+            words.append(word)
         return super().parse_args(ctx, words)
 
 

@@ -38,7 +38,7 @@ def run_and_report(
     json_target: str | None = None,
 ) -> int:  # fmt: skip
     """Do `run_job`, and `report` its result."""
-    with limit_report(getattr(options, "time_limit", None)):
+    with limit_report(getattr(options, "time_limit", None)):  # not every job has a time limit
         return report(run_job(dispatcher, options, trace_target, json_target), trace_target, json_target)
 
 
@@ -50,7 +50,7 @@ def run_job(
 
     If the job fails with an error that carries a run, such as the steps to a model's exception, report that run first.
     """
-    probe_targets(json_target, trace_target)
+    probe_targets(json_target, trace_target)  # before the job, so that a wrong path does not cost its result
     try:
         with ProgressLine() as progress:
             return dispatcher(options, progress)
@@ -108,11 +108,13 @@ def _write_traces(result: JobResult, target: str, out: Console) -> None:
 def _offer_page(result: JobResult, trace_target: str | None, out: Console) -> None:
     context = click.get_current_context(silent=True)
     if context is not None and context.meta.get(OPEN):
-        out.print("\n" + ("no counterexample, so no page" if result.trace is None else open_run(result.trace)))
+        notice = "no counterexample, so no page" if result.trace is None else open_run(result.trace)
+        out.print(f"\n{notice}")
     elif (lines := page_command(trace_target)) and _has_run(result, trace_target):
         if isinstance(result.trace, Trace):
             lines += listing_command(result.trace, trace_target)
-        out.print(("\n" if trace_target is None else "") + "\n".join(lines))
+        gap = "\n" if trace_target is None else ""  # `_write_traces` has begun the paragraph otherwise
+        out.print(gap + "\n".join(lines))
 
 
 def _has_run(result: JobResult, trace_target: str | None) -> bool:

@@ -66,8 +66,9 @@ def slice_tests(run: RunLog, call: Call, tests: Iterable[Evaluation]) -> Slice:
 
     If they use a constant that a function has returned, such as `WAIT`, the tests that chose it count too.
     """
-    tested, updates = dict.fromkeys(tests), run.flow.find_updates(call.log, call.after, call.origins)
-    while True:
+    tested = dict.fromkeys(tests)  # a set that keeps its order
+    updates = run.flow.find_updates(call.log, call.after, call.origins)
+    while True:  # each pass adds a test, and a call has only finitely many
         found = _slice_call(call, [link for test in tested for link in run.flow.origins.get(test, ())], updates)
         results = [link.evaluation for link in found.links if link.evaluation.site.role == "result" and not link.inputs]
         choosing = list_tested([test for result in results for test in explain_result(result)])
@@ -78,18 +79,22 @@ def slice_tests(run: RunLog, call: Call, tests: Iterable[Evaluation]) -> Slice:
 
 def _slice_call(call: Call, roots: Iterable[Link], updates: Set[Link] | None = None) -> Slice:
     """Follow links back through one call. Given its `updates` of the state, stop at these; else go through them."""
-    found, reached, pending = Slice(), set[Link](), list(roots)
+    found = Slice()
+    reached: set[Link] = set()
+    pending = list(roots)
     while pending:
         link = pending.pop()
         if link in reached:
             continue
         reached.add(link)
-        if link.log is not call.log:
-            found.headers += [link] if link.is_header else []
-        elif isinstance(link, StateRead) and (updates is not None or not link.inputs):
+        if link.log is not call.log:  # the slice ends at another call; `find_chain` follows a header into it
+            if link.is_header:
+                found.headers.append(link)
+        elif isinstance(link, StateRead) and (updates is not None or not link.inputs):  # inputs: written in this call
             found.parts.append(link)
             name = name_part(call.before, link.path, first_index=0) or "state"
-            found.reads += [_Read(f"{name} = {link.shown}", link.writer, link.is_certain)] if link.writer else []
+            if link.writer:
+                found.reads.append(_Read(f"{name} = {link.shown}", link.writer, link.is_certain))
         elif updates and (writer := _find_writer_of_next_state(link, updates)):
             found.reads.append(_Read(link.setting, writer))
         else:
@@ -107,6 +112,7 @@ def _find_writer_of_next_state(link: Link, updates: Set[Link]) -> Link | None:
     site = link.evaluation.site
     if not link.setting:
         return None
+    # `clock = merge(clock, stamp)` updates the variable. An assignment that does not read it defines a new value.
     if link.variable and site.role != "update":
         names = {node.id for node in ast.walk(site.node) if isinstance(node, ast.Name)}
         if link.variable not in names:
@@ -127,7 +133,7 @@ def _describe_writers(reads: Sequence[_Read], read_by: str) -> list[ChainLine]:
         if len(parts) > MAX_CHAIN_PARTS:
             parts[MAX_CHAIN_PARTS - 1 :] = [f"and {len(parts) - MAX_CHAIN_PARTS + 1} more"]
         line = describe_link(group[0].writer)
-        if not all(read.writer.value.endswith(UNCHANGED) for read in group):
+        if not all(read.writer.value.endswith(UNCHANGED) for read in group):  # the line speaks for all its executions
             line = line._replace(value=line.value.removesuffix(UNCHANGED))
         line = line._replace(is_uncertain=not all(read.is_certain for read in group))
         lines.append(line._replace(role=read_by, parts=tuple(parts), callers=_list_callers(group[0].writer.evaluation)))
@@ -137,6 +143,7 @@ def _describe_writers(reads: Sequence[_Read], read_by: str) -> list[ChainLine]:
 def _drop_inner_parts(reads: Sequence[_Read]) -> Iterator[_Read]:
     """Yield the reads, the latest writer first, but no part that lies in one whose writer is the same or later."""
     inner_prefixes: tuple[str, ...] = ()
+    # For one writer the shorter name comes first, so that `clock` is met before `clock[2]`.
     for read in sorted(set(reads), key=lambda read: (-read.writer.time, len(read.text.partition(" = ")[0]))):
         if not read.text.startswith(inner_prefixes):
             name = read.text.partition(" = ")[0]
@@ -147,6 +154,7 @@ def _drop_inner_parts(reads: Sequence[_Read]) -> Iterator[_Read]:
 def _describe_computation(links: Iterable[Link]) -> list[ChainLine]:
     """Return the lines that computed a header, the latest first, each with the last value that it gave."""
     by_line: dict[SourceLine, Link] = {}
+    # The last link of a line wins: the one that makes the header, else one with a value to show, else the latest.
     for link in sorted(filter(_is_computation, links), key=lambda link: (link.is_header, bool(link.value), link.time)):
         by_line[_quote(link.evaluation)] = link
     chosen = sorted(by_line.values(), key=lambda link: -link.time)

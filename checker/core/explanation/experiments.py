@@ -63,10 +63,10 @@ def find_loss(real: FaultyRun) -> Finding | None:
         return finding
     unprotected = len(path)  # from this point on, nothing protects the overtaken message
     for index in reversed(range(len(path))):
-        if path[index].packet is not None:
+        if path[index].packet is not None:  # only a state can send the extra message of this experiment
             continue
         is_protected = protects(real, path[index])
-        if is_protected is None:
+        if is_protected is None:  # the experiment shows nothing here, which leaves only the twins
             break
         if is_protected and unprotected == index + 1:  # the very next state has lost the protection
             return _confirm_forgetting(real, path[unprotected])
@@ -82,7 +82,8 @@ def _find_missing_copy(real: FaultyRun, last: Point) -> Finding | None:
     The experiment adds that copy in the step where the process got the message. The step is to blame if the early
     message then waits, and is delivered later without a violation. This applies only if all headers are equal.
     """
-    number, process = real.sends[real.overtaken], last.process
+    number = real.sends[real.overtaken]
+    process = last.process
     got = (n for n, transit in real.receipts.items() if transit.copy == (real.overtaken, process))
     step = number if process == real.overtaken_sender else next(got, last.step)
     headers = {show(t.packet.control) for n in real.sends.values() for t in real.steps[n - 1].transmitted}
@@ -111,10 +112,12 @@ def _find_reordering(real: FaultyRun, path: Sequence[Point]) -> Finding | None:
     one, which has arrived before it with the same control information."""
     hops = [point for point in path if point.packet and point.packet.message == real.early]  # the first is its sender's
     points = (*hops[1:], Point(len(real.steps), real.receiver))
-    if (point := next((point for point in points if _passes_held_message(real, point)), None)) is None:
-        return None
-    deed = f"In step {{step}}, {{process}} {'transmits' if point.packet else 'delivers'} {{early}} before {{first}}"
-    return Finding("reordered", point, f"{deed}, which arrived there earlier with the same header")
+    for point in points:
+        if _passes_held_message(real, point):
+            verb = "transmits" if point.packet else "delivers"
+            deed = f"In step {{step}}, {{process}} {verb} {{early}} before {{first}}"
+            return Finding("reordered", point, f"{deed}, which arrived there earlier with the same header")
+    return None
 
 
 def _passes_held_message(real: FaultyRun, point: Point) -> bool:
@@ -137,7 +140,10 @@ def _follow_signal(real: FaultyRun, path: Sequence[Point]) -> Finding | None:
     If it shows the dependency, as a token may, the path goes on from its receipt. If not, it has left too early.
     """
     signals = [(n, real.point_of(transit)) for n, transit in real.receipts.items() if transit.message is None]
-    if not signals or not (twin := real.omit_record(path)) or not real.is_same(twin, path[-1]):
+    if not signals:
+        return None
+    twin = real.omit_record(path)
+    if not twin or not real.is_same(twin, path[-1]):  # the packet itself may carry the dependency
         return None
     for number, point in reversed(signals):
         follows_overtaken = point.process == real.overtaken_sender and point.step > real.sends[real.overtaken]
@@ -145,7 +151,7 @@ def _follow_signal(real: FaultyRun, path: Sequence[Point]) -> Finding | None:
             continue
         run = real.runs[number - 1].branch()
         signalled = run.in_transit.pop(real.receipts[number].number).packet.to
-        if real.is_early_delivered(real.repeat_rest(number, run)[-1]):
+        if real.is_early_delivered(real.repeat_rest(number, run)[-1]):  # so this signal was not needed
             continue
         if real.is_same(twin, point) or not find_packet(twin, point):
             seen = "Without the signal that {process} transmits in step {step}, the same steps do not deliver {early}"
@@ -164,10 +170,12 @@ def _confirm_forgetting(real: FaultyRun, point: Point) -> Finding | None:
     old, new = (real.runs[n].states[point.process] for n in (point.step - 1, point.step))
     if show(old) == show(new):
         return None
-    before, restoring = fields_of(old), list[str]()
+    before = fields_of(old)
+    restoring: list[str] = []
     for name in differing_fields(old, new):
         with suppress(Exception):  # the model may fail in a state that it never has
-            restoring += [name] if protects(real, point, with_field(new, name, before[name])) else []
+            if protects(real, point, with_field(new, name, before[name])):
+                restoring.append(name)
     seen = "An extra message from {process} to {receiver} waits for {first} if sent just before step {step}"
     return Finding("forgotten", point, f"{seen}, but not if sent just after", tuple(restoring))
 
@@ -180,16 +188,16 @@ def _compare_with_twins(real: FaultyRun, path: Sequence[Point], without_record: 
     twins = [twin for twin in (without_record, *real.build_twins(path)) if twin and find_packet(twin, path[-1])]
     if path[-1].packet and show(path[-1].packet.packet.control) in (show(None), show(())):  # it has no header
         return _find_hasty_packet(real, path, twins[-1]) if twins else None
-    found = [  # for each such twin, with the index of its first point that is the same
-        (next(index for index, point in enumerate(path) if real.is_same(twin, point)), twin)
-        for twin in twins
-        if real.is_same(twin, path[-1])
-    ]
+    found: list[tuple[int, Twin]] = []  # each such twin, after the index of its first point that is the same
+    for twin in twins:
+        if real.is_same(twin, path[-1]):
+            first_same = next(index for index, point in enumerate(path) if real.is_same(twin, point))
+            found.append((first_same, twin))
     if not found:
         return _blame_counter(real, path, twins[-1]) if twins else None
     index, twin = min(found, key=lambda pair: pair[0])
     if index and path[index].packet is None and _may_await_signal(real, path, index):
-        index, twin = found[0]
+        index, twin = found[0]  # only the twin without a record can still tell, and it is the first if it is there
         if twin is not without_record:
             return None
     return _blame_point(real, path, index, twin, lacks_record=twin is without_record)
@@ -197,7 +205,8 @@ def _compare_with_twins(real: FaultyRun, path: Sequence[Point], without_record: 
 
 def _blame_point(real: FaultyRun, path: Sequence[Point], index: int, twin: Twin, lacks_record: bool) -> Finding | None:
     """Classify `path[index]`, the first point that is the same in `twin`. `lacks_record` describes that twin."""
-    point, follows_state = path[index], index > 0 and path[index - 1].packet is None
+    point = path[index]
+    follows_state = index > 0 and path[index - 1].packet is None
     copies = [transit.copy for transit in real.steps[point.step - 1].transmitted]
     if point.step == real.sends[real.overtaken] and (real.overtaken, real.receiver) not in copies:
         return None  # it goes through a relay, which may be the one to keep the record
@@ -205,8 +214,10 @@ def _blame_point(real: FaultyRun, path: Sequence[Point], index: int, twin: Twin,
         return None  # the message in it has other destinations in the twin, which `show` does not tell
     if point.packet is None:
         is_unchanged = len({show(real.runs[n].states[point.process]) for n in (point.step - 1, point.step)}) == 1
-        seen = f"After step {{step}}, {{process}} has the same state as in a run in which {twin.change}"
-        seen = "Step {step} does not change the state of {process}" if is_unchanged else seen
+        if is_unchanged:
+            seen = "Step {step} does not change the state of {process}"
+        else:
+            seen = f"After step {{step}}, {{process}} has the same state as in a run in which {twin.change}"
         return Finding("forgotten" if follows_state else "unrecorded", point, seen)
     if follows_state and point.process != real.overtaken_sender and not lacks_record:
         # The state differs from the twin's, but perhaps only by a count of deliveries, which is no record. So blame the
@@ -250,15 +261,18 @@ def _blame_counter(real: FaultyRun, path: Sequence[Point], twin: Twin) -> Findin
     Replace each 0 in the differing parts by 1. If the receiver still delivers, nothing is concluded. If not,
     the sender is blamed if sending the overtaken message again does not change its state.
     """
-    last, other = path[-1], find_packet(twin, path[-1])
+    last = path[-1]
+    other = find_packet(twin, last)
     assert last.packet is not None and other is not None
-    run, packet = real.runs[last.step].branch(), last.packet.packet
+    run = real.runs[last.step].branch()
+    packet = last.packet.packet
     with suppress(Exception):  # the model may fail on a packet that it never makes
         changed = packet._replace(control=_zeros_to_ones(packet.control, other.packet.control))
         run.in_transit[last.packet.number] = last.packet._replace(packet=changed)
         if real.is_early_delivered(real.repeat_rest(last.step, run)[-1]):
             return None
-        (step, process, _), send = path[0], real.sends[real.overtaken]
+        step, process, _ = path[0]
+        send = real.sends[real.overtaken]
         again = real.runs[send].branch()
         again.take(real.steps[send - 1].event)
         if step == send and show(again.states[process]) == show(real.runs[send].states[process]):
@@ -280,7 +294,8 @@ def _zeros_to_ones(value: Any, twin: Any) -> Any:
     if type(value) in (set, frozenset):
         return type(value)(part if part in (twin or ()) else _zeros_to_ones(part, None) for part in value)
     if type(value) in (list, tuple):
-        return type(value)(map(_zeros_to_ones, value, (*(twin or ()), *[None] * len(value))))
+        padded = (*(twin or ()), *[None] * len(value))  # `map` ends with the shorter, which must be `value`
+        return type(value)(map(_zeros_to_ones, value, padded))
     for name, part in fields_of(value).items():
         value = with_field(value, name, _zeros_to_ones(part, fields_of(twin).get(name)))
     return value

@@ -79,7 +79,8 @@ def add_listing(trace: Trace) -> Trace:
 
 def explain_messages(trace: Trace) -> list[Explanation]:
     """Explain the wrong delivery, or the first stuck messages."""
-    wrong, stuck = trace.wrong_delivery, find_stuck_messages(trace)[:MAX_REASONS]
+    wrong = trace.wrong_delivery
+    stuck = find_stuck_messages(trace)[:MAX_REASONS]
     if trace.is_of_log or trace.is_of_replicas or not (wrong or stuck):
         return []
     trace = add_listing(trace)
@@ -100,7 +101,9 @@ def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose
     Unless `verbose`, all but the first only have their tests, and a final state is listed only for want of tests.
     A line of the source is quoted once, and from then on named by its file and number.
     """
-    lines, listed, quoted = [], set(), set[SourceLine]()
+    lines: list[str] = []
+    listed: set[int] = set()  # the processes whose final states have been shown
+    quoted: set[SourceLine] = set()
     for one in explanations:
         lines += ["", one.sentence, *(f"  {row}" for row in one.values)]
         lines += [f"  {file}:{line}: `{text}`" for file, line, text in one.lines]
@@ -113,17 +116,19 @@ def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose
         if one.process not in listed and (verbose or not one.conditions):
             who = trace.names.process(one.process)
             for title, fields in (("buffer", one.buffer), ("final state", one.state)):
-                lines += [f"  {title} of {who}:"] if fields else []
+                if fields:
+                    lines.append(f"  {title} of {who}:")
                 lines += [f"    {name} = {value}" for name, value in fields]
             listed.add(one.process)
     if trace.explanation_error:
         lines += ["", f"The verdict stands, but its explanation failed: {trace.explanation_error}"]
-    return list(map(printable, lines))
+    return list(map(printable, lines))  # a trace may come from anywhere, and its text must not control the terminal
 
 
 def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -> list[Explanation]:
     """Give the receiver's tests, the chain that led to them, and what the experiments showed."""
-    loss, (message, process) = trace.lost_dependency, delivery
+    message, process = delivery
+    loss = trace.lost_dependency
     if loss and loss.kind == "ignored":  # only in an older trace; it said nothing about the cause
         loss = None
     if loss and not loss.observation:  # an older trace, whose kind of loss was partly a guess
@@ -131,14 +136,16 @@ def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -
         old = [Explanation(message, process, sentence, step=loss.step, values=loss.values, lines=loss.lines)]
         return old + _explain_delivery(replace(trace, lost_dependency=None), delivery, reason)
     remarks = [_describe_loss(loss)] if loss else []
-    if not (reason and (reason.conditions or reason.chain)):
-        remarks += _describe_unrecorded(reason) if reason else []
-        return [Explanation(message, process, " ".join(remarks), step=loss.step if loss else None)] if remarks else []
+    loss_step = loss.step if loss else None
+    if not (reason and (reason.conditions or reason.chain)):  # with nothing to quote, the remarks are the sentence
+        if reason:
+            remarks += _describe_unrecorded(reason)
+        return [Explanation(message, process, " ".join(remarks), step=loss_step)] if remarks else []
     deed = f"let it through after {_name_tests(reason)}:" if reason.conditions else "delivered it."
     sentence = f"Why {trace.names.message(message)} is delivered at {trace.names.place(process)}: "
     sentence += f"in step {reason.step}, {reason.method} {deed}"
     found = Explanation(message, process, sentence, reason.conditions, (*remarks, *_list_caveats(trace, reason)))
-    return [found._replace(step=loss.step if loss else None, tested=reason.step, chain=_list_sections(trace, reason))]
+    return [found._replace(step=loss_step, tested=reason.step, chain=_list_sections(trace, reason))]
 
 
 def _describe_loss(loss: LostDependency) -> str:
@@ -171,6 +178,7 @@ def _list_sections(trace: Trace, reason: Reason) -> tuple[ChainSection, ...]:
 
 
 def _identify_section(line: ChainLine) -> tuple[str, int, int]:
+    # The title of a computation names its step and process. The writers under one title come from any steps.
     return (line.role, line.step, line.process) if line.role == "computation" else (line.role, 0, 0)
 
 
@@ -243,7 +251,8 @@ def _name_time(line: ChainLine) -> str:
 
 def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason | None) -> Explanation:
     """Explain one stuck message, with the final state of its process. `reason` is None if no test is known."""
-    name, last = trace.names.message(message), trace.steps[trace.violated_after - 1]
+    name = trace.names.message(message)
+    last = trace.steps[trace.violated_after - 1]
     state = trace.state_before(trace.violated_after, process)
     is_refused = any((one.message, one.at) == (message, process) for one in last.waiting)
     buffer = {} if is_refused else dict(format_fields(state, lambda part: holds_message(part, message)))
@@ -313,7 +322,8 @@ def _list_notation_remarks(trace: Trace, reason: Reason) -> list[str]:
 def _condition_lines(conditions: tuple[Condition, ...]) -> list[str]:
     lines, previous = [], ""
     for one in conditions:
-        indent, place = "  " * (one.depth + 1), f"{one.file}:{one.line}: "
+        indent = "  " * (one.depth + 1)
+        place = f"{one.file}:{one.line}: "
         values = f": {'; '.join(one.values)}" if one.values else ""
         lines.append(f"{indent}{'' if place == previous else place}`{one.test}` {one.outcome}{values}")
         previous = place

@@ -37,17 +37,24 @@ def add_explanations(trace: Trace, start: Run, steps: Sequence[StepTaken]) -> Tr
     run = RunLog(start, steps[: trace.violated_after])
     loss = find_lost_dependency(trace, start, run.steps)
     finder = _ReasonFinder(run)
-    if (delivery := trace.wrong_delivery) is not None:
-        kind, found = "admitted", {delivery: finder.explain_delivery(*delivery)}
+    delivery = trace.wrong_delivery
+    if delivery is not None:
+        kind = "admitted"
+        found = {delivery: finder.explain_delivery(*delivery)}
     else:
-        kind, found = "untested", {one: finder.explain_wait(*one) for one in find_stuck_messages(trace)[:MAX_REASONS]}
-    if unrecorded := tuple(run.unrecorded)[:MAX_CHAIN_PARTS]:
+        kind = "untested"
+        found = {one: finder.explain_wait(*one) for one in find_stuck_messages(trace)[:MAX_REASONS]}
+    # This is read only now, since `explain_wait` makes further calls, which may meet more such code.
+    unrecorded = tuple(run.unrecorded)[:MAX_CHAIN_PARTS]
+    if unrecorded:
         for copy, reason in found.items():
-            found[copy] = (reason or Reason(kind, *copy, len(run.steps), "", ()))._replace(unrecorded=unrecorded)
+            known = reason or Reason(kind, *copy, step=len(run.steps), method="", conditions=())
+            found[copy] = known._replace(unrecorded=unrecorded)
     reasons = tuple(reason for reason in found.values() if reason is not None)
     if loss and reasons:
         lines = [SourceLine(line.file, line.line, line.text) for line in reasons[0].chain if line.step == loss.step]
         loss = loss._replace(lines=tuple(reversed(lines[:MAX_LOSS_ROWS])))
+    # The reasons end at the violation, but the listing also covers the steps after it.
     whole = run if len(run.steps) == len(steps) else RunLog(start, steps)
     return replace(trace, reasons=reasons, lost_dependency=loss, listing=build_listing(whole, trace.first_index))
 
@@ -60,8 +67,9 @@ class _ReasonFinder:
 
     def explain_delivery(self, message: MessageId, process: int) -> Reason | None:
         """Return the tests that let a message through in the last step."""
-        call, own_id = next(iter(self.run.calls_at(process)), None), self._id_in_model(message)
-        if call is None or call.log.step != len(self.run.steps):
+        call = next(iter(self.run.calls_at(process)), None)
+        own_id = self._id_in_model(message)
+        if call is None or call.log.step != len(self.run.steps):  # the last step could not be repeated
             return None
         tests = find_admission(call.log, own_id, is_received=_message_of(call) == own_id)
         return self._build_reason("admitted", message, call, tests)
@@ -73,13 +81,15 @@ class _ReasonFinder:
         reason = None if copies else self._explain_buffering(message, process)
         # A buffered message that is never tested may wait for a control message, such as a token.
         offered = copies or [transit for transit in refused if transit.message is None]
-        if offered and (reason is None or reason.kind == "untested") and (call := self.run.offer(process, offered[0])):
+        lacks_test = reason is None or reason.kind == "untested"
+        if offered and lacks_test and (call := self.run.offer(process, offered[0])):
             return self._build_reason("refused", message, call, find_refusal(call.log))
         return reason and reason._replace(missed=find_missed_delivery(self.run, reason, self._id_in_model(message)))
 
     def _explain_buffering(self, message: MessageId, process: int) -> Reason | None:
         """Go back through the calls that may have scanned the buffer, from `internal` in the last state."""
-        own_id, calls = self._id_in_model(message), self.run.calls_at(process)
+        own_id = self._id_in_model(message)
+        calls = self.run.calls_at(process)
         if has_internal_steps(self.run.model) and (idle := self.run.offer(process, None)):
             calls.insert(0, idle)
         for call in calls:
@@ -87,6 +97,7 @@ class _ReasonFinder:
             buffers = {name.rpartition(".")[2] for name, _ in format_fields(state, lambda x: holds_message(x, own_id))}
             if tests := find_passing_over(call.log, own_id) or find_skipped_scan(call.log, buffers):
                 return self._build_wait("passed over", message, call, tests)
+            # This call has brought the message, so no earlier one can have tested it.
             if _message_of(call) == own_id and not holds_message(encode(call.before), own_id):
                 return self._build_wait("untested", message, call, find_last_test(call.log))
         return None
@@ -94,14 +105,15 @@ class _ReasonFinder:
     def _build_wait(self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation]) -> Reason:
         """Return the reason for a buffered message, with what its process has done since the tests."""
         reason = self._build_reason(kind, message, call, tests)
-        if call.after is None:
+        if call.after is None:  # the call ran in the final state, so nothing has happened since
             return reason
         calls = [later for later in self.run.calls if later.log.process == reason.process]
         calls = calls[[later.log for later in calls].index(call.log) :]
         reason = reason._replace(changes=self._find_changes(calls, tests, self._id_in_model(message)))
         if not tests:
             return reason
-        test, times = tests[0], self.run.flow.times
+        test = tests[0]
+        times = self.run.flow.times
         evaluations = (evaluation for later in calls for evaluation in later.log.evaluations)
         repeats = (repeat for repeat in evaluations if repeat.site is test.site and not repeat.iterable)
         is_retested = any(times.get(repeat, 0) > times.get(test, 0) for repeat in repeats)
@@ -128,13 +140,16 @@ class _ReasonFinder:
             after = call.before if call.after is None else call.after
             for path, link in reversed(list_assigned(self.run, call)):
                 old, new = format_part(call.before, path), format_part(after, path)
+                # Two parts overlap if one path begins with the other, as `clock` and `clock[2]` do.
                 overlapping = [read for read in reads if path[: len(read.path)] == read.path[: len(path)]]
                 if call is calls[0] and any(read.inputs for read in overlapping):  # it was also written before the test
                     old = next((read.shown for read in reversed(overlapping) if read.path == path), "")
                     new = shorten(new, MAX_VALUE_LENGTH)
                 is_buffer = _holds(call.before, path[:1], message) or _holds(after, path[:1], message)
                 is_removal = _holds(call.before, path, message) and not _holds(after, (), message)
-                if link.time > tested and old != new and (is_removal or (overlapping and not is_buffer)):
+                # A change of the buffer matters only if it takes this message out of the state.
+                is_relevant = is_removal or (bool(overlapping) and not is_buffer)
+                if link.time > tested and old != new and is_relevant:
                     name = name_part(after, path, first_index=0) or "state"
                     old, new = (shorten(text, MAX_CHANGE_LENGTH) for text in (old, new))
                     change = f"changed {name} from {old} to {new}" if old else f"set {name} to {new}"

@@ -9,8 +9,8 @@ from collections import Counter
 from collections.abc import Iterator, Sequence, Set
 from typing import Any, NamedTuple
 
-from precede.models import Model, Packet, Signal, State, Step
-from ..causal_past import id_of
+from precede.models import Message, Model, Packet, Signal, State, Step
+from ..causal_past import MessageId, id_of
 from ..model_calls.snapshots import STATE_METHODS
 from ..protocols import OptionalStep, is_crash_notice
 from ..result import JointEvent
@@ -53,17 +53,21 @@ class RunLog:
     """
 
     def __init__(self, start: Run, steps: Sequence[StepTaken], first_step: int = 0) -> None:
-        self.model, self.steps, self.flow = start.calls.model, steps, DataFlow()
+        self.model = start.calls.model
+        self.steps = steps
+        self.flow = DataFlow()
         self.calls: list[Call] = []
         self.listed_calls: list[Call] = []
         self.is_complete = self.is_listed = True
         self.unrecorded: dict[str, None] = {}
         """The code of the model that ran without probes in any call, in order."""
         self._first_step = first_step
-        self._start, self._probed = start, ProbedModel(self.model, self.flow.assignments)
+        self._start = start
+        self._probed = ProbedModel(self.model, self.flow.assignments)
         self._states: dict[int, tuple[State, Set[Link]]] = {}
         """The state of each process, or its last one before a crash, with its origins."""
         self._packets: dict[int, Packet | Signal] = {}
+        """The packets that the repetitions made, by number. Only these objects have known origins."""
         self._restarted = Counter[int]()
         """How many messages each process had sent when it last began to number them anew."""
         for process, state in start.states.items():
@@ -84,7 +88,7 @@ class RunLog:
         log = Log(self.flow, len(self.steps), process, is_final=True)
         outcomes = self._probed.call(method, (state, *inputs), log, lambda _: True)
         self.unrecorded |= dict.fromkeys(log.unrecorded)
-        if outcomes != []:
+        if outcomes != []:  # None is a failed call, and no refusal
             return None
         self.calls.append(Call(log, method, state, next(iter(inputs), None), refused=transit and transit.number))
         return self.calls[-1]
@@ -93,13 +97,15 @@ class RunLog:
         if isinstance(step.event, JointEvent):
             self._repeat_joint(number, dict(step.states))
             return
-        kind, sender = getattr(step.event, "kind", ""), getattr(step.event, "process", None)
+        kind = getattr(step.event, "kind", "")  # only a fault has one
+        sender = getattr(step.event, "process", None)
         if kind == "duplicate" and step.taken and step.taken.number in self._packets:
             self._packets[step.transmitted[0].number] = self._packets[step.taken.number]
         for process, after in sorted(step.states, key=lambda pair: pair[0] != sender):  # a rendezvous begins there
-            if after is None:
+            if after is None:  # a crash
                 continue
-            state, own = self._states[process][0], [t for t in step.transmitted if t.packet.sender == process]
+            state, _ = self._states[process]
+            own = [t for t in step.transmitted if t.packet.sender == process]
             met = [t for t in step.transmitted if t.number in step.met and t.packet.to == process != sender]
             arguments: tuple[Any, ...]
             if kind == "restart" and step.called:
@@ -134,7 +140,8 @@ class RunLog:
             log, is_found = record_lines(
                 self._probed, "joint", (before,), number, 1, lambda joint: is_same_value(encode(joint.states), expected)
             )
-            self.listed_calls += [Call(log, "joint", before, None, after)] if is_found else []
+            if is_found:
+                self.listed_calls.append(Call(log, "joint", before, None, after))
         self.is_listed &= is_found
 
     def _is_affordable(self, step: int) -> bool:
@@ -147,7 +154,8 @@ class RunLog:
         packet = self._packets.get(transit.number, transit.packet)
         if is_crash_notice(packet):
             return "peer_crashed", (packet.sender,)
-        return "receive" if isinstance(packet, Packet) else "signal", (packet,)
+        method = "receive" if isinstance(packet, Packet) else "signal"
+        return method, (packet,)
 
     def _repeat(
         self, step: int, process: int, method: str, arguments: tuple[Any, ...], after: State, sent: Sequence[Transit]
@@ -168,16 +176,20 @@ class RunLog:
         outcomes = self._probed.call(method, arguments, log, is_real) if self._is_affordable(step) else None
         self.unrecorded |= dict.fromkeys(log.unrecorded)
         if not (outcomes and is_real(outcomes[-1].result)):
-            self._states[process], self.is_complete = (after, set()), False
+            # Go on from the real state, whose origins are unknown, so that the later steps can still be repeated.
+            self._states[process] = after, set()
+            self.is_complete = False
             is_found = False
-            if len(log.evaluations) >= log.max_evaluations:
+            if len(log.evaluations) >= log.max_evaluations:  # too long for probes, but its lines can still be listed
                 log, is_found = record_lines(self._probed, method, arguments, step, process, is_real)
-                self.listed_calls += [Call(log, method, before, None, after)] if is_found else []
+                if is_found:
+                    self.listed_calls.append(Call(log, method, before, None, after))
             elif self._is_affordable(step) and not log.unrecorded:  # the repetition has failed, or has differed
                 self.unrecorded[f"{method} in step {step}"] = None
             self.is_listed &= is_found
             return
-        result, origins = as_step(outcomes[-1].result), self._find_origins(outcomes[-1], method)
+        result = as_step(outcomes[-1].result)  # the call was ended at the alternative that `is_real`
+        origins = self._find_origins(outcomes[-1], method)
         packets = tuple(_match_packets(result, sent))
         self._states[process] = result.state, origins
         self._packets |= packets
@@ -189,10 +201,14 @@ class RunLog:
         step = self.steps[number - 1]
         if step.message and not step.taken and step.message.sender == process:
             return True
-        real = [message for message, at in step.deliveries if at == process]
-        # After a restart, the model has other numbers for the messages.
-        ids = [[m.sender if self._restarted[m.sender] else id_of(m) for m in each] for each in (real, result.delivered)]
-        return Counter(ids[0]) == Counter(ids[1]) if step.is_atomic else ids[0] == ids[1]
+
+        def identify(message: Message) -> int | MessageId:
+            # After a restart, the model has other numbers for the messages, so only their senders can be compared.
+            return message.sender if self._restarted[message.sender] else id_of(message)
+
+        real = [identify(message) for message, at in step.deliveries if at == process]
+        repeated = [identify(message) for message in result.delivered]
+        return Counter(real) == Counter(repeated) if step.is_atomic else real == repeated
 
     def _find_origins(self, outcome: Outcome, method: str) -> Set[Link]:
         """Return the origins of the new state."""

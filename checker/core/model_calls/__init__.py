@@ -173,14 +173,17 @@ class ModelCalls(RepeatedCalls):
             raise UsageError(
                 "--self at-send: this model does not transmit the own copy in its send; choose --self network"
             )
-        if own is None or not (receipts := self.receive(send.state, own)):
+        receipts = () if own is None else self.receive(send.state, own)
+        if not receipts:  # the send has delivered the message itself, or the copy has to wait
             yield send
             return
+        # `index` and `remove` would compare packets, and so run the `==` of the user's control information.
         index = next(index for index, packet in enumerate(send.packets) if packet is own)
         others = (*send.packets[:index], *send.packets[index + 1 :])
         for receipt in receipts:
             delivered = (*send.delivered, *receipt.delivered)
-            delivered = atomic(delivered) if type(receipt.delivered) is AtomicDelivery else delivered
+            if type(receipt.delivered) is AtomicDelivery:  # joining them has given a plain tuple
+                delivered = atomic(delivered)
             yield Step(receipt.state, (*others, *receipt.packets), delivered, send.depends_on, receipt.name)
 
     def receive(self, state: State, packet: Packet) -> tuple[Step, ...]:
@@ -306,7 +309,8 @@ class ModelCalls(RepeatedCalls):
 
     def labels(self, marks: dict[bytes, int] | None = None) -> tuple[LabelCount, ...] | None:
         """Return the coverage of the labelled statements in all calls, or those in `marks`; None without labels."""
-        counts, own = self._mark_counts if marks is None else marks, None
+        counts = self._mark_counts if marks is None else marks
+        own = None
         if self.loaded.labels is not None and self.loaded.labels.statements:
             own = self.loaded.labels.counts(counts, find_label_owners(self.model))
         if self._tracer is None:
@@ -339,7 +343,7 @@ class ModelCalls(RepeatedCalls):
                     result = _collect_steps(method, result)
             except BaseException as error:  # the full check explains it
                 raise_if_stop(error)
-                if isinstance(error, VariableChanged):
+                if isinstance(error, VariableChanged):  # the analysis that allowed single calls has assumed otherwise
                     self._checked_until = math.inf
                 elif isinstance(error, CallStopped):
                     self._record_stop(method, arguments, error)
@@ -352,7 +356,7 @@ class ModelCalls(RepeatedCalls):
             # matters only once the model is known to fill a dict from a set.
             if single and seen.bits and (seen.bits != OTHER_ORDER or self._fills_dict_from_set):
                 validated = self._test_observed_orders(single, method, validate, arguments, validated)
-                marks[:] = flags
+                marks[:] = flags  # the repetitions have overwritten them
             return validated
 
     def _run(self, method: str, arguments: tuple[Any, ...]) -> Any:
@@ -381,8 +385,10 @@ class ModelCalls(RepeatedCalls):
         if self._hidden_state is None and not self._is_built_in:
             self._hidden_state = HiddenStateDetector(self.model, self._start_all, self._is_repeatable)
         # Save what the call must not change.
-        is_mutable, may_change, has_sets = map(any, zip(*map(self._find_traits, arguments), strict=True))
-        if is_mutable:
+        traits = [self._find_traits(value) for value in arguments]
+        may_change = any(each.may_change for each in traits)
+        has_sets = any(each.has_sets for each in traits)
+        if any(each.is_mutable for each in traits):
             self._pure.is_mutable = True
         frozen_arguments = [freeze(value, []) for value in arguments] if may_change else None  # []: ignore aliases
         random_states = self._hidden_state.read_generators() if self._hidden_state else []
@@ -423,7 +429,8 @@ class ModelCalls(RepeatedCalls):
         self._awaits_analysis = False
         if self._hidden_state and self._hidden_state.is_unchanged():
             with suppress(NotAnalysable, RecursionError):
-                self._single, self._checked_until = SingleCaller(self._pure), 0
+                self._single = SingleCaller(self._pure)
+                self._checked_until = 0
                 self._calls_with_sets = 0  # the first calls that use an order get all orders, however late they come
 
     def _find_traits(self, value: Any) -> _Traits:
@@ -476,6 +483,7 @@ class ModelCalls(RepeatedCalls):
         places = [(frame.f_code.co_filename, line) for frame, line in traceback.walk_tb(error.__traceback__)]
         files = self._source_files()
         own_places = [(file, line) for file, line in places if file in files]
+        # The innermost frame may be in a library, and the user needs the line of the model that called it.
         file, line = (own_places or places)[-1]
         return self._error(f"{method} raised {format_exception(error)} ({file}, line {line})")
 
@@ -487,6 +495,7 @@ class ModelCalls(RepeatedCalls):
 
 def _collect_steps(method: str, result: Any) -> Any:
     """Return the alternatives of a built-in model as a tuple."""
+    # A generator may be endless. One more than the limit is enough for the validation to refuse it.
     return tuple(islice(result, MAX_ALTERNATIVES + 1)) if method in STEP_METHODS else result
 
 

@@ -167,6 +167,7 @@ def index_records(*records: PropertyRecord) -> dict[str, PropertyRecord]:
     for record in records:
         if by_name.setdefault(record.name, record) is not record:
             raise TypeError(f"two records are called {record.name}")
+        # Liveness and the local properties need none, since the engines check them with code of their own.
         if record.precondition is None and record.kind is not Kind.LIVENESS and record not in LOCAL_RECORDS:
             raise TypeError(f"the record of {record.name} has no precondition")
     return by_name

@@ -47,10 +47,11 @@ class RefusedSend(NamedTuple):
     sent: int
 
     def __str__(self) -> str:
-        after = f" after its {'first message' if self.sent == 1 else f'first {self.sent} messages'}"
-        return (
-            f"process {self.process} cannot send to {','.join(map(str, sorted(self.dests)))}{after * (self.sent > 0)}"
-        )
+        text = f"process {self.process} cannot send to {','.join(map(str, sorted(self.dests)))}"
+        if self.sent == 0:
+            return text
+        messages = "message" if self.sent == 1 else f"{self.sent} messages"
+        return f"{text} after its first {messages}"
 
 
 class FactHolder(NamedTuple):
@@ -66,6 +67,7 @@ def _list_deliveries(deliveries: Deliveries, latest: Latest) -> Iterator[tuple[i
     """Yield the `latest` deliveries, or else all: (process, message, all that it delivered before)."""
     for p, messages in enumerate(deliveries, 1):
         order = [id_of(message) for message in messages]
+        # The deliveries of the last step are the end of each process's list.
         count = len(order) if latest is None else sum(at == p for _, at in latest)
         yield from ((p, order[index], order[:index]) for index in range(len(order) - count, len(order)))
 
@@ -167,7 +169,7 @@ def find_opposite_orders(
     if not (inversion := find_inversion(deliveries, simultaneous)):
         return None
     p, q, first, second = inversion.one, inversion.other, id_of(inversion.first), id_of(inversion.second)
-    if acting == p:
+    if acting == p:  # the sentence ends with the process that is blamed
         p, q, first, second = q, p, second, first
     a, b = format_message_id(first), format_message_id(second)
     return Finding(f"process {p} delivers {a} before {b}, but process {q} delivers {b} before {a}", q, first)

@@ -73,6 +73,7 @@ class Run(System):
     def apply(self, event: Event) -> StepTaken:
         """Execute one event. Raises ImpossibleStep, with the reason, if it is not enabled."""
         step = self.take(event)
+        # `waiting_packets` calls the model for every packet in transit, which is why `take` does without it.
         return step._replace(waiting=self.waiting_packets(), held=self.held(), down=self.down)
 
     def take(self, event: Event) -> StepTaken:
@@ -98,6 +99,7 @@ class Run(System):
         description = _describe_step(event, message)
         if reason := self._why_not_send(p, dests):
             raise _impossible(description, reason)
+        # If the model does not send at all, `_choose_step` below says so, under any channel.
         if self.bounds.channel == "rendezvous" and self.ways_to_send(p, dests):
             return self._send_rendezvous(event, message, description)
         step = _choose_step(self._send_steps(p, dests), event.alternative, description, "the model does not send now")
@@ -112,6 +114,7 @@ class Run(System):
             raise _impossible(description, refusals[0] if refusals else f"it has no alternative {event.alternative}")
         send, *receipts = combinations[event.alternative]
         result = self._apply_effect(StepTaken(event, message), *send)
+        # The packets were put in transit only to get their numbers. Signals are no part of a rendezvous, and stay.
         received = frozenset(transit.number for transit in result.transmitted if transit.sent)
         for number in received:
             del self.in_transit[number]
@@ -148,7 +151,7 @@ class Run(System):
         reason = f"process {self.down[0]} is down" if self.down else "the model has no such step now"
         joint = _choose_step(self._joint_steps(), event.alternative, describe(event), reason)
         states = tuple(zip(self.processes, joint.states, strict=True))
-        for p, state in states:
+        for p, state in states:  # this is now the last step of each, and it has no packets that a crash could cut off
             self.locals[p] = self.locals[p]._replace(state=state, last=())
         return StepTaken(event, called=joint.name, states=states)
 
@@ -191,7 +194,7 @@ class Run(System):
             return self.calls.recover(state) if self.calls.recovers else None
         except ImpureModel:
             raise
-        except ModelError as error:
+        except ModelError as error:  # `recover` is called at the crash, but no restart may follow
             return FailedRecovery(str(error))
 
     def _crash(self, event: FaultEvent) -> StepTaken:
@@ -214,6 +217,7 @@ class Run(System):
             if effect.is_atomic:  # mark each delivery of the set but the first as simultaneous with the one before it
                 first = len(old[process - 1])
                 self.simultaneous |= {(process, first + index) for index in range(1, len(effect.delivered))}
+            # A new tuple, because `branch` shares the old one with other runs.
             self.deliveries = (*old[: process - 1], old[process - 1] + effect.delivered, *old[process:])
         states = dict(step.states) | {process: effect.local.state}
         return step._replace(
@@ -243,7 +247,7 @@ class Run(System):
         matching = [t for t in self.in_transit.values() if t.copy == (event.message, event.process)]
         if not matching:
             raise _impossible(description, "no such packet is in transit")
-        if len({t.key for t in matching}) > 1:
+        if len({t.key for t in matching}) > 1:  # among identical packets, the oldest is meant
             raise _impossible(description, "several packets are meant: give the sender and the place")
         return matching[0]
 

@@ -32,8 +32,10 @@ MAX_VALUE_CHARS = 300
 def explain_user_violation(item: UserProperty, values: Mapping[str, Any]) -> str:
     """Explain in one line that a user property returned False: its docstring, the process and the arguments."""
     text = f"{item.name} does not hold"
-    text += f" at process {values['process']}" if "process" in values else ""
-    text += f' ("{_truncate(item.words)}")' if item.words else ""
+    if "process" in values:
+        text += f" at process {values['process']}"
+    if item.words:
+        text += f' ("{_truncate(item.words)}")'
     arguments = []
     for parameter in PARAMETERS_BY_KIND[item.kind]:
         if parameter in item.needs - {"model", "process"}:
@@ -57,6 +59,7 @@ def _format_value(value: Any) -> str:
         delivered = ", ".join(f"{format_message_id(message)} at {at}" for message, at in sorted(value.delivered))
         return f"(sent {{{sent}}}, delivered {{{delivered}}})"
     if isinstance(value, frozenset | set):
+        # The texts are sorted: the items may not be comparable, and the set's own order may differ between runs.
         return f"{{{', '.join(sorted(map(_format_value, value)))}}}"
     if isinstance(value, tuple):
         fields = [f"{field}=" for field in getattr(value, "_fields", ())] or [""] * len(value)
@@ -76,9 +79,11 @@ def _truncate(text: str) -> str:
 
 def replay_and_explain(run: Run, item: str | UserProperty, schedule: Schedule) -> Counterexample:
     """Execute `schedule` on the fresh `run`, and explain how its end violates the property `item`."""
-    before, last = dict(run.locals), None
+    before = dict(run.locals)
+    last: StepTaken | None = None
     for event in schedule:
-        before, last = dict(run.locals), run.take(event)
+        before = dict(run.locals)  # a copy, since `take` changes it
+        last = run.take(event)
     if item is NO_FAILURE_PROPERTY:
         p, error = next(
             (p, s.failure) for p, s in run.states.items() if isinstance(s, ProgramState) and s.failure is not None
@@ -90,7 +95,7 @@ def replay_and_explain(run: Run, item: str | UserProperty, schedule: Schedule) -
         violated = monitor.wrong_at_start(run) if last is None else monitor.wrong_after(run, before, last)
         if violated:
             values = monitor.refused[item.name]
-            acting = getattr(last and last.event, "process", None)
+            acting = getattr(last.event, "process", None) if last else None  # a joint step has no process
             return Counterexample(schedule, explain_user_violation(item, values), values.get("process", acting))
     return explain_violation(run, property_name(item), schedule, last)
 
@@ -104,7 +109,8 @@ def explain_lasso(run: Run, property: str, schedule: Schedule, stem: int) -> Cou
     for event in schedule[stem:]:
         loop.observe(run, run.take(event))
     steps = len(schedule) - stem
-    text = f"the last {'step' if steps == 1 else f'{steps} steps'} can go on for ever, fairly, and"
+    repeated = "step" if steps == 1 else f"{steps} steps"
+    text = f"the last {repeated} can go on for ever, fairly, and"
     if property == SEND_PROGRESS.name:
         finding = Finding(f"the algorithm takes steps for ever, but {loop.refused[0]}", loop.refused[0].process)
     elif property == AGREEMENT.name and (disagreement := find_disagreement(run.deliveries, run.down)):

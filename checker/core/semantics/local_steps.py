@@ -138,7 +138,8 @@ def after_send(
     me, held = message.sender, local.held
     own = (p for p in step.packets if isinstance(p, Packet) and p.to == me and can_refer_to(p.message, sent, me))
     if takes_own and me in message.dests and not any(own):
-        held |= {sent}
+        held |= {sent}  # it has arrived; `_apply_step` removes it again if the step delivers it
+    # A dependency of this step belongs to its send, so the deliveries in it get none.
     local = local._replace(past=past, sent=message.number, held=held)
     return _apply_step(local, me, step, sent=sent, depends_on=None, batches=batches, is_send=True)
 
@@ -151,7 +152,7 @@ def after_receive(local: LocalState, step: Step, transit: Transit, batches: bool
         local = local._replace(stored=local.stored | transit.carried)
     if sent and process in sent.message.dests:
         local = local._replace(held=local.held | {sent})
-    elif sent:
+    elif sent:  # the process is only a relay, and owes no delivery
         local = local._replace(stored=local.stored | {sent})
     return _apply_step(local, process, step, sent=sent, depends_on=step.depends_on, batches=batches)
 
@@ -171,11 +172,13 @@ def _require_valid_dependency(local: LocalState, process: int, step: Step) -> No
 
 def is_deliverable(sent: Sent, here: Past, process: int) -> bool:
     """Return whether `process`, whose causal past is `here`, has delivered all that must precede `sent`."""
+    # Of the messages that must precede it, only those to this process count. `&` binds more tightly than `<=`.
     return sent.must_precede() & sent.past.to(process) <= here.delivered_at(process)
 
 
 def in_causal_order(messages: Iterable[Sent]) -> list[Sent]:
     """Sort messages so that each comes after those in its causal past."""
+    # If one send is in the past of another, its own past is a proper subset of that one, and so is smaller.
     return sorted(messages, key=lambda sent: (len(sent.past.sent), sent.id))
 
 
@@ -187,14 +190,16 @@ def _apply_step(
 
     `sent` is the message that the step sends or receives, if any. `batches` is as in `after_send`.
     """
-    past, violated, delivered = local.past, set(), []
+    past = local.past
+    violated: set[str] = set()
+    delivered: list[Sent] = []
     is_atomic = type(step.delivered) is AtomicDelivery
     for message in step.delivered:  # each delivery extends the causal past against which the next one is checked
         candidates = _require_sends(message, local, past, sent, process, "delivers")
         chosen = candidates[0] if is_send else _choose_send(candidates, sent, local.held, past, process)
         delivered.append(chosen)
         if _is_stray(chosen, local, process) or (chosen.id, process) in past.delivered:
-            violated.add(INTEGRITY.name)
+            violated.add(INTEGRITY.name)  # and only that: such a delivery has no place in the order
         elif not is_atomic and not is_deliverable(chosen, past, process):
             violated.add(CAUSAL_ORDER.name)
         past = past.after_delivery(chosen, process, depends_on)
@@ -226,10 +231,13 @@ def _list_transits(
 ) -> tuple[Transit, ...]:
     """Return the packets of a step, each with the sends of its message and of those inside its control information."""
     transits = []
+    # The sort is stable, so the packets of one channel keep the order in which the model has listed them.
     for packet in sorted(step.packets, key=lambda p: p.to):
         sent = None
         if isinstance(packet, Packet):
             sent = _require_sends(packet.message, local, past, current, process, "transmits")[0]
+        # Control information may also just name a message that the process never had. That is no error, and is left
+        # out.
         batched = messages_in(packet.control) if batches else ()
         matches = (_matching_sends(message, local, past, current, process) for message in batched)
         transits.append(_with_batch(Transit(packet, sent), frozenset(sends[0] for sends in matches if sends)))
@@ -240,7 +248,10 @@ def _matching_sends(message: Message, local: LocalState, past: Past, current: Se
     """Return the sends that `message` can refer to: the `current` one, then held ones, then those in a causal past,
     each group with the newest first. If there are none, return the oldest stored one, if any."""
     matches: list[Sent] = []
-    for group in ([current] if current else (), local.held, (*past.sent, *(current.past.sent if current else ()))):
+    at_hand = [current] if current else []
+    # The past of a received message joins `past` only with its delivery, but the packet has brought it already.
+    in_a_past = (*past.sent, *current.past.sent) if current else past.sent
+    for group in (at_hand, local.held, in_a_past):
         matches += sorted((s for s in group if can_refer_to(message, s, at)), key=lambda s: s.id, reverse=True)
     return matches or sorted((s for s in local.stored if can_refer_to(message, s, at)), key=lambda s: s.id)[:1]
 

@@ -139,13 +139,16 @@ class System:
     def branch(self) -> Self:
         """Return a copy of this state that can take other steps."""
         other = copy(self)
-        other.locals, other.in_transit, other.faults = dict(self.locals), dict(self.in_transit), dict(self.faults)
+        # Steps change only these three in place. Their values, and all other parts of the state, are replaced whole.
+        other.locals = dict(self.locals)
+        other.in_transit = dict(self.in_transit)
+        other.faults = dict(self.faults)
         return other
 
     def global_state(self) -> tuple[object, ...]:
         """Return a hashable key of the state, without packet numbers and with unordered channels as multisets."""
         processes: tuple[object, ...] = tuple(local.key for local in self.locals.values())
-        if self.calls.identity:
+        if self.calls.identity:  # the model may tell equal values apart with `is`
             processes += tuple(self.calls.freeze_state((local.state, local.survivor)) for local in self.locals.values())
         key = processes, self._network_key(), tuple(self.faults.values())
         if not self.bounds.cuts_sends:
@@ -223,6 +226,7 @@ class System:
 
     def enabled_faults(self) -> tuple[Event, ...]:
         """Return the faults that the bounds still allow: duplicates, losses, crashes, restarts."""
+        # List every conceivable fault, and leave all rules to `_why_not_fault`, which `Run` applies too.
         faults = [
             FaultEvent(kind, t.packet.to, t.packet.sender, self.place_of(t))
             for kind, packets in (("duplicate", self._distinct_packets()), ("lose", self._losable_packets()))
@@ -259,9 +263,10 @@ class System:
 
         With --partial-sends, only the messages in the causal past of a live process count.
         """
-        sent = {s for p, local in self.locals.items() for s in local.past.sent if s.message.sender == p}
-        if self.bounds.cuts_sends:
+        if self.bounds.cuts_sends:  # a crash may have cut off all packets of any other message
             sent = {s for local in self.locals.values() if not local.down for s in local.past.sent}
+        else:
+            sent = {s for p, local in self.locals.items() for s in local.past.sent if s.message.sender == p}
         copies = {(s.id, d) for s in sent for d in s.message.dests if not self.locals[d].down}
         return tuple(sorted((id, to) for id, to in copies if (id, to) not in self.locals[to].past.delivered))
 
@@ -333,12 +338,16 @@ class System:
         return None
 
     def _are_dests_allowed(self, process: int, dests: frozenset[int]) -> bool:
-        others = set(self.processes) - ({process} if self.bounds.self_addressed == "forbidden" else set())
         if self.bounds.dests == "groups":
             return dests in self.bounds.destination_sets(process)
+        # The other kinds are tested without `destination_sets`, since multicast may have too many to list.
+        addressable = set(self.processes)
+        if self.bounds.self_addressed == "forbidden":
+            addressable.discard(process)
         if self.bounds.dests == "broadcast":
-            return dests == others
-        return 1 <= len(dests) <= (1 if self.bounds.dests == "unicast" else len(others)) and dests <= others
+            return dests == addressable
+        max_dests = 1 if self.bounds.dests == "unicast" else len(addressable)
+        return 1 <= len(dests) <= max_dests and dests <= addressable
 
     def _next_message(self, process: int, dests: frozenset[int]) -> Message:
         """Return the next message of `process`, in the checker's numbering, which continues across restarts."""
@@ -346,6 +355,7 @@ class System:
 
     def _send_steps(self, process: int, dests: frozenset[int]) -> tuple[Step, ...]:
         local = self.locals[process]
+        # The model gets its own numbering, which begins again at a restart without stable storage.
         message = self.calls.build_message(process, local.sent + 1 - local.earlier, dests, local.earlier)
         return self.calls.send(local.state, message)
 
@@ -376,6 +386,7 @@ class System:
         if self.locals[at].down:
             return f"process {at} is down"
         older = self._blocking_packet(transit)
+        # No run offers the model a blocked packet, so that call must neither count nor raise.
         is_refused = self.is_waiting(transit) if older else not self._receive_steps(transit)
         if is_refused:
             return "its delivery condition does not hold" if transit.sent else "the model does not take it now"
@@ -446,7 +457,7 @@ class System:
             return None
         channel = self.on_channel(transit.packet.sender, transit.packet.to)
         older = channel[: transit.index_in(channel)]
-        if self.calls.detects_crashes:
+        if self.calls.detects_crashes:  # only then has a channel a second queue, for the notices
             older = [t for t in older if _queue_of(t) == _queue_of(transit)]
         # Under "fifo" a packet may pass older ones that the model makes wait; under "fifo-delivery" it may not.
         if self.calls.channel_rule == "fifo":
@@ -468,6 +479,7 @@ class System:
         """Like `_distinct_packets`, but on a FIFO channel equal packets count once only if they are adjacent."""
         if not self._is_fifo():
             return self._distinct_packets()
+        # Of the queue a, b, a, losing the first leaves b, a, and losing the last leaves a, b.
         queued = sorted(self.in_transit.values(), key=lambda t: (_queue_of(t), t.number))
         return (next(equal) for _, equal in groupby(queued, key=lambda t: t.key))
 

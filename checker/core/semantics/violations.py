@@ -52,7 +52,10 @@ def is_violated_in_state(run: Run, property: str) -> bool | None:
         return None
     if record is SEND_PROGRESS and run.moves():  # this spares a call of the model for each possible send
         return False
-    return find_violation(run, record) is not None and (record.kind is Kind.INVARIANT or not run.moves())
+    if find_violation(run, record) is None:
+        return False
+    # Only an invariant must be true of every state. The others may be false while the system can still move.
+    return record.kind is Kind.INVARIANT or not run.moves()
 
 
 def refused_sends(run: Run) -> list[RefusedSend]:
@@ -90,13 +93,15 @@ class LoopMonitor:
         forced = self._forced  # the internal steps that were not optional in the state before `taken`
         self._forced = run.forced_internals()
         if taken is None:
-            self._start_state, self._always_enabled = run.global_state(), enabled
+            self._start_state = run.global_state()
+            self._always_enabled = enabled
             self.refused = refused_sends(run) if self._record is SEND_PROGRESS else []
             return
         if self.refused:
             self.refused = [send for send in refused_sends(run) if send in self.refused]
         self._always_enabled &= enabled
         event, packet = taken.event, taken.taken  # the packet that the step receives, duplicates or loses
+        # A scripted send is never among the executed actions: it raises a count of sends, so no loop has one.
         if isinstance(event, ReceiveEvent) and packet is not None:
             self._executed.add(packet.key)
         elif isinstance(event, InternalEvent) and event in forced:
@@ -106,6 +111,7 @@ class LoopMonitor:
 
     def is_fair_violation(self, run: Run) -> bool:
         """Return whether the run is back at the loop start, after a weakly fair loop that violates the property."""
+        # A timer that only the bound has stopped would fire in a fair run.
         is_fair = self._always_enabled <= self._executed and not run.stopped_timers()
         return run.global_state() == self._start_state and self._is_violated_throughout(run) and is_fair
 
@@ -157,6 +163,7 @@ def _list_needless_delays(run: Run) -> Iterator[tuple[int, MessageId]]:
 
 def _list_wrong_facts(run: Run, acting: int) -> Iterator[FactHolder]:
     """Yield those that violate Minimality among the state of `acting`, the packets in transit, and the other states."""
+    # Only the first one is reported, so begin with what the last step has changed.
     yield from _list_wrong_states(run, [acting])
     for transit in run.in_transit.values():
         packet, sent = transit.packet, transit.sent

@@ -64,23 +64,26 @@ def record_trace(
         )
     # Execute the whole run first: which class names must be stored depends on all its values.
     run = Run(calls, bounds, scenario)
-    start, initial = run.branch(), list(run.states.values())
+    start = run.branch()  # the explanation repeats the run from here
+    initial = list(run.states.values())
     steps = list(map(run.apply, schedule))
     states = [initial, *([state for _, state in step.states] for step in steps)]
     is_user_model = not (calls.loaded.built_in or calls.program)
     if classes is None:
         classes = _choose_class_names(states, steps) if is_user_model else frozenset()
     names = DisplayNames(messages={m.id: m.name for m in scenario.messages} if scenario else {})
-    violation = None if property is None else Violation(property, "")
+    violation = None
     if property is not None and witness is not None:
         explanation = names.reworded(witness.explanation)
         violation = Violation(property, explanation, witness.process, witness.message, witness.before, witness.loop)
+    elif property is not None:
+        violation = Violation(property, "")
     trace = Trace(
         tool=TOOL,
         source=source,
         model=calls.loaded.name,
         title=calls.model.title,
-        readings=dict(sorted(calls.loaded.readings.items())),
+        readings=dict(sorted(calls.loaded.readings.items())),  # sorted, so that the same run gives the same bytes
         bounds=bounds,
         scenario=None if scenario is None else (scenario.name, scenario.text),
         violation=violation,
@@ -125,16 +128,18 @@ def record_step(model: Model, taken: StepTaken, classes: frozenset[str] = frozen
     """Convert an executed step to a step of a trace, whose values carry the class names in `classes`."""
     if not isinstance(taken.called, str):
         raise ModelError(f"{type(model).__name__} calls a step {taken.called!r}: give a string as its name")
+    packets = tuple(_record_packet(model, t, t.number in taken.met, classes) for t in taken.transmitted)
+    states = tuple(TraceState(p, encode(state, classes=classes), p in taken.down) for p, state in taken.states)
     return TraceStep(
         event=taken.event,
         message=taken.message,
-        taken=taken.taken.number if taken.taken else None,
+        taken=taken.taken.number if taken.taken else None,  # the packet that the step has taken
         called=taken.called,
-        packets=tuple(_record_packet(model, t, t.number in taken.met, classes) for t in taken.transmitted),
+        packets=packets,
         delivered=tuple(((m.sender, m.number), process) for m, process in taken.deliveries),
         waiting=tuple(Waiting(t.number, *t.copy) for t in taken.waiting),
         held=taken.held,
-        states=tuple(TraceState(p, encode(state, classes=classes), p in taken.down) for p, state in taken.states),
+        states=states,
         cut=tuple(transit.number for transit in taken.cut),
         atomic=taken.is_atomic,
     )
@@ -183,7 +188,8 @@ def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
             alike[format_value(int(encoded) if is_whole else encoded)].add(type(value))
     for kinds in alike.values():
         if len(kinds) > 1:
-            ambiguous |= kinds - {next((kind for kind in _PLAIN if kind in kinds), None)}
+            unnamed = next((kind for kind in _PLAIN if kind in kinds), None)
+            ambiguous |= kinds - {unnamed}
     return frozenset(class_name(kind) for kind in ambiguous if not kind.__module__.startswith("precede."))
 
 
@@ -192,6 +198,8 @@ def _walk(values: Iterable[object]) -> Iterator[tuple[object, int]]:
     level, depth = list(values), 0
     while level:
         inner: list[object] = []
+        # Successive states share most of their parts, so each object is visited once in a level. It is told by its
+        # address, since it need not be hashable.
         for value in {id(value): value for value in level}.values():
             yield value, depth
             if named := named_fields(value):

@@ -120,7 +120,7 @@ def explore(
         try:
             space = StateSpace(calls, bounds, scenario, judge_facts=MINIMALITY.name in checked)
             run = search_class.over(space, watch, checked, *(bits[name] for name in list_sought(bits)))
-        except Aborted:
+        except Aborted:  # so far, only `start` has been called
             raise CallDoesNotReturn(f"{calls.loaded.name}: start does not return") from None
         if bounds.channel != "rendezvous":  # there, a state with a violation may still wait for calls of the model
             watch.find_schedule = partial(_find_schedule, run, bits)
@@ -234,7 +234,7 @@ def _decide_property(search: Search, name: str, bits: dict[str, int], cycles: Cy
 def build_property_result(search: Search, name: str, bits: int) -> PropertyResult:
     """Return the verdict on one property, with its shortest counterexample and, for Minimality, its parts."""
     violated_bits = [bit for bit in sorted(search.violations) if bit & bits]
-    violated_bits.sort(key=lambda bit: search.violations[bit].steps)
+    violated_bits.sort(key=lambda bit: search.violations[bit].steps)  # stable: of equally short runs, the lowest bit
     counts = _count_minimality_violations(search) if name == MINIMALITY.name else {}
     # NoNeedlessDelay forbids holding back a deliverable message, and so must know when each has arrived.
     if not violated_bits and name == NO_NEEDLESS_DELAY.name and search.complete and search.space.calls.delivers_stored:
@@ -265,7 +265,8 @@ def _select_cycle_finders(search: Search, bits: dict[str, int]) -> dict[str, Cyc
 
 def build_lasso_result(search: Search, name: str, prefix: list[int], cycle: list[int]) -> PropertyResult:
     """Return the violation of a liveness property by a run that takes the actions `prefix`, then `cycle` for ever."""
-    (schedule, _, last), space = search.replay_actions(prefix + cycle), search.space
+    space = search.space
+    schedule, _, last = search.replay_actions(prefix + cycle)
     if name == DELIVERY.name or (name == AGREEMENT.name and space.calls.program):  # `programs.search` replays these
         heading = f"the last {len(cycle)} steps can go on for ever, fairly, and these are never delivered"
         counterexample = replace(explain_undelivered(search.decoder, schedule, last, heading), loop=len(prefix))
@@ -278,12 +279,14 @@ def build_lasso_result(search: Search, name: str, prefix: list[int], cycle: list
 def build_counterexample(search: Search, bit: int, name: str) -> Counterexample:
     """Return the run to the first violation of a property bit, with its explanation."""
     schedule, _, after = search.trace_to(search.violations[bit])
-    item, calls = search.monitor.by_name.get(name, name), search.space.calls
+    item = search.monitor.by_name.get(name, name)  # the monitor lacks Integrity if that was only noted on the way
+    calls = search.space.calls
     # Some explanations need a replay in plain Python, such as those that show the arguments of a user's property.
     shows_arguments = isinstance(item, UserProperty) and item.words is not None
     needs_replay = shows_arguments or item in (*DELIVERY_STEP_PROPERTIES, FIFO_ORDER.name, *GLOBAL_PROPERTIES)
     if needs_replay and not calls.program:  # `programs.search` replays its own
         with calls.marks_apart():
+            # Only SendProgress asks which sends were allowed and not taken, and a scenario decides that.
             scenario = search.space.scenario if item == SEND_PROGRESS.name else None
             return replay_and_explain(Run(calls, search.space.bounds, scenario), item, schedule)
     return explain_violation(search.decoder, bit, name, schedule, after)
@@ -296,6 +299,7 @@ def _count_minimality_violations(search: Search) -> dict[str, int | None]:
         table = "locals" if part.endswith("states") else "packets"
         # How often each entry counts: 0 if it was not reached, else 1, or under symmetry the number of its renamings.
         multiplicities = search.multiplicities(table)
-        wrong = multiplicities[(getattr(search.space, table).flags[: len(multiplicities)] & bit) != 0]
+        flags = getattr(search.space, table).flags[: len(multiplicities)]  # beyond that, the table has spare room
+        wrong = multiplicities[(flags & bit) != 0]
         counts[part] = int(np.sum(wrong, dtype=np.int64)) if search.complete else None
     return counts

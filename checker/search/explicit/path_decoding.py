@@ -43,9 +43,11 @@ class PathDecoder:
         if isinstance(event, FaultEvent) and event.kind == "crash":
             # The crash step lists, negated, the packets that it may cut off, and the bits of `event.place` say which.
             # Of equal packets, the youngest goes.
-            for bit, negated in enumerate(self._step_packets(int(self.space.locals.fault[row[event.process - 1]]))):
+            crash_step = int(self.space.locals.fault[row[event.process - 1]])
+            for bit, negated in enumerate(self._step_packets(crash_step)):
                 if event.place >> bit & 1:
-                    del order[len(order) - 1 - order[::-1].index(-negated)]
+                    youngest = len(order) - 1 - order[::-1].index(-negated)
+                    del order[youngest]
         # Append what the action has put in transit: first in the order of its step, then the rest, such as a duplicate.
         added = Counter(self._decoder.packet_numbers(new)) - Counter(order)
         for packet in self._transmitted_packets(row, parts):
@@ -80,14 +82,15 @@ class PathDecoder:
 
     def _decode_event(self, row: Array, action: Action, order: list[int]) -> tuple[Event, int | None]:
         """Return the event of an action, and the index in `order` of the packet that it removes from transit."""
-        space, n, alternative = self.space, self.space.processes, action.alternative
+        space, n = self.space, self.space.processes
+        alternative = action.alternative
         if action.kind == "send":
             return SendEvent(action.process + 1, self._get_destinations(action), alternative), None
         if action.kind == "internal":
             return InternalEvent(action.process + 1, alternative), None
         if action.kind == "joint":
             return JointEvent(alternative), None
-        if action.kind in ("crash", "restart"):
+        if action.kind in ("crash", "restart"):  # the alternative of a crash is the mask of the packets it cuts off
             return FaultEvent(action.kind, action.process + 1, None, alternative), None
         packet = self._get_packet(row, action)
         channel = int(space.packets.channel[packet]) % (n * n)  # sender * n + to; crash notices have an offset
@@ -97,16 +100,18 @@ class PathDecoder:
         position = sum(int(space.packets.channel[other]) % (n * n) == channel for other in order[:removed])
         sender, to = divmod(channel, n)
         if action.kind != "receive":
-            return FaultEvent(action.kind, to + 1, sender + 1, position), removed if action.kind == "lose" else None
+            fault = FaultEvent(action.kind, to + 1, sender + 1, position)
+            return fault, (removed if action.kind == "lose" else None)  # a duplicated packet stays in transit
         sent = self._decoder.decode_transit(packet).sent
         message = sent.id if sent else None
-        if space.calls.model.direct and not space.bounds.duplicates:
+        if space.calls.model.direct and not space.bounds.duplicates:  # as `System.has_unique_copies`
             return ReceiveEvent(to + 1, message, alternative), removed
         return ReceiveEvent(to + 1, message, alternative, sender + 1, position), removed
 
     def _transmitted_packets(self, row: Array, action: Action) -> list[int]:
         """Return the packets that the local step of an action transmits, in their order."""
-        space, step = self.space, -1
+        space = self.space
+        step = -1  # it stays for a joint step or a fault
         if action.kind == "send":
             step = int(space.send_steps.items[space.locals.sends[row[action.process]] + action.choice])
             if space.system.channel == RENDEZVOUS:
@@ -124,7 +129,8 @@ class PathDecoder:
         A rendezvous is a send, whose first alternative is the step `first`, together with its receipts. `alternative`
         has one digit for each of these steps, as in `rendezvous.try_rendezvous`.
         """
-        steps, packets, locals_ = self.space.steps, self.space.packets, row.tolist()
+        steps, packets = self.space.steps, self.space.packets
+        locals_ = row.tolist()  # `take` updates it, since one process may take several steps of a rendezvous
 
         def take(process: int, first: int) -> list[int]:
             """Let a process take the alternative that the next digit selects; return the packets that it transmits."""

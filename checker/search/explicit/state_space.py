@@ -183,6 +183,7 @@ class StateSpace(Storage):
 
     def count_deliveries(self, rows: Array) -> Array:
         """Return the number of deliveries at all processes, for each of these states."""
+        # This counts the bits that are set. `unpackbits` takes only bytes, so each word is viewed as eight.
         counts: Array = np.unpackbits(self.delivery_masks(rows).view(np.uint8), axis=2).sum(axis=(1, 2))
         return counts
 
@@ -194,7 +195,8 @@ class StateSpace(Storage):
     def initial_state(self) -> Array:
         """Intern the initial global state and return its state vector, which is always the same."""
         row = np.zeros(self.system.head + self.max_packets, np.int32)
-        starts, facts = [], self.model.facts.of_states
+        starts: list[int] = []
+        facts = self.model.facts.of_states
         for process in range(self.processes):
             starts.append(self.model.states.intern(self.calls.start(process + 1)))
             self._flush()
@@ -226,7 +228,9 @@ class StateSpace(Storage):
         # First make all calls of the model, which can be interrupted; then build the steps from their results.
         pairs = missing.pairs[: missing.pair_count[0]]
         senders, others = missing.locals[: missing.local_count[0]], missing.others[: missing.other_count[0]]
-        if not self.call_receives(pairs, interrupted) or (len(senders) and not self.call_sends(senders, interrupted)):
+        if not self.call_receives(pairs, interrupted):
+            return False
+        if len(senders) and not self.call_sends(senders, interrupted):
             return False
         internal = self.call_internals(others, interrupted)
         if internal is None:
@@ -254,7 +258,8 @@ class StateSpace(Storage):
 
     def finish_receives(self, batch: CallBatch, interrupted: Interrupted) -> bool:
         """Cache the results of a batch of receipts; return False if interrupted."""
-        states, copies, wanted = self.model.states, self.model.copies, batch.requests
+        states, copies = self.model.states, self.model.copies
+        wanted = batch.requests
         self._prefetch(lambda: [(states[s], copies[c]) for s, c in wanted.tolist()], interrupted)
         values = self.caller.finish(batch, interrupted)
         if values is None or not self._flush(interrupted):
@@ -275,7 +280,8 @@ class StateSpace(Storage):
         return self.caller.begin(SEND, wanted[:found])
 
     def _finish_sends(self, batch: CallBatch, interrupted: Interrupted) -> bool:
-        states, wanted = self.model.states, batch.requests
+        states = self.model.states
+        wanted = batch.requests
         self._prefetch(lambda: [(states[s], self._build_message(*m)) for s, *m in wanted.tolist()], interrupted)
         with self.calls.marks_apart() if self.scenario else nullcontext():  # a scenario allows only some of these sends
             values = self.caller.finish(batch, interrupted)
@@ -313,7 +319,9 @@ class StateSpace(Storage):
 
         An internal call gives two indices in a row (see `InternalAnswers`), and a FACTS call its packed facts.
         """
-        model, store, values = self.model, self.model.store, []
+        model, store = self.model, self.model.store
+        values: list[int] = []
+        # An error is stored in place of a result, and counts only if a search takes that step.
         if kind == RECEIVE:
             states, copies = requests.T.tolist()
             for state, packet in zip(model.states.values_of(states), model.copies.values_of(copies), strict=True):
@@ -384,7 +392,8 @@ class StateSpace(Storage):
         program = self.calls.program
         if program and not program.sets_timers and not has_optional:
             return InternalAnswers(*np.full((2, len(locals_)), NO_ANSWER, np.int32))
-        states, models = self.model.states, self.locals.model[locals_]
+        states = self.model.states
+        models = self.locals.model[locals_]
         self._prefetch(lambda: [(states[s], None) for s in models.tolist() if s != CRASHED_ID], interrupted)
         # One call is enough for all local states with the same model state and process. `places` spreads the results.
         keys = models.astype(np.int64) * self.processes + self.pasts.owner[self.locals.past[locals_]]
@@ -395,7 +404,7 @@ class StateSpace(Storage):
         if results is None or not self._flush(interrupted):
             return None
         answers = np.zeros((len(distinct), 2), np.int32)
-        answers[order] = np.array(results, np.int32).reshape(-1, 2)
+        answers[order] = np.array(results, np.int32).reshape(-1, 2)  # back in the order of `distinct`
         return InternalAnswers(every=answers[:, 0], forced=answers[:, 1]).select(places)
 
     def build_receipts(self, pairs: Array, run: KernelRunner = call) -> Array:
@@ -416,6 +425,8 @@ class StateSpace(Storage):
         scratch = np.zeros(SEND_COLUMNS, np.int32)
         call_batches.prepare_sends(self.kernel_tables, self.choices, self.send_cache, wanted, work, scratch)
         self._build_batch(work, run=run)
+        # Each local state gets `width` entries in a row, one for each choice of destinations, and keeps the first
+        # index.
         self.locals.sends[wanted] = int(self.send_steps.size[0]) + width * np.arange(len(wanted))
         append(self.send_steps, work.result)
         if self.scenario:
@@ -424,7 +435,10 @@ class StateSpace(Storage):
     def build_internals_and_faults(self, wanted: Array, internal: InternalAnswers) -> None:
         """Build the internal steps and faults of these local states."""
         work = new_step_batch(len(wanted))
-        work.local[:], work.kind[:], work.answer[:], work.result[:] = wanted, INTERNAL, internal.every, NONE
+        work.local[:] = wanted
+        work.kind[:] = INTERNAL
+        work.answer[:] = internal.every
+        work.result[:] = NONE  # it stays for a local state without internal steps
         if self.system.has_internal:
             local_steps.flag_needless_delays(self.kernel_tables, self.model_tables, wanted, internal.forced)
         self._build_batch(work)
@@ -433,7 +447,7 @@ class StateSpace(Storage):
             models = self.locals.model[wanted].tolist() if self.protocol.recovers else []
             survivors = np.array([*map(self._find_survivor, models)], np.int32)
             may_duplicate = self.protocol.partial_sends and self.bounds.duplicates > 0
-            self._reserve(2 * len(wanted) if may_duplicate else len(wanted))
+            self._reserve(2 * len(wanted) if may_duplicate else len(wanted))  # `build_crash` then adds a second step
             build_fault_steps(self.kernel_tables, self.model_tables, wanted, self.starts, survivors)
 
     def settle(self, locals_: Array) -> Array:
@@ -445,7 +459,7 @@ class StateSpace(Storage):
             return locals_
         distinct, places = np.unique(locals_, return_inverse=True)
         self._reserve(len(distinct))
-        local_steps.settle_locals(self.kernel_tables, self.protocol, distinct)
+        local_steps.settle_locals(self.kernel_tables, self.protocol, distinct)  # which overwrites `distinct`
         settled: Array = distinct[places]
         return settled
 
@@ -468,19 +482,22 @@ class StateSpace(Storage):
         """Build local steps in chunks, which limits the memory reserved for the worst case."""
         model = self.model
         incoming = np.zeros(0, np.int32) if incoming is None else incoming
-        chunk = max(1, CHUNK_SIZE // model.max_alternatives // (model.max_transmitted if model.forwards else 1))
+        # With forwarding, each packet of a step also needs room for the list of the messages that it carries.
+        cost_per_step = model.max_transmitted if model.forwards else 1
+        chunk = max(1, CHUNK_SIZE // model.max_alternatives // cost_per_step)
         for begin in range(0, len(work.local), chunk):
             end = min(begin + chunk, len(work.local))
             self._reserve((end - begin) * model.max_alternatives)
             run(partial(build_steps, self.kernel_tables, self.model_tables, work, incoming, begin, end))
-        error, process = self.rules.error.tolist()
+        error, process = self.rules.error.tolist()  # a kernel cannot raise
         if error:
             raise_step_error(self.calls, error, process + 1, tracks_forwarding=self.protocol.forwards)
         self.calls.delivers_stored |= bool(self.protocol.delivers_stored[0])
 
     def _reserve(self, steps: int) -> None:
         """Reserve capacity for this many local steps, and bring `protocol` up to date."""
-        model, protocol, messages = self.model, self.protocol, self.bounds.sends + 1
+        model, protocol = self.model, self.protocol
+        messages = self.bounds.sends + 1
         # The most cells that one step can add to the lists of messages that processes hold or store.
         held = 0 if self.system.direct else messages
         if protocol.forwards or protocol.partial_sends or protocol.recovers:
@@ -488,7 +505,8 @@ class StateSpace(Storage):
         self.reserve_steps(steps, model.max_delivered, model.max_transmitted + len(protocol.notices), held)
         if protocol.forwards and len(protocol.carried) < len(self.packets.event):
             protocol.carried.resize(len(self.packets.event), refcheck=False)
-        if len(protocol.events) < (needed := 2 * messages + model.max_named + model.max_delivered):
+        needed = 2 * messages + model.max_named + model.max_delivered
+        if len(protocol.events) < needed:
             protocol.events.resize(needed, refcheck=False)
         if protocol.kinds is not model.kinds:
             self.protocol = protocol._replace(kinds=model.kinds)

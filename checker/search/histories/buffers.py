@@ -75,7 +75,7 @@ class BufferClosure(Closure):
         return (RECEIPTS_NOTE, *super().notes)
 
     def _must_stop(self) -> bool:
-        return self.may_miss_runs or super()._must_stop()
+        return self.may_miss_runs or super()._must_stop()  # then further rounds would be wasted
 
     def _build_sends(self, senders: Array, others: Array, internal: InternalAnswers, run_kernel: KernelRunner) -> None:
         super()._build_sends(senders, others, internal, run_kernel)
@@ -86,6 +86,7 @@ class BufferClosure(Closure):
 
     def _note_steps(self, *, are_plain: bool) -> None:
         self._only_buffers &= bool(are_plain)
+        # Here a message also waits in the buffer, and not only in transit. NEEDLESS_DELAY covers both.
         self.has_unjustified_wait = bool(self.get_violated_bits(NEEDLESS_DELAY))
 
 

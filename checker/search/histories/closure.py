@@ -106,8 +106,10 @@ class Closure(BaseClosure):
 
     def run(self) -> None:
         """Run rounds until nothing new appears or a limit is reached."""
-        self.space.caller.before_fork = self._threads.close
+        self.space.caller.before_fork = self._threads.close  # a process with threads cannot be forked safely
         with closing(self._threads):
+            # When a round begins, every local state of an earlier round has sent, and has met every compatible packet
+            # of an earlier round. So if nothing is new, the closure is complete.
             while not self._must_stop():
                 new = self._take_pending()
                 if new.locals.is_empty and new.packets.is_empty:
@@ -147,7 +149,8 @@ class Closure(BaseClosure):
 
         Kernels cannot enlarge arrays. So `index_locals` returns early when it may lack room, and is then given more.
         """
-        begin, max_frontiers = locals_.begin, self._reserve_frontiers(locals_.end - locals_.begin)
+        begin = locals_.begin
+        max_frontiers = self._reserve_frontiers(locals_.end - begin)
         while begin < locals_.end:
             if self.watch.is_interrupted():
                 return False
@@ -159,7 +162,8 @@ class Closure(BaseClosure):
 
     def _reserve_frontiers(self, wanted: int) -> int:
         """Make room for up to `wanted` further frontiers and their lists. Return how many there may then be in all."""
-        index, extra = self.index, min(wanted, FRONTIER_CHUNK)
+        index = self.index
+        extra = min(wanted, FRONTIER_CHUNK)  # most local states share their frontier with others
         reserve(index.cells, max(len(index.cells.item) // 2, 4 * len(index.frontiers.owner)))
         self.index = index._replace(frontiers=reserve_hashed(index.frontiers, extra))
         return int(self.index.frontiers.size[0]) + extra
@@ -182,14 +186,15 @@ class Closure(BaseClosure):
         space = self.space
         begin, end = new.locals
         senders = np.empty(end - begin, np.int32)
-        senders = senders[: list_senders(space.kernel_tables, begin, end, senders)]
+        senders = senders[: list_senders(space.kernel_tables, begin, end, senders)]  # it fills them in and counts them
         # The index is filled while the workers make the first part of the calls.
         first_part, *other_parts = np.array_split(senders, 1 + len(senders) * space.system.width // SENDS_PER_PART)
         is_done = space.call_sends(first_part, self.watch.is_interrupted, meanwhile=partial(self._add_to_index, new))
         if not is_done or self.watch.reason:
             return None
-        if any(self._must_stop() or not space.call_sends(part, self.watch.is_interrupted) for part in other_parts):
-            return None
+        for part in other_parts:
+            if self._must_stop() or not space.call_sends(part, self.watch.is_interrupted):
+                return None
         others = senders[:0]  # the local states that are asked for internal steps
         if space.system.has_internal:
             others = np.arange(begin, end, dtype=np.int32)[self.index.locals.frontier[begin:end] != DROPPED]
@@ -202,7 +207,8 @@ class Closure(BaseClosure):
         first_new = int(space.locals.size[0])
         space.build_sends(senders, run_kernel)
         has_steps = internal.every != NO_ANSWER
-        others, internal = others[has_steps], internal.select(has_steps)
+        others = others[has_steps]
+        internal = internal.select(has_steps)
         space.build_internals_and_faults(others, internal)
         self._grow_index()
         if self.monitor.active:
@@ -214,6 +220,8 @@ class Closure(BaseClosure):
     def _process_pairs(self, new: PendingRanges, build_sends: Callable[[KernelRunner], None]) -> bool:
         """Run `build_sends`, and compute the receipts of all compatible pairs with a new member; False if stopped."""
         if self._follows_channel_order():
+            # Which pairs a channel offers depends on the model's answers for the packets ahead, so no calls can be
+            # begun in advance.
             build_sends(call)  # `operator.call` runs the kernel in this thread
             return all(map(self._receive_in_order, self._iter_batches(new)))
         # Once symmetry is tested on a sample only, fewer pairs are needed. So until then, list just one batch ahead.
@@ -250,7 +258,9 @@ class Closure(BaseClosure):
     def _follows_channel_order(self) -> bool:
         """Return whether channels restrict the pairs. FIFO needs full pasts to know the packets ahead."""
         channel = self.space.system.channel
-        return bool(channel != UNORDERED and (channel != FIFO or self.space.sends.level[0] == FULL))
+        if channel == FIFO:  # ignoring the order only allows more receipts, so every run is still covered
+            return bool(self.space.sends.level[0] == FULL)
+        return bool(channel != UNORDERED)
 
     def _receive_in_order(self, pairs: Array) -> bool:
         """Compute the receipts of those pairs that the ordered channels offer; return False if stopped."""
@@ -354,7 +364,8 @@ class Closure(BaseClosure):
     def extract_pair_script(self, local: int, packet: int) -> SendScript:
         """Return the sends that a local state and a packet (0 or less for none) know together."""
         space = self.space
-        past, processes = int(space.locals.past[local]), range(space.processes)
+        past = int(space.locals.past[local])
+        processes = range(space.processes)
         newest = (newest_known_send(space.pasts, space.sends, space.packets, past, packet, p) for p in processes)
         return tuple(self._list_destinations(int(event)) for event in newest)
 
@@ -378,5 +389,7 @@ def has_single_copies(space: StateSpace) -> bool:
     """Return whether no send event has two different packets to one destination. Packet 0, "none", is not counted."""
     size = int(space.packets.size[0])
     seen = np.zeros((int(space.sends.size[0]), space.processes), bool)
+    # Two packets with one event and destination set the same entry, so that fewer entries are set than there are
+    # packets.
     seen[space.packets.event[1:size], space.packets.to[1:size]] = True
     return int(np.count_nonzero(seen)) == size - 1

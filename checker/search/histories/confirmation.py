@@ -69,16 +69,19 @@ def confirm_violation(
     first scripts fail, `is_refuted(bit)` may show in another way that no run is a violation, which ends the search.
     """
     # `bit` is a mask with one bit set, and the log of violations is indexed by the position of that bit.
-    position, violations, scenario = bit.bit_length() - 1, closure.violations, closure.space.scenario
+    position = bit.bit_length() - 1
+    violations = closure.violations
+    scenario = closure.space.scenario
     searched: set[SendScript] = set()
     best: Counterexample | None = None
-    best_cost, states = -1, 0
+    best_cost = -1
+    states = 0  # of all scripts so far
     for rank in range(int(violations.kept[position])):
         if best is not None and (int(violations.cost[position, rank]) > best_cost or states > MAX_TIE_STATES):
             break
         local, packet, after = (int(c[position, rank]) for c in (violations.local, violations.packet, violations.after))
         script = closure.extract_script(local, packet, after)
-        if script in searched:
+        if script in searched:  # its search has covered every violation with these sends
             continue
         if len(searched) == MAX_SCRIPTS or watch.is_interrupted():
             break
@@ -101,6 +104,7 @@ def shorten_counterexamples(
     """
     calls, scenario, watch = closure.space.calls, closure.space.scenario, closure.watch
     checked = tuple(dict.fromkeys(items[bit] for bit in found))
+    # The bounds are those of `calls`, since the closure's own may leave out losses and crashes.
     space = StateSpace(calls, calls.bounds, scenario, judge_facts=MINIMALITY.name in checked)
     search_bits = {bit: _translate_bit(bit, items[bit], checked) for bit in found}
     search = BreadthFirstSearch.over(space, watch, checked, *search_bits.values())
@@ -133,7 +137,8 @@ def _find_counterexample(
     search.check_initial_state()
     if scenario is not None:
         search.run()
-    return build_counterexample(search, bit, name) if bit in search.violations else None, search.states
+    found = build_counterexample(search, bit, name) if bit in search.violations else None
+    return found, search.states
 
 
 def _translate_bit(bit: int, item: Property, checked: tuple[Property, ...]) -> int:
@@ -167,7 +172,7 @@ def confirm_labels(closure: BaseClosure, watch: LimitMonitor) -> tuple[tuple[Lab
         for number in range(MAX_RANDOM_RUNS):
             if apparent_marks <= calls.left_marks or watch.is_interrupted():
                 break
-            take_random_run(calls, Random(number), closure.space.scenario)
+            take_random_run(calls, Random(number), closure.space.scenario)  # fixed seeds give a repeatable result
         if isinstance(closure, Closure):
             _explore_marking_scripts(closure, apparent_marks, watch)
         else:  # other closures keep no calls from which a script could be read
@@ -178,7 +183,8 @@ def confirm_labels(closure: BaseClosure, watch: LimitMonitor) -> tuple[tuple[Lab
     for marks, count in closure_marks.items():
         real_marks = bytes(mark if place in real else 0 for place, mark in enumerate(marks))
         confirmed[real_marks] = confirmed.get(real_marks, 0) + count
-    labels, apparent = calls.labels(confirmed) or (), calls.labels(closure_marks) or ()
+    labels = calls.labels(confirmed) or ()
+    apparent = calls.labels(closure_marks) or ()
     return labels, [label.label for label, other in zip(labels, apparent, strict=True) if label != other]
 
 
@@ -230,9 +236,9 @@ def _iter_marking_calls(closure: Closure, wanted: Callable[[], set[int]]) -> Ite
         return
     # Receipts: the cache has each call once, for a model state and a copy. Any pair that has these can be an example.
     keys = space.receive_cache.keys
-    for key in keys[keys != 0].tolist():
+    for key in keys[keys != 0].tolist():  # 0 is a free slot
         state, copy = (key >> 32) - 1, key & 0xFFFFFFFF  # undoes `pair_key`
-        with space.calls.marks_apart():
+        with space.calls.marks_apart():  # this call is in no real run, so its marks must not count as confirmed
             space.run_model_receive(state, copy)
             marks = space.calls.left_marks
         if marks & wanted():

@@ -122,6 +122,7 @@ class HistoriesCheck:
     def _try_level(self, level: int, *, is_last: bool) -> Attempt:
         """Compute the closure at one abstraction level, and confirm its violations."""
         attempt = self._compute(self._new_closure(level), level)
+        # Such a closure shows nothing, so the one over transmissions takes its place, unless the caller rules it out.
         if attempt.closure.may_miss_runs:
             if self.basis and self.calls.model.direct:
                 raise SymmetryRefused("does not apply: on FIFO channels a causal past must fix what is sent")
@@ -145,15 +146,15 @@ class HistoriesCheck:
 
     def _is_conclusive(self, attempt: Attempt) -> bool:
         """Return whether more detailed pasts could not give a better answer."""
-        if attempt.failure is not None:
+        if attempt.failure is not None:  # the failing call may be in no run
             return False
-        if not attempt.closure.complete:
+        if not attempt.closure.complete:  # a limit has stopped it, and would stop a larger one too
             return True
         # Needless delays prevent a verdict on Delivery, and full pasts may show that they are in no run.
         has_delays = attempt.closure.get_violated_bits(NEEDLESS_DELAY) and NEEDLESS_DELAY not in attempt.searched
         if has_delays and DELIVERY.name in assign_bits(self.properties):
             return False
-        return attempt.counterexamples.keys() == attempt.searched.keys()
+        return attempt.counterexamples.keys() == attempt.searched.keys()  # every violation has a real run
 
     def _new_closure(self, level: int) -> BaseClosure:
         # `BufferClosure` is faster for a model that only buffers messages. A short search does without it, since the
@@ -181,11 +182,11 @@ class HistoriesCheck:
         return space, PropertyMonitor(Decoder(space), self.properties)
 
     def _compute(self, closure: BaseClosure, level: int) -> Attempt:
-        self.calls.forget_marks()
+        self.calls.forget_marks()  # those of an earlier attempt
         try:
             with record_early_stop(self.watch):
                 closure.run()
-        except ForwardingNeeded:
+        except ForwardingNeeded:  # a ModelError too, but it asks for a new search and is no failure
             raise
         except (ModelError, PropertyError) as error:
             return Attempt(closure, level, failure=error)
@@ -195,6 +196,7 @@ class HistoriesCheck:
         """Look for real runs with the violations found; only for a few seconds if the closure was stopped."""
         watch = self._select_confirmation_watch()
         violated = self._find_violated(attempt.closure)
+        # All bits are entered first. If this is stopped, `decide` must not take the others for properties that hold.
         attempt.searched = dict.fromkeys(violated, 0)
         try:
             with self.calls.marks_apart():
@@ -206,6 +208,7 @@ class HistoriesCheck:
             self.watch.reason = self.watch.reason or OUT_OF_MEMORY
 
     def _select_confirmation_watch(self) -> LimitMonitor:
+        # A monitor that has stopped would end the confirmation at once, and the violations found would be lost.
         return self.watch if self.watch.reason is None else LimitMonitor(Limits(seconds=CONFIRMATION_SECONDS), None)
 
     def _find_violated(self, closure: BaseClosure) -> dict[int, str | UserProperty]:
@@ -251,12 +254,15 @@ class HistoriesCheck:
             return check_delivery(closure)
         by_part = self._count_minimality_violations(counts) if name == MINIMALITY.name else {}
         mask = assign_bits(self.properties)[name]
-        if runs := {bit: run for bit, run in attempt.counterexamples.items() if bit & mask}:
+        runs = {bit: run for bit, run in attempt.counterexamples.items() if bit & mask}
+        if runs:
             parts = {part: runs[bit] for part, bit in MINIMALITY_PARTS.items() if bit in runs}
             note = "; ".join(f"{part}: {run.explanation} ({len(run.schedule)} steps)" for part, run in parts.items())
             shortest = min(runs.values(), key=lambda run: len(run.schedule))
             return PropertyResult(name, Verdict.VIOLATED, shortest, by_part, note, violated_parts=tuple(parts))
-        if apparent := [bit for bit in attempt.searched if bit & mask]:
+        # A violation in the closure rules out "holds", even if no real run was found for it.
+        apparent = [bit for bit in attempt.searched if bit & mask]
+        if apparent:
             total = sum(int(closure.violations.met[bit.bit_length() - 1]) for bit in apparent)
             searched = sum(attempt.searched[bit] for bit in apparent)
             tried = f", but no run was found that shows one ({searched} sets of sends were explored)"
@@ -270,12 +276,13 @@ class HistoriesCheck:
         if not counts.closure.complete or self.basis in (SymmetryBasis.VERIFIED, SymmetryBasis.ASSUMED):
             return dict.fromkeys(MINIMALITY_PARTS)
         space = counts.closure.space
-        return {
-            part: counts.count_locals_in(_find_violating(space.locals, bit))
-            if part.endswith("states")
-            else int(np.count_nonzero(_find_violating(space.packets, bit)))
-            for part, bit in MINIMALITY_PARTS.items()
-        }
+        by_part: dict[str, int | None] = {}
+        for part, bit in MINIMALITY_PARTS.items():
+            if part.endswith("states"):  # under symmetry, a local state stands for several
+                by_part[part] = counts.count_locals_in(_find_violating(space.locals, bit))
+            else:
+                by_part[part] = int(np.count_nonzero(_find_violating(space.packets, bit)))
+        return by_part
 
 
 def _find_violating(table: LocalStates | Packets, bit: int) -> Array:
@@ -327,7 +334,8 @@ def explore_histories(
     with LimitMonitor(limits or Limits(), on_progress) as watch:
         check = HistoriesCheck(calls, bounds, checked, scenario, basis, watch, only_buffers)
         attempt = check.run(levels if weight is None else (weight,))
-        closure, space, counts = attempt.closure, attempt.closure.space, ClosureCounts(attempt.closure)
+        closure, space = attempt.closure, attempt.closure.space
+        counts = ClosureCounts(closure)
         basis = basis if isinstance(closure, Closure) else None  # no other closure uses symmetry
         is_shortest = check.shorten(attempt, shorter_within)
         labels, label_notes = check.count_labels(closure)
@@ -339,6 +347,8 @@ def explore_histories(
         # A closure that leaves crashes out represents one crashed state for each past.
         crashed_states = count_distinct_pasts(space) if bounds.crashes and not space.bounds.crashes else 0
         closure_notes = (*counts.notes, *closure.notes) if closure.complete else ()
+        if basis is SymmetryBasis.VERIFIED and not closure.complete:
+            basis = None  # only a finished closure has all the calls that the verification compares
         return Result(
             engine="histories",
             search="closure",
@@ -358,7 +368,7 @@ def explore_histories(
             scenario=scenario.name if scenario else None,
             pairs=counts.pairs,
             pasts=LEVEL_NAMES[attempt.level],
-            symmetry=basis.value if basis and (closure.complete or basis is not SymmetryBasis.VERIFIED) else None,
+            symmetry=basis.value if basis else None,
             shortest=is_shortest,
             notes=(*compilation_notes(), *map(Detail, (*closure_notes, *label_notes))),
             judged=event_counts,

@@ -88,7 +88,7 @@ class TransmissionClosure(BaseClosure):
             if self.net.has_others[0] and self.max_sends < self.space.bounds.sends:
                 self._restart(self.space.bounds.sends)
             events, nodes, parcels = (self._take_pending(name) for name in ("events", "nodes", "parcels"))
-            if nodes.is_empty:
+            if nodes.is_empty:  # a step with new parcels also leads to a new node, which knows of its transmission
                 self.complete = True
                 return
             self._index_range(index_transmissions, *events)
@@ -102,7 +102,7 @@ class TransmissionClosure(BaseClosure):
         """Return this closure with links also between frontiers that know all sends together. Calls no model."""
         if self.max_sends == self.space.bounds.sends:
             return self
-        linked = copy(self)
+        linked = copy(self)  # it shares `space`, with all local steps; `_restart` gives it tables of its own
         linked.complete = False
         linked._restart(self.space.bounds.sends)
         linked.run()
@@ -136,6 +136,7 @@ class TransmissionClosure(BaseClosure):
         space, nodes = self.space, self.net.nodes
         new_nodes = np.arange(begin, end, dtype=np.int32)
         states = nodes.state[begin:end]
+        # No node sees all sends of a run. Those that it knows of are never more, so this test loses no run.
         known_sends = self.net.frontiers.total[nodes.frontier[begin:end]]
         senders = new_nodes[(known_sends < space.bounds.sends) & (space.locals.sent[states] < space.per_process)]
         # `others` are the nodes whose internal steps and crashes are taken.
@@ -147,7 +148,8 @@ class TransmissionClosure(BaseClosure):
         for batch in _split_batches(senders, BATCH_SIZE // width):
             self._reserve(len(batch) * width)
             take_sends(self.net, space.kernel_tables, self.violations, batch)
-        for take in (take_internals, take_crashes) if space.system.crashes else (take_internals,):
+        kernels = (take_internals, take_crashes) if space.system.crashes else (take_internals,)
+        for take in kernels:
             for batch in _split_batches(others, BATCH_SIZE):
                 self._reserve(len(batch))
                 take(self.net, space.kernel_tables, self.violations, batch)
@@ -155,12 +157,18 @@ class TransmissionClosure(BaseClosure):
 
     def _process_pairs(self, nodes: Span, parcels: Span) -> bool:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped."""
-        sends, (first, end) = self.space.bounds.sends, nodes
-        # New nodes meet all parcels, and new parcels only the nodes before `first`, so that no pair is listed twice.
-        of_new_nodes = iter_pair_batches(self, lambda i: int(pair_nodes(self.net, self.buffer, i, end, sends)), *nodes)
-        of_new_parcels = iter_pair_batches(
-            self, lambda i: int(pair_parcels(self.net, self.buffer, i, parcels.end, first, sends)), *parcels
-        )
+        sends = self.space.bounds.sends
+
+        # These read `self.net` at each call, since `_receive` replaces it between two batches.
+        def new_nodes(begin: int) -> int:
+            return int(pair_nodes(self.net, self.buffer, begin, nodes.end, sends))
+
+        def new_parcels(begin: int) -> int:
+            return int(pair_parcels(self.net, self.buffer, begin, parcels.end, nodes.begin, sends))
+
+        # New nodes meet all parcels, and new parcels only the older nodes, so that no pair is listed twice.
+        of_new_nodes = iter_pair_batches(self, new_nodes, *nodes)
+        of_new_parcels = iter_pair_batches(self, new_parcels, *parcels)
         return all(map(self._receive, of_new_nodes)) and all(map(self._receive, of_new_parcels))
 
     def _receive(self, pairs: Array) -> bool:
@@ -250,7 +258,8 @@ class TransmissionClosure(BaseClosure):
     def extract_script(self, local: int, packet: int, after: int) -> SendScript:
         """Return the sends that lead to a violating step. Here `local` is a node, and `packet` a parcel."""
         space, net = self.space, self.net
-        knowledge, parcel = int(net.nodes.knowledge[local]), max(0, packet)
+        knowledge = int(net.nodes.knowledge[local])
+        parcel = max(0, packet)  # a negative one is no receipt, and parcel 0 is none
         script = []
         for process in range(space.processes):
             # The state just after the newest known transmission of the process knows its sends up to there.

@@ -75,11 +75,13 @@ class Insertion:
         The states count as stored when the last has run.
         """
         shards = [(half, shard) for shard in range(self._shards) for half in (0, 1)]
+        # A single shard is the whole index, and so defers nothing.
+        extra_shards = [(0, self._shards), (1, self._shards)] if self._shards > 1 else []
         return [
             [self._reserve_rows],
             [partial(self._reserve_index, half) for half in (0, 1)],
             [partial(self._claim, *shard) for shard in shards],
-            [partial(self._claim, half, self._shards) for half in (0, 1) if self._shards > 1],
+            [partial(self._claim, *shard) for shard in extra_shards],
             [partial(self._store, *shard) for shard in shards],
             [self._update_sizes],
         ]
@@ -106,7 +108,8 @@ class Insertion:
 
     def _select_parts(self, half: int, begin: int = 0, end: int | None = None) -> SuccessorParts:
         """Return the parts from `begin` to `end - 1`, with scratch space for one task."""
-        buffers, scratch = self._buffers, np.empty(self._sizes.max(), np.int32)
+        buffers = self._buffers
+        scratch = np.empty(self._sizes.max(), np.int32)
         starts, sizes = self._starts[begin:end], self._sizes[begin:end]
         return SuccessorParts(buffers.successors, starts, sizes, buffers.claims[half], scratch)
 
@@ -172,10 +175,13 @@ class BreadthFirstSearch(BlockSearch):
 
     def _archive_parents(self) -> None:
         """Move the level's parents and actions to `_parents`, and release its hash table."""
+        # No later state can equal one of this level, so nothing is looked up in it again. Only its vectors are still
+        # read.
         nothing = np.zeros(0, np.int32)
         parents = []
         for half, store in enumerate(self.level):
             size = int(store.size[0])
+            # Copies, since the next level overwrites the arrays that are released.
             parents.append(Parents(store.parent[:size].copy(), store.action[:size].copy()))
             self._recyclers[half].release(parent=store.parent, action=store.action, table=store.table)
             self.level[half] = store._replace(parent=nothing, action=nothing, table=np.zeros(0, np.uint64))
@@ -201,7 +207,8 @@ class BreadthFirstSearch(BlockSearch):
 
     def _fill_next_level(self, numbers: Array) -> bool:
         """Call `_expand_level`. If that ends early, a next level that it has begun counts for the depth."""
-        count_before, finished = count_states(self.next_level), False
+        count_before = count_states(self.next_level)
+        finished = False
         try:
             finished = self._expand_level(numbers)
         finally:
@@ -214,7 +221,7 @@ class BreadthFirstSearch(BlockSearch):
         if self.is_large(len(numbers)):
             numbers.sort(kind="stable")  # states that were found together need the same table entries
             return self._expand_large_level(numbers)
-        while len(block := numbers[: self.block_size(self.states)]):
+        while len(block := numbers[: self.block_size(self.states)]):  # blocks shrink near the limit on states
             if not self._expand_block(block):
                 return False
             if self.monitor.global_monitor.items:
@@ -226,8 +233,8 @@ class BreadthFirstSearch(BlockSearch):
 
     def _expand_large_level(self, numbers: Array) -> bool:
         """Like `_expand_level`, but compute the missing steps of each block while the next is stored."""
-        # `waiting` has the states whose missing steps have been computed, and that must be expanded again.
-        level_size, waiting = len(numbers), numbers[:0]
+        level_size = len(numbers)
+        waiting = numbers[:0]  # the states whose missing steps have been computed, and that must be expanded again
         # For each block whose model calls are under way: its missing steps, and its batches of receipts and of sends.
         requests: deque[tuple[MissingSteps, tuple[CallBatch, CallBatch]]] = deque()
 
@@ -240,11 +247,14 @@ class BreadthFirstSearch(BlockSearch):
 
         def request(parts: list[ThreadBuffers]) -> bool:
             """Let the workers begin this block's calls, and complete the older request; False if interrupted."""
-            missing, has_older = concatenate_missing([part.missing for part in parts]), bool(requests)
+            missing = concatenate_missing([part.missing for part in parts])
+            has_older = bool(requests)
             if len(missing.rows):
                 requests.append((missing, self.space.begin_calls(missing)))
             return not has_older or complete_oldest()
 
+        # Each state of the level is done, or is in exactly one of these three. A block is empty if only a request is
+        # left.
         while len(numbers) or len(waiting) or requests:
             size = self.block_size(self.states, level_size)
             fresh = max(0, size - len(waiting))
@@ -288,7 +298,7 @@ class BreadthFirstSearch(BlockSearch):
 
     def _expand_block(self, numbers: Array) -> bool:
         """Expand the states with these numbers into the next level; return False if interrupted."""
-        while len(numbers):
+        while len(numbers):  # each pass leaves the states that lacked a step, which `compute_all` has then supplied
             parts = self.expand_parts(self.level[0].row, self.level[1].row, numbers)
             lists = [part.missing for part in parts if part.missing.row_count[0]]
             if not self._store_block(parts, partial(self.compute_all, lists), lists):
@@ -309,6 +319,7 @@ class BreadthFirstSearch(BlockSearch):
         try:
             return self.store_and_compute(insertion.list_phases(), compute, lists)
         finally:
+            # Also if the model fails or is stopped: the successors that were stored meanwhile count.
             self.states = self._states_before + count_states(self.next_level)
 
     def find_path(self, hit: ViolationSite) -> list[int]:
@@ -316,6 +327,7 @@ class BreadthFirstSearch(BlockSearch):
         if hit.depth > 0 and not self.space.graded:  # the `row` of the initial state need not be its number
             return self._actions_to(hit.state)
         actions, number = [], hit.state
+        # A parent is a number in the level before. Level 0 is left out: it has the initial state, which has no parent.
         for halves in reversed(self._parents[1 : hit.depth + 1]):
             half, index = split_number(number)
             actions.append(int(halves[half].action[index]))

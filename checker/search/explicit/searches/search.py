@@ -121,7 +121,9 @@ class Search:
         """Record the violations in the initial state. Call this before `run`."""
         if self.monitor.active:
             self.monitor.check_new_objects()
-        flags = int(np.bitwise_or.reduce(self.space.locals.flags[self.initial[: self.space.processes]]))
+        # The kernels note a violation at the step that leads to it, and no step leads to these local states.
+        initial_locals = self.initial[: self.space.processes]
+        flags = int(np.bitwise_or.reduce(self.space.locals.flags[initial_locals]))
         for bit in split_bits(flags):
             self.record_violation(bit, ViolationSite(depth=0, state=0, action=NO_ACTION))
 
@@ -145,7 +147,10 @@ class Search:
 
     def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
         """Return the run to a violation, and the state vectors before and after its last event."""
-        return self.replay_actions(self.find_path(hit) + ([hit.action] if hit.action != NO_ACTION else []))
+        actions = self.find_path(hit)
+        if hit.action != NO_ACTION:  # a step violates the property, and not the state itself
+            actions = [*actions, hit.action]
+        return self.replay_actions(actions)
 
     @property
     def orbits(self) -> int | None:
@@ -209,12 +214,17 @@ class Search:
         buffers, missing, space = self._buffers, self._buffers.missing, self.space
         clear_missing_steps(missing)
         buffers.successors.size[0] = 0
+        # The keys are single bits, so their sum is their union. A kernel records no bit that is set already.
         buffers.found.mask[0] = sum(self.violations)
         reserve(buffers.successors, states * self.max_successors)
-        for array, per_state in (
-            (missing.pairs, space.max_missing_pairs(self.max_successors)), (missing.locals, space.processes),
-            (missing.others, space.processes), (missing.joints, 1), (missing.rows, 1),
-        ):  # fmt: skip
+        entries_per_state = (
+            (missing.pairs, space.max_missing_pairs(self.max_successors)),
+            (missing.locals, space.processes),
+            (missing.others, space.processes),
+            (missing.joints, 1),
+            (missing.rows, 1),
+        )
+        for array, per_state in entries_per_state:  # in place, since the tuple `missing` cannot get new arrays
             if len(array) < states * per_state:
                 array.resize((states * per_state, *array.shape[1:]), refcheck=False)
         return buffers
@@ -253,7 +263,7 @@ class Search:
         """Return a store that holds the initial state."""
         store = self.new_store(64)
         store.row[0] = self.initial
-        store.parent[0] = store.action[0] = -1
+        store.parent[0] = store.action[0] = -1  # which ends the walk back along a path
         store.size[0] = 1
         rehash_states(store.table, store, self.space.system.head)
         return store
@@ -273,14 +283,16 @@ class Search:
         """Return the enabled actions of a state, each with the state vector to which it leads."""
         found = self._expand_on_demand(row[None]).successors
         size = int(found.size[0])
+        # The vectors are copied, since the next expansion overwrites the buffers.
         return list(zip(found.action[:size].tolist(), found.row[:size].copy(), strict=True))
 
     def _expand_on_demand(self, rows: Array) -> ThreadBuffers:
         """Expand these states outside the search's own order; return the buffers with their successors."""
         # The kernel takes state 2 i from the first array, so a successor's parent is `rows[parent >> 1]`.
         numbers = 2 * np.arange(len(rows), dtype=np.int32)
-        while True:
-            rows, buffers = pad_states(rows, len(self.initial)), self.reset_buffers(len(rows))
+        while True:  # until no step is missing; each pass may have lengthened the state vectors
+            rows = pad_states(rows, len(self.initial))
+            buffers = self.reset_buffers(len(rows))
             buffers.found.mask[0] = 0
             expand_states(self.space.kernel_tables, buffers, rows, rows, numbers)
             if not buffers.missing.row_count[0]:
@@ -302,7 +314,8 @@ class Search:
                 wrong = np.flatnonzero(self.refused_sends(rows).any(axis=1))
             elif kind is Kind.AT_QUIESCENCE:  # other states must not count as meeting its precondition
                 wrong = self._select_quiescent(rows, np.arange(len(rows)))
-                wrong = wrong[monitor.evaluate(bit, rows[wrong]) == bit] if len(wrong) else wrong
+                if len(wrong):
+                    wrong = wrong[monitor.evaluate(bit, rows[wrong]) == bit]
             else:
                 flags = monitor.evaluate(bit, rows)
                 wrong, failing = np.flatnonzero(flags == bit), np.flatnonzero(flags == FAILED)
@@ -317,6 +330,7 @@ class Search:
 
     def _select_quiescent(self, rows: Array, indices: Array) -> Array:
         """Return those of the `indices` in `rows` at which fairness forces no step."""
+        # A `source` is a position in `indices`, which is what `delete` takes; it ignores repeated ones.
         quiescent = np.delete(indices, self.progress_steps(rows[indices]).source)
         # If the scenario holds back a packet, the script is stuck, and not the model.
         selected: Array = quiescent[[not self.held_by_scenario(row) for row in rows[quiescent]]]
@@ -328,15 +342,18 @@ class Search:
         `mask[i, p * system.width + c]` is about state `rows[i]`, sender p, and its choice c of destinations.
         """
         space, system = self.space, self.space.system
-        locals_, processes = rows[:, : system.processes], np.arange(system.processes)
+        locals_ = rows[:, : system.processes]
+        processes = np.arange(system.processes)
         sent = space.count_sends(rows)
         # First mark every send that the bound and the scenario allow.
         may_send = (sent < system.most_sends_each) & (space.locals.model[locals_] != CRASHED_ID)
         may_send &= sent.sum(axis=1, keepdims=True) < system.most_sends
         choices = space.choices >= 0  # the choices that each process has
         if len(space.script.on):  # a scenario gives each message one `choice`, and the deliveries that it comes `after`
+            # The minimum only keeps the index in range, for a process that may not send anyway.
             next_message = processes, np.minimum(sent, system.most_sends_each - 1)
-            may_send &= ~(space.script.after[next_message] & ~space.delivery_masks(rows)).any(axis=2)
+            awaited = space.script.after[next_message] & ~space.delivery_masks(rows)
+            may_send &= ~awaited.any(axis=2)
             choices = space.script.choice[next_message][:, :, None] == np.arange(system.width)
         refused: Array = (may_send[:, :, None] & choices).reshape(len(rows), -1)
         # Then clear those that have a successor. Sends have the lowest places, numbered like the columns of `refused`.
@@ -351,7 +368,9 @@ class Search:
         """Return all transitions of these states that fairness forces."""
         found = self._expand_on_demand(rows).successors
         size = int(found.size[0])
-        sources, actions, duties = found.parent[:size] >> 1, found.action[:size], np.zeros(size, np.int32)
+        sources = found.parent[:size] >> 1  # see `_expand_on_demand`
+        actions = found.action[:size]
+        duties = np.zeros(size, np.int32)
         list_obligations(self.space.kernel_tables, np.ascontiguousarray(rows), sources, actions, duties)
         is_forced = duties != NO_DUTY
         return ProgressSteps(sources[is_forced], actions[is_forced], found.row[:size][is_forced], duties[is_forced])
@@ -360,7 +379,8 @@ class Search:
         """Return the packets of a state that only the scenario holds back, as `arrive at 3: m3, m1` holds back m1."""
         if not self.space.script.arrived.any():
             return []
-        buffers, system = self._expand_on_demand(row[None]), self.space.system
+        system = self.space.system
+        buffers = self._expand_on_demand(row[None])
         places = buffers.successors.action[: buffers.successors.size[0]] // MAX_ALTERNATIVES
         # A packet is held if its channel and the model would allow its receipt, and yet there is no such transition.
         held = []
@@ -410,7 +430,10 @@ def record_early_stop(watch: LimitMonitor) -> Iterator[None]:
 def pad_states(rows: Array, length: int) -> Array:
     """Return the state vectors padded with zeros to `length`."""
     missing = length - rows.shape[-1]
-    return np.pad(rows, [(0, 0)] * (rows.ndim - 1) + [(0, missing)]) if missing > 0 else rows
+    if missing <= 0:
+        return rows
+    other_axes = [(0, 0)] * (rows.ndim - 1)  # `rows` is one vector or a table of them
+    return np.pad(rows, [*other_axes, (0, missing)])
 
 
 def split_bits(flags: int) -> list[int]:

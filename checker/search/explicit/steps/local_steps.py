@@ -312,7 +312,7 @@ def build_step(
     depends = answers.rows[answer, DEPENDS]
     if depends > 0 and not has_happened(depends, space.timelines.length[pasts.timeline[past]]):
         report_error(rules, UNKNOWN_EVENT, owner)
-        depends = 0
+        depends = 0  # a kernel cannot raise, so it goes on with a valid value
     if kind == SENDING:
         past = past_after_send(space, past, current)
     elif kind == INTERNAL and depends >= 0:
@@ -333,6 +333,7 @@ def build_step(
             locals.flags[new] = check_state_facts(space, model.state_facts, new)
         if not rules.has_internal and delays_needlessly(space, model, new, NO_ANSWER):  # else: `flag_needless_delays`
             locals.flags[new] |= NEEDLESS_DELAY
+    # A search finds a wrong state by the step that leads to it, so the step repeats that state's flags.
     flags |= locals.flags[new] | (kind_bits(model.protocol, answer) & OPTIONAL)
     has_more = answers.rows[answer, MORE] != 0
     commit_step(space, new, flags, first_packet, has_more)
