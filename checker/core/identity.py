@@ -20,7 +20,7 @@ A mutable object that occurs twice in a value is written out once, and is an *al
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from gc import get_referents
 from types import CellType, FunctionType, NoneType
 from typing import Any, NamedTuple, TypeVar
@@ -270,9 +270,16 @@ def shape_of(cls: type) -> Shape:
 
 _OPAQUE = Shape(_Opaque, lambda value: (), lambda parts: parts[0])
 """The shape of an object that is compared by its own `==`."""
+
+
+def _thaw_multiset(parts: Sequence[Any]) -> frozenset[Any]:
+    """Rebuild a set from its only part, which has (form, count) for each item. Each thaw makes an object of its own."""
+    return frozenset(thaw(form) for form, count in parts[0] for _ in range(count))
+
+
 _SET = Shape(frozenset, lambda value: (frozenset(value),), lambda parts: parts[0])
 """The shape of the classes that are `identified_as_frozenset`."""
-_MULTISET = Shape(Counter, tuple, lambda parts: frozenset(thaw(form) for form, count in parts[0] for _ in range(count)))
+_MULTISET = Shape(Counter, tuple, _thaw_multiset)
 """The shape of a set with several identical items that `==` tells apart, such as two NaNs."""
 
 _SORTED_SET = Shape(frozenset, tuple, frozenset)

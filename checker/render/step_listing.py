@@ -13,7 +13,8 @@ from rich.text import Text
 
 from precede.checker.core.explanation.folding import fold_repetitions
 from precede.checker.core.explanation.timeline import order_by_time
-from precede.checker.core.trace.data import Listing, ModelCall, Moment, Trace, TracePacket
+from precede.checker.core.trace.data import Trace, TracePacket
+from precede.checker.core.trace.explanation_data import Listing, ModelCall, Moment
 from precede.checker.core.trace.text import describe_signal, label_step
 from precede.checker.core.trace.values import printable, shorten
 from .report import output_width, wrap_text

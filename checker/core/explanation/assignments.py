@@ -121,7 +121,9 @@ class Assignments:
         history = self._history_of(container)
         own = history.parts.get(key)
         links = {*origins, *history.updates.values()}
-        return links if own is None else {own, *(link for link in links if link.time > own.time)}
+        if own is None:  # the part was never assigned by itself, so it came with the container
+            return links
+        return {own, *(link for link in links if link.time > own.time)}
 
     def list_links(self, container: Any) -> list[Link]:
         """Return the links that last assigned a container's own parts."""

@@ -45,7 +45,9 @@ def find_entry(value: Any, depth: int = 2) -> MessageId | None:
     if not 2 <= len(parts) <= MAX_ENTRY_FIELDS:
         return None
     direct = [part for part in parts if isinstance(part, Message | Packet)]
-    found = [message for part in direct or parts if (message := find_entry(part, depth - 1))]
+    # A message that is itself a field wins over any that lie deeper, such as those in a timestamp.
+    entries = [find_entry(part, depth - 1) for part in direct or parts]
+    found = [message for message in entries if message is not None]
     return found[0] if len(found) == 1 else None
 
 

@@ -102,17 +102,21 @@ def _list_parts(evaluation: Evaluation) -> list[Evaluation]:
 def _explain_variable(use: Evaluation, variable: Variable) -> list[Evaluation]:
     """Explain a variable by the value last assigned to it (`origin`), by its later `updates` (the right sides of `&=`
     and the like), or by the later `tests` that have a branch which changes it."""
-    origin, name = variable.origin, use.site.text
+    origin = variable.origin
+    name = use.site.text
     # A loop variable, or a part of an unpacked tuple, is data and needs no explanation.
-    is_loop_item, is_assigned_whole = origin.iterable is not None, isinstance(variable.target, ast.Name)
+    is_loop_item = origin.iterable is not None
+    is_assigned_whole = isinstance(variable.target, ast.Name)
     if is_loop_item or not is_assigned_whole:
         return []
     # `ok &= a <= b`: the updates that have the final value have decided.
     agreeing = [update for update in variable.updates if update.value is use.value]
-    if updates := [update for update in agreeing if not update.guard or _is_computed_boolean(update)]:
+    updates = [update for update in agreeing if not update.guard or _is_computed_boolean(update)]
+    if updates:
         return [origin, *updates] if origin.value is use.value and _is_computed_boolean(origin) else updates
     # `if late: ready = False`, after an initial value: that test has decided.
-    is_literal, was_assigned_before = isinstance(origin.site.node, ast.Constant), variable.previous_time != 0
+    is_literal = isinstance(origin.site.node, ast.Constant)
+    was_assigned_before = variable.previous_time != 0
     if origin.guard and is_literal and was_assigned_before:
         return [origin.guard]
     # `ready = True` or `late = []`: the tests that then changed it have decided, or else all that could have.

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from precede.models import Packet, Signal
-from ..trace.data import MAX_CHAIN_LINES, MAX_CHAIN_PARTS, ChainLine, SourceLine
+from ..trace.explanation_data import MAX_CHAIN_LINES, MAX_CHAIN_PARTS, ChainLine, SourceLine
 from ..trace.values import shorten
 from .assignments import UNCHANGED, Link, StateRead
 from .causes import explain_result

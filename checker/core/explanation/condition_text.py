@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 from types import ModuleType
 
 from precede.models import Model
-from ..trace.data import Condition
+from ..trace.explanation_data import Condition
 from ..trace.values import shorten
 from .buffer_entries import SCALARS
 from .causes import called_name, is_constant, list_causes, without_not

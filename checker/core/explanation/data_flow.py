@@ -485,9 +485,10 @@ def _is_constructor_call(evaluation: Evaluation) -> bool:
 def _list_constructor_arguments(call: Evaluation) -> list[Evaluation]:
     """Return the operands that went to a constructor with probes, whose own links tell what it has read of them."""
     passed = call.callee.passed if call.callee else []
-    if not passed or passed[0] is not call.value:
+    if not passed or passed[0] is not call.value:  # the `self` of a constructor is the result of the call
         return []
-    return [operand for operand in call.operands if any(operand.value is value for value in passed[1:])]
+    addresses = {id(value) for value in passed[1:]}
+    return [operand for operand in call.operands if id(operand.value) in addresses]
 
 
 def _may_be_partly_used(reader: Evaluation, value: Any) -> bool:

@@ -126,8 +126,12 @@ def find_controlling_tests(log: Log, reached: Evaluation) -> list[Evaluation]:
     while (caller := path[-1].probe.caller) is not None:
         path.append(caller)
     tests = [test for place in path for test in (*list_guards(place), *list_passed_tests(place))]
-    earlier = log.evaluations[: reached.time]
-    return tests + [test for test in earlier if (other := test.site.branches.get(not test.truth)) and other.raises]
+    # An exception leaves all functions, so a test that has avoided one counts wherever it ran.
+    for test in log.evaluations[: reached.time]:
+        other_branch = test.site.branches.get(not test.truth)
+        if other_branch and other_branch.raises:
+            tests.append(test)
+    return tests
 
 
 def _uses_whole_entry(test: Evaluation) -> bool:

@@ -17,7 +17,8 @@ from ..protocols import is_crash_notice
 from ..result import Event, FaultEvent, InternalEvent, ReceiveEvent, SendEvent
 from ..semantics import Run
 from ..semantics.event_text import describe
-from ..trace.data import Listing, Trace
+from ..trace.data import Trace
+from ..trace.explanation_data import Listing
 from .assignments import Assignments
 from .evaluations import MAX_EVALUATIONS
 from .listing import build_listing_of

@@ -13,7 +13,8 @@ from itertools import groupby, pairwise
 from typing import NamedTuple
 
 from precede.checker.support.progress import counted
-from ..trace.data import ModelCall, Moment, Trace
+from ..trace.data import Trace
+from ..trace.explanation_data import ModelCall, Moment
 
 EQUAL, SIMILAR = "with the same lines and values", "with the same lines"
 MIN_ITERATIONS = {EQUAL: 2, SIMILAR: 10}

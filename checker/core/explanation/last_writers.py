@@ -87,11 +87,14 @@ class LastWriters:
         is_mutable = not isinstance(value, Hashable) or type(value).__hash__ is object.__hash__
         if is_mutable:
             return self._locations[id(value)][1]
-        while link := latest(*(link for link in origins if link.assigned is value and self._is_own(link))):
+        while True:  # go back along the assignments that have passed this very object on in this call
+            carriers = [link for link in origins if link.assigned is value and self._is_own(link)]
+            link = latest(*carriers)
+            if link is None:
+                return None
             if isinstance(link, StateReference):
                 return link.location
             origins = link.inputs
-        return None
 
     def enter(self, outer: Location, container: Any, key: Any, part: Any) -> Location:
         """Return the location of a part. From now on, it has the name under which the model has reached it."""

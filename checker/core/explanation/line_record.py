@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from os.path import basename
 from types import FrameType
 
-from ..trace.data import MAX_NOTES, Moment
+from ..trace.explanation_data import MAX_NOTES, Moment
 from .probes import LAMBDA, PROBE
 from .value_text import format_object, shorten_middle
 

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence, Set
 from typing import Any
 
-from ..trace.data import MAX_OUTCOMES, AssignedPart, ExecutedLine, Listing, ModelCall, SourceFile
+from ..trace.explanation_data import MAX_OUTCOMES, AssignedPart, ExecutedLine, Listing, ModelCall, SourceFile
 from ..trace.fields import MAX_STRING_LENGTH
 from .assignments import Link
 from .chain import describe_link, find_header

@@ -12,7 +12,8 @@ from precede.checker.support.signals import deadline
 from ..loading.prints import discard_prints
 from ..property_records import CAUSAL_ORDER
 from ..semantics import Run, StepTaken
-from ..trace.data import MAX_LOSS_ROWS, LostDependency, Trace
+from ..trace.data import Trace
+from ..trace.explanation_data import MAX_LOSS_ROWS, LostDependency
 from ..trace.value_changes import diff_values
 from ..trace.values import (
     Value,

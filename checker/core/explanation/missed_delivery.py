@@ -16,7 +16,7 @@ from typing import Any
 
 from precede.models import Model, Packet, State
 from ..causal_past import MessageId, id_of
-from ..trace.data import Condition, MissedDelivery, Reason
+from ..trace.explanation_data import Condition, MissedDelivery, Reason
 from ..trace.values import encode, holds_message
 from .condition_text import MAX_CONDITIONS, MAX_TEXT_LENGTH, describe_conditions
 from .data_flow import DataFlow

@@ -21,7 +21,8 @@ from typing import NamedTuple
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.progress import join_with_and
 from ..causal_past import MessageId
-from ..trace.data import MAX_REASONS, ChainLine, Condition, Delivery, LostDependency, Reason, SourceLine, Trace
+from ..trace.data import Delivery, Trace
+from ..trace.explanation_data import MAX_REASONS, ChainLine, Condition, LostDependency, Reason, SourceLine
 from ..trace.lifetimes import find_stuck_messages, is_in_no_field
 from ..trace.values import CLASS, format_fields, holds_message, printable, shorten
 from .assignments import UNCHANGED

@@ -12,7 +12,8 @@ from dataclasses import replace
 from precede.models import Message, Packet
 from ..causal_past import MessageId, id_of
 from ..semantics import Run, StepTaken
-from ..trace.data import MAX_CHAIN_PARTS, MAX_LOSS_ROWS, MAX_REASONS, ChainLine, Delivery, Reason, SourceLine, Trace
+from ..trace.data import Delivery, Trace
+from ..trace.explanation_data import MAX_CHAIN_PARTS, MAX_LOSS_ROWS, MAX_REASONS, ChainLine, Reason, SourceLine
 from ..trace.lifetimes import find_stuck_messages
 from ..trace.values import encode, format_fields, holds_message, shorten
 from .chain import describe_link, find_chain, slice_tests

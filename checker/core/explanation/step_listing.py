@@ -6,7 +6,8 @@ from precede.checker.support.errors import UsageError
 from ..model_calls import ModelCalls
 from ..result import FaultEvent
 from ..semantics import ImpossibleStep, Run, StepTaken
-from ..trace.data import MAX_REASONS, Listing, Trace
+from ..trace.data import Trace
+from ..trace.explanation_data import MAX_REASONS, Listing
 from ..trace.recorder import record_step
 from ..trace.replay import load_trace_model, start_run
 from ..trace.step_differences import describe_step_difference

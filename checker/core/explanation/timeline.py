@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ..trace.data import ModelCall, Moment
+from ..trace.explanation_data import ModelCall, Moment
 
 
 @dataclass

@@ -123,7 +123,9 @@ class FaultyRun:
         send = self.steps[number - 1].event
         assert isinstance(send, SendEvent)
         allowed = [dests for dests in self.runs[0].candidate_dests(send.process) if self.receiver not in dests]
-        for dests in sorted((d for d in allowed if d >= send.dests - {self.receiver}), key=len)[:2]:
+        # The other destinations must still get the message, or the later steps of the run could not be repeated.
+        keeping_others = [dests for dests in allowed if dests >= send.dests - {self.receiver}]
+        for dests in sorted(keeping_others, key=len)[:2]:  # those that add the fewest destinations
             run = self.runs[number - 1].branch()
             with suppress(ImpossibleStep):
                 run.take(send._replace(dests=dests))
@@ -132,8 +134,9 @@ class FaultyRun:
                         run.take(ReceiveEvent(process, self.overtaken))
                 only = "only " if dests < send.dests else ""
                 yield self.repeat_rest(number, run, f"{{first}} goes {only}to {','.join(map(str, sorted(dests)))}")
-        if first := next((point for point in path if point.packet is None), None):
-            yield self.undo(first)
+        states = [point for point in path if point.packet is None]
+        if states:
+            yield self.undo(states[0])
 
     def omit_record(self, path: Sequence[Point]) -> Twin | None:
         """Return the twin in which the send of the overtaken message leaves no record, if the path begins there."""

@@ -141,8 +141,9 @@ def find_defect(value: Any, path: str = "state", _outer: tuple[tuple[str, Any], 
     """
     if type(value) in SCALAR_TYPES or id(value) in pinned:
         return None
-    if first := next((name for name, outer in _outer if outer is value), None):
-        return f"{path} is {first} again, which makes a cycle: keep a number or a key instead of the reference"
+    for first, container in _outer:
+        if container is value:
+            return f"{path} is {first} again, which makes a cycle: keep a number or a key instead of the reference"
     if len(_outer) >= MAX_DEPTH:
         field_path, _ = _outer[1]  # the field of the state, whose path is still short
         return f"{field_path} has values nested deeper than {MAX_DEPTH} levels: keep them flat"
@@ -152,7 +153,10 @@ def find_defect(value: Any, path: str = "state", _outer: tuple[tuple[str, Any], 
         advice = "make it a list" if is_view and not hasattr(value, "fileno") else "keep only data there"
         return f"{_name_library_owner(_outer)}{path} is {type_with_article(value)}, which cannot be copied: {advice}"
     outer = (*_outer, (path, value))
-    return next(filter(None, (find_defect(part, path + name, outer) for name, part in _named_parts(value))), None)
+    for name, part in _named_parts(value):
+        if defect := find_defect(part, path + name, outer):
+            return defect
+    return None
 
 
 def _name_library_owner(outer: Sequence[tuple[str, Any]]) -> str:

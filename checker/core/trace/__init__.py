@@ -1,6 +1,6 @@
 """Traces: one run, recorded so that it can be read, drawn, replayed and checked again years later.
 
-- The data and how it is recorded: `data`, `recorder`, `lifetimes`, `signals`, `values`.
+- The data and how it is recorded: `data`, `explanation_data`, `recorder`, `lifetimes`, `signals`, `values`.
 - The JSON file: `file`, `parser`, `explanation_parser`, `fields`, `consistency`; `version_1` and `legacy_text` for
   older files.
 - Printing and replay: `text`, `value_changes`, `replay`, `step_differences`.

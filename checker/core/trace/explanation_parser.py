@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from .data import (
+from .explanation_data import (
     CHAIN_ROLES,
     LOSS_KINDS,
     MAX_CHAIN_LINES,

@@ -19,7 +19,8 @@ from ..causal_past import MessageId
 from ..external import Recording
 from ..result import Event, FaultEvent, ReceiveEvent
 from ..semantics.event_text import DisplayNames, event_kind, format_message_id
-from .data import Moment, Reason, Trace, TracePacket, TraceStep, Violation
+from .data import Trace, TracePacket, TraceStep, Violation
+from .explanation_data import Moment, Reason
 from .fields import TraceFormatError
 from .parser import parse_trace
 
@@ -29,7 +30,7 @@ LINE_WIDTH = 120
 
 def trace_to_json(trace: Trace) -> dict[str, Any]:
     """Return the trace as a JSON object in the format `TRACE`."""
-    return TRACE.document(
+    document = TRACE.document(
         tool=trace.tool,
         source=trace.source,
         digest=trace.digest,
@@ -39,20 +40,32 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         settings=dict(trace.settings),
         bounds=trace.bounds.as_json(),
         scenario=None if trace.scenario is None else {"name": trace.scenario[0], "text": trace.scenario[1]},
-        **({"program": _program_to_json(trace.program)} if trace.program else {}),
-        **({"names": _names_to_json(trace.names)} if trace.names else {}),
-        **({"compared": list(trace.compared)} if trace.compared else {}),
-        **({"removed_step": trace.removed_step} if trace.removed_step is not None else {}),
-        **({"sides": list(trace.sides)} if trace.sides else {}),
-        violation=None if trace.violation is None else _violation_to_json(trace.violation),
-        **({"failure": _record_to_json(trace.failure)} if trace.failure else {}),
-        **({"reasons": list(map(_reason_to_json, trace.reasons))} if trace.reasons else {}),
-        **({"lost_dependency": _record_to_json(trace.lost_dependency)} if trace.lost_dependency else {}),
-        **({"explanation_error": trace.explanation_error} if trace.explanation_error else {}),
-        initial=[{"process": p, "state": state} for p, state in enumerate(trace.initial, 1)],
-        steps=[_step_to_json(number, step) for number, step in enumerate(trace.steps, 1)],
-        **({"listing": _record_to_json(trace.listing)} if trace.listing else {}),
     )
+    # The order of these statements is that of the fields in the file.
+    if trace.program:
+        document["program"] = _program_to_json(trace.program)
+    if trace.names:
+        document["names"] = _names_to_json(trace.names)
+    if trace.compared:
+        document["compared"] = list(trace.compared)
+    if trace.removed_step is not None:
+        document["removed_step"] = trace.removed_step
+    if trace.sides:
+        document["sides"] = list(trace.sides)
+    document["violation"] = None if trace.violation is None else _violation_to_json(trace.violation)
+    if trace.failure:
+        document["failure"] = _record_to_json(trace.failure)
+    if trace.reasons:
+        document["reasons"] = list(map(_reason_to_json, trace.reasons))
+    if trace.lost_dependency:
+        document["lost_dependency"] = _record_to_json(trace.lost_dependency)
+    if trace.explanation_error:
+        document["explanation_error"] = trace.explanation_error
+    document["initial"] = [{"process": p, "state": state} for p, state in enumerate(trace.initial, 1)]
+    document["steps"] = [_step_to_json(number, step) for number, step in enumerate(trace.steps, 1)]
+    if trace.listing:
+        document["listing"] = _record_to_json(trace.listing)
+    return document
 
 
 def _program_to_json(recording: Recording) -> dict[str, Any]:
@@ -111,7 +124,7 @@ def _step_to_json(number: int, step: TraceStep) -> dict[str, Any]:
     event = step.event
     # The process that transmitted the step's packet, and the packet's index among those in transit from there.
     sender, place = (event.sender, event.place) if isinstance(event, ReceiveEvent | FaultEvent) else (None, 0)
-    return {
+    fields: dict[str, Any] = {
         "number": number,
         "label": step.label,
         "kind": step.kind,
@@ -124,8 +137,12 @@ def _step_to_json(number: int, step: TraceStep) -> dict[str, Any]:
         "alternative": step.alternative,
         "name": step.called,
         "packets": [_packet_to_json(packet) for packet in step.packets],
-        **({"cut": list(step.cut)} if step.cut else {}),
-        **({"atomic": True} if step.atomic else {}),
+    }
+    if step.cut:
+        fields["cut"] = list(step.cut)
+    if step.atomic:
+        fields["atomic"] = True
+    return fields | {
         "delivered": [{"message": format_message_id(message), "at": at} for message, at in step.delivered],
         "waiting": [{"packet": n, "message": _format_optional_id(m), "at": at} for n, m, at in step.waiting],
         "held": [{"message": format_message_id(message), "at": at} for message, at in step.held],

@@ -50,19 +50,24 @@ def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
     """
     ends = _find_ends(trace)
     waits, released = _find_waits(trace, ends)
-    return tuple(
-        PacketLifetime(
-            packet,
-            sent=index,
-            waits_after=waits.get(packet.number),
-            ended=ends.get(packet.number),
-            is_lost=packet.number in ends and trace.steps[ends[packet.number]].kind in ("lose", "crash"),
-            copied_from=step.taken if step.kind == "duplicate" else None,
-            released=released.get(packet.number),
-        )
-        for index, step in enumerate(trace.steps)
-        for packet in step.packets
-    )
+    lifetimes = []
+    for index, step in enumerate(trace.steps):
+        copied_from = step.taken if step.kind == "duplicate" else None
+        for packet in step.packets:
+            ended = ends.get(packet.number)
+            # A crash ends the packets that it cuts off.
+            is_lost = ended is not None and trace.steps[ended].kind in ("lose", "crash")
+            lifetime = PacketLifetime(
+                packet,
+                sent=index,
+                waits_after=waits.get(packet.number),
+                ended=ended,
+                is_lost=is_lost,
+                copied_from=copied_from,
+                released=released.get(packet.number),
+            )
+            lifetimes.append(lifetime)
+    return tuple(lifetimes)
 
 
 def _find_ends(trace: Trace) -> dict[int, int]:

@@ -56,6 +56,7 @@ def parse_trace(document: object) -> Trace:
     bounds = _parse_bounds(top.object("bounds"), is_version_1)
     steps = top.objects("steps", MAX_STEPS)
     scenario = top.optional_object("scenario")
+    # A field that was added to the format later may be missing or null, and then has its default.
     present = {name for name, value in document.items() if value is not None}
     size = bounds.processes, len(steps)
     trace = Trace(
@@ -127,7 +128,10 @@ def _parse_settings(fields: JsonFields) -> dict[str, Any]:
 
 def _is_setting(value: Value) -> bool:
     is_sets = isinstance(value, list) and len(value) <= MAX_GROUPS and all(map(is_set, value))
-    numbers = [number for part in value for number in part["set"]] if is_sets else [value]
+    numbers = [value]  # a setting is an integer, or a list of sets of processes
+    if is_sets:
+        numbers = [number for part in value for number in part["set"]]
+    # `type`, because a Boolean is an instance of int.
     return all(type(number) is int and abs(number) <= MAX_EXACT_INT for number in numbers)
 
 
@@ -227,6 +231,13 @@ def _parse_step(fields: JsonFields, bounds: Bounds) -> TraceStep:
     def parse_deliveries(name: str) -> tuple[Delivery, ...]:
         return tuple((one.message("message", n), one.integer("at", 1, n)) for one in fields.objects(name, MAX_COPIES))
 
+    def parse_waiting(one: JsonFields) -> Waiting:
+        packet = one.integer("packet", 1, MAX_PACKETS)
+        return Waiting(packet, one.optional_message("message", n), one.integer("at", 1, n))
+
+    def parse_state(one: JsonFields) -> TraceState:
+        return TraceState(one.integer("process", 1, n), one.value("state"), one.boolean("down"))
+
     return TraceStep(
         event=event,
         message=message,
@@ -234,15 +245,9 @@ def _parse_step(fields: JsonFields, bounds: Bounds) -> TraceStep:
         called=fields.string("name"),
         packets=tuple(_parse_packet(p, bounds) for p in fields.objects("packets", MAX_COPIES)),
         delivered=parse_deliveries("delivered"),
-        waiting=tuple(
-            Waiting(w.integer("packet", 1, MAX_PACKETS), w.optional_message("message", n), w.integer("at", 1, n))
-            for w in fields.objects("waiting", MAX_COPIES)
-        ),
+        waiting=tuple(map(parse_waiting, fields.objects("waiting", MAX_COPIES))),
         held=parse_deliveries("held"),
-        states=tuple(
-            TraceState(s.integer("process", 1, n), s.value("state"), s.boolean("down"))
-            for s in fields.objects("states", n)
-        ),
+        states=tuple(map(parse_state, fields.objects("states", n))),
         cut=tuple(fields.integers("cut", 1, MAX_PACKETS)) if "cut" in fields.names() else (),
         atomic="atomic" in fields.names() and fields.boolean("atomic"),
     )

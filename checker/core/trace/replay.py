@@ -309,6 +309,13 @@ def _build_result(trace: Trace, found: _Findings, violation: str, is_changed: bo
     )
 
 
+def _decode_setting(value: Value) -> Any:
+    """Decode a parameter: an integer, or a list of sets of processes, each as {"set": [...]}."""
+    if isinstance(value, list):
+        return tuple(frozenset(group["set"]) for group in value)
+    return value
+
+
 def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedModel:
     """Return the model with the parameters of a trace applied; those that are no defaults become its `settings`.
 
@@ -319,8 +326,7 @@ def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedM
         if name not in known:
             hint = f"it has {', '.join(known)}" if known else "it has none"
             raise ConfigurationError(f"{loaded.name} has no parameter {printable(name)[:60]!r}; {hint}")
-    # An encoded parameter is an integer, or a list of sets of processes, each as {"set": [...]}.
-    values = {k: tuple(frozenset(s["set"]) for s in v) if isinstance(v, list) else v for k, v in settings.items()}
+    values = {name: _decode_setting(value) for name, value in settings.items()}
     defaults = {name: parameter.default for name, (parameter, _) in known.items()}
     changed = {name: value for name, value in values.items() if value != defaults[name]}
     try:

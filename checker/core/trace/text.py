@@ -231,10 +231,13 @@ def _format_deliveries(step: TraceStep, names: DisplayNames) -> str:
         return f"delivers its own copy of {names.message(step.id)} at once"
     if not step.delivered:
         return "delivers nothing" if step.kind == "receive" and step.message is not None else ""
-    is_local = len(step.states) == 1
-    return ("delivers atomically " if step.atomic else "delivers ") + ", ".join(
-        names.message(message) + ("" if is_local else f" at {names.place(at)}") for message, at in step.delivered
-    )
+    is_local = len(step.states) == 1  # only a rendezvous delivers at other processes than the acting one
+    deliveries = []
+    for message, at in step.delivered:
+        where = "" if is_local else f" at {names.place(at)}"
+        deliveries.append(names.message(message) + where)
+    verb = "delivers atomically" if step.atomic else "delivers"
+    return f"{verb} {', '.join(deliveries)}"
 
 
 def _state_lines(title: str, state: Value) -> list[str]:

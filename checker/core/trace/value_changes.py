@@ -67,8 +67,10 @@ def _diff_field(name: str, old: Value, new: Value, first_index: int) -> list[tup
     before, after = unwrap_list(old), unwrap_list(new)
     if isinstance(before, list) and isinstance(after, list):
         if len(before) == len(after):
-            pairs = enumerate(zip(before, after, strict=True), first_index)
-            if found := [change for i, (a, b) in pairs for change in _diff_field(f"{name}[{i}]", a, b, first_index)]:
+            found: list[tuple[str, str]] = []
+            for index, (old_item, new_item) in enumerate(zip(before, after, strict=True), first_index):
+                found += _diff_field(f"{name}[{index}]", old_item, new_item, first_index)
+            if found:  # else only the class of the list has changed, which the last line shows
                 return found
         elif (changes := _diff_queue(before, after)) is not None:
             return [(name, changes)]
@@ -76,6 +78,7 @@ def _diff_field(name: str, old: Value, new: Value, first_index: int) -> list[tup
         return [(name, _format_changes(_without(old["set"], new["set"]), _without(new["set"], old["set"])))]
     elif is_map(old) and is_map(new):
         before, after = ({f"[{format_named(key)}]": part for key, part in value["map"]} for value in (old, new))
+        # Two keys that are printed alike would hide one entry.
         are_keys_distinct = len(before) == len(old["map"]) and len(after) == len(new["map"])
         if are_keys_distinct and (found := _diff_parts(before, after, first_index, name)):
             return found

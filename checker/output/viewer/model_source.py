@@ -13,7 +13,8 @@ from precede.checker.core.explanation.listing import build_listing
 from precede.checker.core.explanation.reason_text import Explanation
 from precede.checker.core.explanation.run_log import RunLog
 from precede.checker.core.explanation.timeline import order_by_time
-from precede.checker.core.trace.data import Listing, ModelCall, Moment, SourceLine, Trace, TracePacket
+from precede.checker.core.trace.data import Trace, TracePacket
+from precede.checker.core.trace.explanation_data import Listing, ModelCall, Moment, SourceLine
 from precede.checker.core.trace.lifetimes import find_stuck_messages
 from precede.checker.core.trace.values import Value, format_named, is_map, list_parts
 from .replay import Replay

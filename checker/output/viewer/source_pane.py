@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from precede.checker.core.trace.data import Moment
+from precede.checker.core.trace.explanation_data import Moment
 from precede.checker.core.trace.values import printable
 from .highlighting import highlight_lines
 

@@ -113,9 +113,12 @@ def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, MessageId]:
     for process, local in enumerate(state.locals, 1):
         if local.held:
             steps = decoder.space.calls.internal(process, local.state)
-            ready = [m for step in steps if type(step) is not OptionalStep for m in step.delivered]
+            forced = [step for step in steps if type(step) is not OptionalStep]
+            ready = [message for step in forced for message in step.delivered]
             due = [sent for sent in local.held if _is_deliverable(sent, local.past, process)]
-            found += [(process, sent) for sent in due if not any(can_refer_to(m, sent, process) for m in ready)]
+            for sent in due:
+                if not any(can_refer_to(message, sent, process) for message in ready):
+                    found.append((process, sent))
     return min((process, sent.id) for process, sent in found)
 
 

@@ -66,7 +66,13 @@ def list_names(node: ast.AST) -> list[str]:
 
 def flatten_tuples(*nodes: ast.expr) -> list[ast.expr]:
     """Return these expressions from left to right, with each tuple replaced by its parts."""
-    return [part for node in nodes for part in (flatten_tuples(*node.elts) if isinstance(node, ast.Tuple) else [node])]
+    parts: list[ast.expr] = []
+    for node in nodes:
+        if isinstance(node, ast.Tuple):
+            parts += flatten_tuples(*node.elts)
+        else:
+            parts.append(node)
+    return parts
 
 
 def infer_traits(element: ast.expr, clauses: list[ast.comprehension], sources: list[Trait]) -> Trait:

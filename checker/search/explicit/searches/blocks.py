@@ -187,7 +187,8 @@ def concatenate_missing(lists: list[MissingSteps]) -> MissingSteps:
         others=np.concatenate([part.others[: part.other_count[0]] for part in lists]),
         joints=np.concatenate([part.joints[: part.joint_count[0]] for part in lists]),
     )
-    missing.row_count[0], missing.length[0] = len(rows), max(part.length[0] for part in lists)
+    missing.row_count[0] = len(rows)
+    missing.length[0] = max(part.length[0] for part in lists)  # the longest state vector that any successor needs
     return missing._replace(rows=rows)
 
 

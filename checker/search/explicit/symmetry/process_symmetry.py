@@ -257,7 +257,9 @@ def build_permutations(space: StateSpace) -> Permutations:
     """Return all permutations of the processes, the identity first."""
     process = np.array(list(permutations(range(space.processes))), np.int64)
     # `process[r, p]` is the image of p under renaming r, and `dests[s][r]` that of destination set s, as a bit mask.
-    dests = [[sum(1 << int(renaming[d - 1]) for d in dests) for renaming in process] for dests in space.sets]
+    dests = []
+    for members in space.sets:  # which count from 1, while renamings and bits count from 0
+        dests.append([sum(1 << int(renaming[d - 1]) for d in members) for renaming in process])
     return Permutations(process, np.array(dests, np.uint64))
 
 
