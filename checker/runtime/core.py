@@ -481,7 +481,7 @@ class Core:
 
     def build_greeting(self, peer: int, wants_answer: bool = False) -> bytes:
         """Return a frame without packets. A transport can exchange these first, to refuse a peer before it is used.
-        With `wants_answer`, it serves as a heartbeat."""
+        With `wants_answer`, it serves as a heartbeat, by which an idle core frees its `retained` messages."""
         return self._succession.build_greeting(peer, wants_answer)
 
     def waiting(self) -> list[Waiting]:

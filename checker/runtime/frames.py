@@ -1,4 +1,4 @@
-"""The wire format: what one node tells another. docs/reference/runtime.md describes it field by field.
+"""The wire format: what one node tells another.
 
 A frame is one byte with `WIRE_VERSION`, four bytes with the CRC-32 of the rest, and a MessagePack array with the fields
 of `Frame`. Every frame stands alone, so a transport may lose, repeat and reorder frames.
