@@ -133,15 +133,17 @@ def table_rows(rows: Sequence[GrowthRow]) -> list[list[str]]:
     for row in rows:
         before = objects.get((row.sends - 1, row.engine))
         baseline = by_states.get(row.sends) if row.is_measured else None
+        growth = f"{row.objects / before:.1f}" if row.objects and before else ""
+        speed_up = f"{baseline / row.seconds:.1f} x" if baseline and row.seconds else ""
         lines.append([
             str(row.sends),
             row.engine,
             row.verdict,
             "" if row.objects is None else f"{row.objects:,}",
-            f"{row.objects / before:.1f}" if row.objects and before else "",
+            growth,
             "" if row.steps is None else f"{row.steps:,}",
             "" if row.seconds is None else f"{row.seconds:.1f} s",
-            f"{baseline / row.seconds:.1f} x" if baseline and row.seconds else "",
+            speed_up,
             "" if row.peak_memory_bytes is None else format_bytes(row.peak_memory_bytes),
         ])  # fmt: skip
     return lines

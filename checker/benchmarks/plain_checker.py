@@ -121,6 +121,7 @@ class PlainChecker:
     def _explore_receipts(self, me: int, locals_: Iterable[Local], inbox: Inbox, seen: set[Position]) -> None:
         """Add to `seen` all that a process can reach from these local states by receiving from its `inbox`."""
         to_me = self._to[me]
+        # The inbox has all copies that were ever sent to the process, and `local[1]` those that it has delivered.
         starts = {(local, frozenset([copy for copy in inbox if not copy.bit & local[1]])) for local in locals_}
         stack = [*starts - seen]
         seen |= starts

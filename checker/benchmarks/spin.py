@@ -55,7 +55,11 @@ def generate_bound_header(bounds: Bounds) -> str:
     all possible steps: `SEND(sender, destinations as a bit mask)` and `RECEIVE(process, index of a message)`.
     """
     processes = range(bounds.processes)
-    sends = [f"SEND({i}, {sum(1 << d - 1 for d in to)})" for i in processes for to in bounds.destination_sets(i + 1)]
+    sends = []
+    for sender in processes:
+        for destinations in bounds.destination_sets(sender + 1):  # `bounds` numbers the processes from 1
+            mask = sum(1 << (destination - 1) for destination in destinations)
+            sends.append(f"SEND({sender}, {mask})")
     receipts = [f"RECEIVE({j}, {m})" for j in processes for m in range(bounds.sends)]
     return (
         f"#define N {bounds.processes}\n"

@@ -306,12 +306,15 @@ def combine_rounds(runs: Sequence[Timing], first_tool: Sequence[Timing]) -> Timi
         return last
     pairs = list(zip(runs, first_tool, strict=False))
     if not last.is_decided:
-        runs, pairs = runs[-1:], pairs[-1:]
+        runs = runs[-1:]
+        pairs = pairs[-1:]
     ratios = [own.seconds / first.seconds for own, first in pairs if first.is_decided and own.seconds and first.seconds]
+    seconds = [run.seconds or 0 for run in runs]
+    peak_memory = max(run.peak_memory_bytes or 0 for run in runs)
     return replace(
         last,
-        seconds=round(median(run.seconds or 0 for run in runs), 3),
-        peak_memory_bytes=max(run.peak_memory_bytes or 0 for run in runs) or None,
+        seconds=round(median(seconds), 3),
+        peak_memory_bytes=peak_memory or None,  # 0 if no run has measured it
         ratio=round(median(ratios), 3) if ratios else None,
         cpu_seconds=_median_if_known([run.cpu_seconds for run in runs]),
         compile_cpu_seconds=_median_if_known([run.compile_cpu_seconds for run in runs]),
@@ -328,13 +331,17 @@ def table_rows(timings: Sequence[Timing]) -> list[list[str]]:
     rows = [["case", "tool", "verdict", "states", "seconds", "ratio", "peak memory", "CPU seconds"]]
     for t in timings:
         is_first = t.tool == "precede"
+        ratio = ""
+        if not is_first and t.ratio is not None:
+            # A tool that decided nothing would have needed longer, so its ratio is a lower bound.
+            ratio = f"{t.ratio:.2f}" if t.is_decided else f"> {t.ratio:.2f}"
         rows.append([
             t.case if is_first else "",
             t.tool,
             t.verdict,
             "" if t.states is None else f"{t.states:,}",
             "" if t.seconds is None else f"{t.seconds:.1f}",
-            "" if is_first or t.ratio is None else f"{'' if t.is_decided else '> '}{t.ratio:.2f}",
+            ratio,
             "" if t.peak_memory_bytes is None else format_bytes(t.peak_memory_bytes),
             "" if t.cpu_seconds is None else f"{t.cpu_seconds:.1f}",
         ])  # fmt: skip

@@ -134,7 +134,10 @@ def _for_written_proofs(ids: tuple[str, ...]) -> Dependencies:
     from precede.proofs import catalog
 
     wanted = {theorem.id for theorem in catalog.by_id(ids)}
-    modules = [module.__name__ for module in catalog.MODULES if any(one.id in wanted for one in module.THEOREMS)]
+    modules = []
+    for module in catalog.MODULES:
+        if any(theorem.id in wanted for theorem in module.THEOREMS):
+            modules.append(module.__name__)
     files = collect_files((*modules, "precede.proofs.framework.prover"))
     return Dependencies(files | {Path(catalog.__file__)}, (), (_describe_library("z3-solver"),))
 
@@ -186,8 +189,11 @@ def collect_files(modules: tuple[str, ...]) -> frozenset[Path]:
     Imports inside functions count, and those for type checkers do not. A module that is imported by a computed name
     is not found, and must be among `modules`. Raises ModuleNotFoundError if one of those does not exist.
     """
-    unvisited, visited, files = list(modules), set(), set()
-    if missing := [module for module in unvisited if find_source(module) is None]:
+    unvisited = list(modules)
+    visited: set[str] = set()
+    files: set[Path] = set()
+    missing = [module for module in unvisited if find_source(module) is None]
+    if missing:
         raise ModuleNotFoundError(f"no source of {', '.join(missing)}")
     while unvisited:
         module = unvisited.pop()
@@ -196,7 +202,8 @@ def collect_files(modules: tuple[str, ...]) -> frozenset[Path]:
         visited.add(module)
         if source := find_source(module):
             files.add(source)
-            unvisited += [module.rpartition(".")[0], *_read_imports(module, source)]
+            package = module.rpartition(".")[0]  # importing a module runs its package too
+            unvisited += [package, *_read_imports(module, source)]
             if source.name == "__init__.py":
                 files.update(_list_data_files(source.parent))
     return frozenset(files)

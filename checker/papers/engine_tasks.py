@@ -74,16 +74,21 @@ class CheckTask(ProblemTask):
         return TaskResult(engine, self._outcomes(result), self.bound, result.seconds, stopped=stopped)
 
     def _outcomes(self, result: Result) -> dict[str, Outcome]:
-        return {
-            p.name: Outcome(
-                p.verdict,
-                p.trace_length,
-                explanation=p.witness.explanation if p.witness else p.note,
+        outcomes = {}
+        for checked in result.properties:
+            explanation = checked.note
+            record_trace_later = None
+            if checked.witness:
+                explanation = checked.witness.explanation
+                record_trace_later = partial(self._record_trace, checked.name, checked.witness)
+            outcomes[checked.name] = Outcome(
+                checked.verdict,
+                checked.trace_length,
+                explanation=explanation,
                 shortest=result.shortest,
-                trace=partial(self._record_trace, p.name, p.witness) if p.witness else None,
+                trace=record_trace_later,
             )
-            for p in result.properties
-        }
+        return outcomes
 
     def _record_trace(self, name: str, found: Counterexample) -> Trace:
         calls, bounds, scenario = self.problem.calls, self.problem.bounds, self.problem.scenario

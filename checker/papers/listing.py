@@ -44,7 +44,8 @@ def _group_by_paper(rows: Sequence[RegistryRow]) -> dict[str, list[RegistryRow]]
     groups: dict[str, list[RegistryRow]] = {prefix: [] for prefix in PAPERS}
     for row in rows:
         groups.setdefault(row.id.removeprefix("C-").partition("-")[0], []).append(row)
-    return {prefix: groups[prefix] for prefix in sorted(groups, key=lambda prefix: prefix in MIXED) if groups[prefix]}
+    ordered = sorted(groups, key=lambda prefix: prefix in MIXED)  # the sort is stable, so it only moves those back
+    return {prefix: groups[prefix] for prefix in ordered if groups[prefix]}
 
 
 def format_totals(rows: Sequence[RegistryRow]) -> str:

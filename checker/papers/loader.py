@@ -60,7 +60,13 @@ def select_rows(rows: Iterable[RegistryRow], words: Sequence[str]) -> tuple[Regi
         if not any(_matches_prefix(word, row.id) for row in rows):
             kind = "claim" if word.upper().startswith("C-") else "reading"
             raise UsageError(f"{word}: the registry has no such row; `precede {kind}s --list` names them")
-    return tuple(row for row in rows if not words or any(_matches_prefix(word, row.id) for word in words))
+    if not words:
+        return rows
+
+    def is_selected(row: RegistryRow) -> bool:
+        return any(_matches_prefix(word, row.id) for word in words)
+
+    return tuple(filter(is_selected, rows))
 
 
 def _matches_prefix(prefix: str, id: str) -> bool:

@@ -93,7 +93,10 @@ def render_pages(rows: Sequence[RegistryRow], parse_task: TaskParser, top: str =
     Raises SpecificationError if the prose relies on a verdict that `rows` do not have.
     """
     overview = load_texts(rows)
-    file_of = {row.id: next((p.file for p in overview.papers if p.includes(row)), OTHERS_FILE) for row in rows}
+    file_of = {}  # the page on which each row stands, for the links to it
+    for row in rows:
+        paper_files = (paper.file for paper in overview.papers if paper.includes(row))
+        file_of[row.id] = next(paper_files, OTHERS_FILE)
 
     def link_citation(citation: re.Match[str]) -> str:
         sign, id = citation.groups()
@@ -208,7 +211,8 @@ def _paper_page(paper: PaperText, rows: Sequence[RegistryRow], parse_task: TaskP
         f"`precede step {paper.model} --open` lets you run the algorithm by hand.\n"
     )
     yield pseudo_code
-    if examples := [one for one in load_examples() if one.name.startswith(f"{paper.model}-")]:
+    examples = [one for one in load_examples() if one.name.startswith(f"{paper.model}-")]
+    if examples:
         yield "## Example runs\n"
         yield "`precede trace examples --open` plays [these runs](TOP/docs/results/examples.md) of the paper:\n"
         yield _bullet_list(f"{one.title.partition(', ')[2]}. {one.intro}" for one in examples)
@@ -248,7 +252,8 @@ def _claim_and_reading_tables(rows: Sequence[RegistryRow], parse_task: TaskParse
     yield f"There are {_count_verdicts(rows)}. The command in a row decides it again and prints all its evidence.\n"
     yield f"{TERMS}\n"
     used = {row.sense for row in rows}
-    if senses := [f"*{sense}*: {text}" for sense, text in QUALIFIERS.items() if sense in used]:
+    senses = [f"*{sense}*: {text}" for sense, text in QUALIFIERS.items() if sense in used]
+    if senses:
         yield _bullet_list(senses)
     yield from claims_table(rows, parse_task)
     yield "## All readings\n"

@@ -97,7 +97,8 @@ def load_texts(rows: Sequence[RegistryRow]) -> Overview:
     fields = _read_toml("overview")
     overview = Overview([_load_paper(name) for name in fields.pop("papers")], **fields)
     explained = {id for paper in overview.papers for refutation in paper.refutations for id in refutation.claims}
-    if differing := explained ^ {row.id for row in rows if row.is_claim and row.verdict == "refuted"}:
+    refuted = {row.id for row in rows if row.is_claim and row.verdict == "refuted"}
+    if differing := explained ^ refuted:
         raise SpecificationError(f"texts/*.toml and the registry disagree on whether {min(differing)} is refuted")
     return overview
 

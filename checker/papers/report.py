@@ -118,19 +118,23 @@ def verdicts_to_json(
 ) -> dict[str, Any]:  # fmt: skip
     """Build the command's JSON object. `trace_paths` maps row ids to the counterexample files that were written."""
     fields = ("id", "field", "expected", "found")
+    encoded_differences = None
+    if differences is not None:
+        encoded_differences = [dict(zip(fields, difference, strict=True)) for difference in differences]
     return VERDICTS.document(
         kind=kind,
         quick=quick,
         complete=complete,
         exit_code=code,
-        differences=None if differences is None else [dict(zip(fields, d, strict=True)) for d in differences],
+        differences=encoded_differences,
         rows=[row_to_json(decided, trace_paths.get(decided.row.id)) for decided in rows],
     )
 
 
 def row_to_json(decided: DecidedRow, trace_path: str | None) -> dict[str, Any]:
     """Convert a decided row to a JSON object. `trace_path` is the path of its newly written trace, if any."""
-    row, refutation = decided.row, decided.refuting
+    row = decided.row
+    refutation = decided.refuting
     stored = find_stored_trace(row.id) if decided.verdict == "refuted" else None
     return {
         "id": row.id,

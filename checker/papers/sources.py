@@ -56,7 +56,8 @@ def paper_of(row: RegistryRow) -> Paper | None:
 def describe_sources(row: RegistryRow) -> str:
     """Describe what we read for a claim: its paper, and our sources for the other algorithms that it is about."""
     paper = paper_of(row)
-    return "; ".join(text for text in (paper.read if paper else "", describe_second_hand_sources(row)) if text)
+    first_hand = paper.read if paper else ""
+    return "; ".join(filter(None, [first_hand, describe_second_hand_sources(row)]))
 
 
 def describe_second_hand_sources(row: RegistryRow) -> str:

@@ -79,9 +79,12 @@ def place_labels(trace: Trace, layout: Layout) -> PlacedLabels:
     bars = [Box(x1, y, x2, y + LANE_HEIGHT) for x1, x2, y in map(layout.bar_edges, layout.bars)]
     occupied: list[Box] = []
 
+    def is_free(label: Label) -> bool:
+        return not any(label.box.overlaps(box) for box in occupied)
+
     def place(candidates: list[Label]) -> Label:
         inside = [label for label in candidates if label.x >= 0 and label.box.right <= layout.width]
-        free = [label for label in inside if not any(label.box.overlaps(box) for box in occupied)]
+        free = list(filter(is_free, inside))
         label = _least_obstructed(free or candidates, arrows, bars)
         if label.text:
             occupied.append(label.box)

@@ -164,8 +164,12 @@ def compute_layout(trace: Trace, column: float | None = None) -> Layout:
     processes = range(1, trace.bounds.processes + 1)
     arrows = tuple(_assign_end_columns(find_arrows(trace)))
     bars = tuple(_assign_lanes(find_bars(trace)))
-    marks, names = find_marks(trace), shorten_display_names(trace.names)
-    lanes = {p: max((bar.lane + 1 for bar in bars if bar.process == p), default=0) for p in processes}
+    marks = find_marks(trace)
+    names = shorten_display_names(trace.names)
+    lanes = dict.fromkeys(processes, 0)  # how many each process needs for its bars
+    for bar in bars:
+        if bar.process in lanes:
+            lanes[bar.process] = max(lanes[bar.process], bar.lane + 1)
     failure_columns = 1 if trace.failing_next_step else 0  # a step in which the model fails is drawn after the end
     end_columns = max((a.end_column + 1 for a in arrows if a.is_in_transit), default=failure_columns)
     name_widths = (text_width(name, LABEL_FONT_SIZE) + 12 for name in names.processes)
@@ -213,11 +217,12 @@ def wrap_caption(caption: str, column: float) -> list[str]:
 
 def _caption_height(marks: Sequence[StepMark], column: float) -> float:
     """Return the height that the captions of process 1 need above its line, in addition to that of a name."""
-    heights = [
-        (len(wrap_caption(m.caption, column)) - 1) * CAPTION_LINE_HEIGHT + (NAME_LINE_HEIGHT if m.text else 0)
-        for m in marks
-        if m.process == 1 and m.caption
-    ]
+    heights = []
+    for mark in marks:
+        if mark.process == 1 and mark.caption:
+            further_lines = len(wrap_caption(mark.caption, column)) - 1
+            name_height = NAME_LINE_HEIGHT if mark.text else 0
+            heights.append(further_lines * CAPTION_LINE_HEIGHT + name_height)
     return max(heights, default=0)
 
 

@@ -120,6 +120,11 @@ def _wrap_line(line: Text, width: int, hang: int) -> list[Text]:
     return [Text(" " * (indent + hang if i else indent) + part, style=line.style) for i, part in enumerate(parts)]
 
 
+def _style_cell(cell: Cell) -> Text:
+    """Give a plain string that is a verdict its colour."""
+    return cell if isinstance(cell, Text) else Text(cell, style=STYLES.get(cell, ""))
+
+
 def format_table(
     rows: Iterable[Sequence[Cell]], right: Sequence[int] = (), indent: int = 2, widths: Sequence[int] = ()
 ) -> list[Text]:
@@ -127,9 +132,10 @@ def format_table(
 
     `widths` gives minimum column widths, which align rows that are printed in separate calls.
     """
-    cells = [[c if isinstance(c, Text) else Text(c, style=STYLES.get(c, "")) for c in row] for row in rows]
+    cells = [list(map(_style_cell, row)) for row in rows]
     columns = list(zip(*cells, strict=True))
-    widths = [max(w, *map(len, column)) for w, column in zip(widths or [0] * len(columns), columns, strict=True)]
+    minimums = widths or [0] * len(columns)
+    widths = [max(minimum, *map(len, column)) for minimum, column in zip(minimums, columns, strict=True)]
     lines = []
     for row in cells:
         line = Text(" " * indent)

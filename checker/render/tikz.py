@@ -35,12 +35,14 @@ def to_tikz(picture: Picture) -> str:
     unit = min(POINTS_PER_PIXEL, MAX_POINTS / max(picture.width, picture.height))
     used = ((shape.colour,) if isinstance(shape, Caption) else (shape.fill, shape.stroke) for shape in picture.shapes)
     colours = sorted({colour for some in used for colour in some if colour})
+    definitions = [f"\\definecolor{{{_colour(colour)}}}{{HTML}}{{{colour[1:].upper()}}}%" for colour in colours]
+    commands = [_node(shape, unit) if isinstance(shape, Caption) else _path(shape, unit) for shape in picture.shapes]
     lines = [
         "% A space-time diagram by precede. Load \\usepackage{tikz}, and \\input this file.",
         "\\begin{tikzpicture}[x=1pt, y=-1pt, every node/.style={inner sep=0pt}]%",
-        *(f"\\definecolor{{{_colour(colour)}}}{{HTML}}{{{colour[1:].upper()}}}%" for colour in colours),
+        *definitions,
         f"\\useasboundingbox (0,0) rectangle {_point((picture.width, picture.height), unit)};",
-        *(_node(shape, unit) if isinstance(shape, Caption) else _path(shape, unit) for shape in picture.shapes),
+        *commands,
         "\\end{tikzpicture}%",
     ]
     return "\n".join(filter(None, lines)) + "\n"

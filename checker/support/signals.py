@@ -181,7 +181,9 @@ def defer_interrupts() -> Iterator[None]:
     if _deferred or not _can_handle_signals():
         yield
         return
-    deferred = DeferredSignals({n: handler for n in INTERRUPTS if callable(handler := signal.getsignal(n))})
+    handlers = {number: signal.getsignal(number) for number in INTERRUPTS}
+    # SIG_DFL and SIG_IGN are no functions that could be called later, so such a signal is left as it is.
+    deferred = DeferredSignals({number: handler for number, handler in handlers.items() if callable(handler)})
     _deferred.append(deferred)
     try:
         with _handle(map(signal.Signals, deferred.handlers), deferred.defer):

@@ -107,18 +107,27 @@ def _encode_state(state: GlobalState, is_short: bool) -> dict[str, Any]:
 
 def _encode_event(step: TraceStep | None) -> dict[str, Any]:
     """Return a step as an ITF record, with 0 for an absent number."""
-    event = step.event if step else None
-    sender, place = (event.sender, event.place) if isinstance(event, ReceiveEvent | FaultEvent) else (None, 0)
-    return {
-        "kind": step.kind if step else "initial",
-        "process": (step.process or 0) if step else 0,
-        "message": format_message_id(step.id) if step and step.id else "none",
-        "dests": {"#set": sorted(step.message.dests) if step and step.message else []},
-        "sender": sender or 0,
-        "place": place,
-        "alternative": step.alternative if step else 0,
-        "called": step.called if step else "",
+    # Every state has all fields, so that the variable has one type.
+    record: dict[str, Any] = {
+        "kind": "initial",
+        "process": 0,
+        "message": "none",
+        "dests": {"#set": []},
+        "sender": 0,
+        "place": 0,
+        "alternative": 0,
+        "called": "",
     }
+    if step is None:
+        return record
+    record.update(kind=step.kind, process=step.process or 0, alternative=step.alternative, called=step.called)
+    if step.id:
+        record["message"] = format_message_id(step.id)
+    if step.message:
+        record["dests"] = {"#set": sorted(step.message.dests)}
+    if isinstance(step.event, ReceiveEvent | FaultEvent):
+        record.update(sender=step.event.sender or 0, place=step.event.place)
+    return record
 
 
 def _encode_packet(packet: TracePacket) -> dict[str, Any]:

@@ -63,19 +63,23 @@ def to_python(trace: Trace, model: str | None = None) -> str:
             f"the trace is of {printable(trace.model)[:200]!r}, which is not a built-in model; the script would "
             "execute it, so name it yourself: --model path/to/file.py:Class"
         )
-    violation = trace.violation
+    about_violation = ""
+    if violation := trace.violation:
+        about_violation = f". {_docstring_safe(violation.property)}: {_docstring_safe(violation.explanation)}"
+    # The script imports these classes, and an import needs a name even if the run has no step.
+    event_classes = {type(event).__name__ for event in trace.schedule} or {"SendEvent"}
+    readings = [f"{id}{letter}" for id, letter in trace.readings.items()]
+    settings = [f"{name}={_format_setting(value)}" for name, value in trace.settings.items() if value != []]
     text = _TEMPLATE.format(
         title=_docstring_safe(trace.title or trace.model),
         steps=f"{len(trace.steps)} steps, found by {_docstring_safe(trace.source)}",
-        violation=f". {_docstring_safe(violation.property)}: {_docstring_safe(violation.explanation)}"
-        if violation
-        else "",
-        events=", ".join(sorted({type(event).__name__ for event in trace.schedule} or {"SendEvent"})),
+        violation=about_violation,
+        events=", ".join(sorted(event_classes)),
         more=_scenario_source(trace),
         bounds=_bounds_source(trace.bounds),
         model=model or trace.model,
-        readings=[f"{id}{letter}" for id, letter in trace.readings.items()],
-        settings=[f"{name}={_format_setting(value)}" for name, value in trace.settings.items() if value != []],
+        readings=readings,
+        settings=settings,
         scenario=", scenario" if trace.scenario else "",
         schedule="\n".join(f"    {_event_source(event)}," for event in trace.schedule),
         stuck=_deadlock_assertion(trace),

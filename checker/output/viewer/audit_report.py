@@ -82,11 +82,12 @@ def _render_execution(
 def _render_violations(
     execution: ExecutionDocument, traces: Sequence[Trace], runs: list[Trace], is_spans: bool
 ) -> Iterator[str]:
-    by_delivery = {
-        (trace.names.message(found.message), trace.names.place(found.process)): trace
-        for trace in traces
-        if (found := trace.violation) and found.process
-    }
+    # A violation and its trace are matched by the names of the early message and of the process that delivers it.
+    by_delivery: dict[tuple[str, str], Trace] = {}
+    for recorded in traces:
+        violation = recorded.violation
+        if violation and violation.process:
+            by_delivery[recorded.names.message(violation.message), recorded.names.place(violation.process)] = recorded
     rows = []
     for one in execution["violations"]:
         link = ""
@@ -94,8 +95,10 @@ def _render_violations(
             runs.append(trace)
             link = f'<a href="#trace={len(runs)}&amp;step={trace.violated_after}">step through</a>'
         delay = "for ever" if one["held_events"] is None else counted(one["held_events"], "event")
-        delay += "" if one["held_time"] is None else f", {report.format_log_duration(one['held_time'], is_spans)}"
-        late, where = one["late"] or "a message that is never delivered", f"{one['early_file']}:{one['early_line']}"
+        if one["held_time"] is not None:
+            delay += f", {report.format_log_duration(one['held_time'], is_spans)}"
+        late = one["late"] or "a message that is never delivered"
+        where = f"{one['early_file']}:{one['early_line']}"
         rows.append([*map(escape_html, (one["early"], one["process"], late, where, delay)), link])
     if rows:
         total = execution["early_deliveries"]

@@ -128,7 +128,8 @@ def build_document(
 
 def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> Document:
     """Return the fields that do not depend on replaying the trace."""
-    violation, explanations = None, explain_messages(trace) if trace.violation else []
+    violation = None
+    explanations = explain_messages(trace) if trace.violation else []
     if trace.violation is not None:
         ring = _violation_marker(trace)  # the event around which the viewer draws a ring
         violation = encode_violation(trace.property_label, trace.violation) | {
@@ -140,6 +141,8 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
             "error": trace.failure and _encode_error(trace.failure),
         }
     states = [*trace.initial, *(new.state for step in trace.steps for new in step.states)]
+    chosen_readings = [[r.id, r.question, r.answer, is_literal(r.id)] for r in non_default_readings(trace)]
+    message_names = {format_message_id(message): own for message, own in trace.names.messages.items()}
     return {
         "called": called or display_title(trace) or trace.model,
         "title": display_title(trace),
@@ -149,13 +152,9 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
         **({"compared": trace.compared} if trace.is_of_replicas else {}),
         "isOfLog": trace.is_of_log,
         "firstIndex": trace.first_index,  # the number from which the elements of a vector are counted
-        # The non-default interpretations of ambiguous steps of the algorithm's paper.
-        "chosen": [[r.id, r.question, r.answer, is_literal(r.id)] for r in non_default_readings(trace)],
+        "chosen": chosen_readings,  # the non-default interpretations of ambiguous steps of the algorithm's paper
         "processes": trace.bounds.processes,
-        "names": {
-            "processes": trace.names.processes,
-            "messages": {format_message_id(message): own for message, own in trace.names.messages.items()},
-        },
+        "names": {"processes": trace.names.processes, "messages": message_names},
         "isFifo": trace.bounds.channel.startswith("fifo"),
         "isCausal": _seems_causal(trace),
         "loop": trace.loop,

@@ -157,11 +157,12 @@ class Recorder:
 
     def _record_statements(self, statements: Sequence[ExecutedLabel]) -> list[int]:
         """Store each statement as [label, whether it changed its variable, its Python lines]."""
-        texts = self._texts
-        return [
-            self.pool.intern([ran.label, ran.changed, list(dict.fromkeys(texts[n] for n in ran.lines if n in texts))])
-            for ran in statements
-        ]
+        indices = []
+        for ran in statements:
+            texts = [self._texts[line] for line in ran.lines if line in self._texts]
+            distinct_texts = list(dict.fromkeys(texts))
+            indices.append(self.pool.intern([ran.label, ran.changed, distinct_texts]))
+        return indices
 
     def _record_exchanges(self, step: StepTaken, before: Mapping[int, LocalState]) -> list[int]:
         """Store the lines that an external program read and wrote in a step, in the form of statements."""

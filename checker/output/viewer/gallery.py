@@ -54,7 +54,8 @@ class Exhibit:
         """The authors of the algorithm, or its title if it has no paper."""
         model = find_built_in(self.about or self.trace.model)
         # A source begins like "A. D. Kshemkalyani, M. Singhal, ...": an author is a part that starts with an initial.
-        authors = [part.split()[-1] for part in model.source.split(", ") if part[1:2] == "."] if model else []
+        parts = model.source.split(", ") if model else []
+        authors = [part.split()[-1] for part in parts if part[1:2] == "."]
         if len(authors) > 1:
             return f"{', '.join(authors[:-1])} and {authors[-1]}"
         return display_title(self.trace) or self.trace.model

@@ -94,15 +94,20 @@ def _build_section(trace: Trace, call: ModelCall, packets: dict[int, TracePacket
 
 def _build_failure_section(trace: Trace, listing: Listing) -> PaneSection | None:
     """Return a section with a moment of the kind "failure" for each frame of the model's error, the outermost first."""
+    if trace.failure is None:
+        return None
     files = {file.name for file in listing.files}
-    frames = [frame for frame in trace.failure.frames if frame.file in files] if trace.failure else []
-    if trace.failure is None or not frames:
+    frames = [frame for frame in trace.failure.frames if frame.file in files]  # the pane can show no others
+    if not frames:
         return None
     moments = []
     for depth, frame in enumerate(frames):
         notes = (trace.failure.exception,) if frame is frames[-1] else ()
         moments.append(Moment("failure", depth, frame.function, frame.file, frame.line, 0, notes, frame.values))
-    step, process = len(trace.steps) + (trace.failing_step is not None), trace.failing_place[1]
+    step = len(trace.steps)
+    if trace.failing_step is not None:  # it was not completed, and so is not among the steps
+        step += 1
+    _, process = trace.failing_place
     who = frames[0].function + (f" at {trace.names.process(process)}" if process else "")
     title = f"{who} {'fails' if trace.failure.stopped_after is None else 'is stopped'}"
     return PaneSection(step, title, tuple(PaneLine(frame.file, frame.line) for frame in frames), tuple(moments))
@@ -164,11 +169,11 @@ def _find_moment(moments: Sequence[Moment], file: str, line: int, texts: Sequenc
     pieces = [piece for text in texts for piece in re.split(r" gives |, (?=[^ ]+ = )", text)]
     # A line may know a part of the state by another name: only "[2] = 1" of "clock[2] = 1" is surely the same.
     pieces += [ending for piece in pieces for ending in re.findall(r"\[\w+\] = .*", piece)]
-    ranked = [
-        (sum(piece in note for piece in pieces for note in moment.notes), index)
-        for index, moment in enumerate(moments)
-        if moment.kind in ("line", "result") and (moment.file, moment.line) == (file, line)
-    ]
+    ranked = []
+    for index, moment in enumerate(moments):
+        if moment.kind in ("line", "result") and (moment.file, moment.line) == (file, line):
+            matches = sum(piece in note for piece in pieces for note in moment.notes)
+            ranked.append((matches, index))
     return max(ranked)[1] if ranked else None
 
 

@@ -40,29 +40,35 @@ WORD = re.compile(r'(?<![."\w])\w+')
 
 def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
     """Return the document for a run. `called` is its display name."""
-    pool, messages = Pool(), find_messages(trace)
-    process_numbers = {name: number for number, name in enumerate(messages.processes if messages else (), 1)}
+    pool = Pool()
+    messages = find_messages(trace)
+    processes = messages.processes if messages else []
+    process_numbers = {name: number for number, name in enumerate(processes, 1)}
     steps = []
     for number, action in enumerate(trace.actions, 1):
         before, after = trace.states[number - 1 : number + 1]
         changes = list_changes(before, after)
+        listed = [[text and _clip(text) for text in change] for change in changes[:MAX_CHANGES]]
+        new_values = [[name, pool.intern(_encode(after[name]))] for name in changed_variables(before, after)]
         steps.append({
             "action": action.name,
             "location": action.location,
             **_message_events(messages, number, process_numbers),
-            "changes": [[text and _clip(text) for text in change] for change in changes[:MAX_CHANGES]],
+            "changes": listed,
             "sets": list_set_in(trace.brief, number),  # the parts of the violated formula that this step has set
             "conditions": list(map(_encode_finding, trace.conditions.get(number, ()))),
             "unlisted": max(0, len(changes) - MAX_CHANGES),
-            "changed": [[name, pool.intern(_encode(after[name]))] for name in changed_variables(before, after)],
+            "changed": new_values,
         })  # fmt: skip
     if messages and messages.copies:
         about = [trace.origin, f"The arrows are the messages in {', '.join(messages.variables)}.", *messages.notes]
     else:
-        about = [
-            trace.origin,
-            f"There {'are no arrows' if messages else 'is no diagram'}: {explain_no_diagram(trace)}.",
-        ]
+        # The processes of a PlusCal algorithm are drawn even if they send nothing.
+        lack = "There are no arrows" if messages else "There is no diagram"
+        about = [trace.origin, f"{lack}: {explain_no_diagram(trace)}."]
+    arrow_fields: dict[str, Any] = {"copies": [], "overtaking": None}
+    if messages:
+        arrow_fields = _message_fields(messages, process_numbers)
     return {
         "tla": True,
         "called": called or trace.module,
@@ -81,7 +87,7 @@ def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
         "processNames": list(process_numbers),
         "variables": [[name, pool.intern(_encode(value))] for name, value in trace.states[0].items()],
         "steps": steps,
-        **(_message_fields(messages, process_numbers) if messages else {"copies": [], "overtaking": None}),
+        **arrow_fields,
         "values": pool.values,
     }
 
@@ -95,9 +101,13 @@ def _encode_finding(one: Finding) -> dict[str, Any]:
 def _list_decisive_variables(trace: TlaTrace) -> list[str]:
     """Return the variables whose values the reason gives; those of its last lines, on the guard, come first."""
     current = takewhile(lambda one: not one.outcome.startswith(CONDITIONS), trace.brief)
-    texts = [one.expression for one in reversed(list(current)) if not one.location]
-    texts = [text for text in texts if text] or [part for one in trace.brief for part in one.text.split("`")[1::2]]
-    return [word for word in dict.fromkeys(WORD.findall(" ".join(texts))) if word in trace.states[0]][:MAX_DECISIVE]
+    # A line without a location gives a value; one with a location quotes a formula.
+    texts = [one.expression for one in reversed(list(current)) if one.expression and not one.location]
+    if not texts:
+        for finding in trace.brief:
+            texts += finding.text.split("`")[1::2]  # all that stands between backticks
+    words = dict.fromkeys(WORD.findall(" ".join(texts)))
+    return [word for word in words if word in trace.states[0]][:MAX_DECISIVE]
 
 
 def _encode_sources(trace: TlaTrace) -> dict[str, Any]:
@@ -157,11 +167,13 @@ def _message_events(messages: Messages | None, step: int, process_numbers: dict[
 def _message_fields(messages: Messages, process_numbers: dict[str, int]) -> dict[str, Any]:
     """Return the copies, numbered from 1, and the numbers of the overtaking and the overtaken one."""
     index = {copy: number for number, copy in enumerate(messages.copies, 1)}
-    copies = [
-        {
+    copies = []
+    for copy in messages.copies:
+        is_empty = copy.content == Function(frozenset())  # as when a message has only its sender and receiver
+        copies.append({
             "message": f"m{copy.message}",
             "label": copy.label,
-            "content": _clip(format_value(copy.content)) if copy.content != Function(frozenset()) else "",
+            "content": "" if is_empty else _clip(format_value(copy.content)),
             "sender": process_numbers[copy.sender],
             "to": process_numbers[copy.receiver],
             "sent": copy.sent,
@@ -169,9 +181,7 @@ def _message_fields(messages: Messages, process_numbers: dict[str, int]) -> dict
             "lost": copy.ended if copy.lost else None,
             "inferred": copy.inferred,
             "copiedFrom": index[copy.original] if copy.original else None,
-        }
-        for copy in messages.copies
-    ]
+        })  # fmt: skip
     return {"copies": copies, "overtaking": messages.overtaking and [index[copy] for copy in messages.overtaking]}
 
 

@@ -143,9 +143,12 @@ def garbage_collection_is_safe(state: PsyncState, past: Past) -> bool:
 def descendants(G: Graph, message: Message) -> frozenset[Message]:
     """Return the messages of the context graph `G` that depend on `message`, directly or transitively."""
     found = frozenset[Message]()
-    while more := {m for m, predecessors in G if predecessors & (found | {message})} - found:
-        found |= more
-    return found
+    while True:
+        reached = found | {message}
+        successors = {m for m, predecessors in G if predecessors & reached}
+        if successors <= found:
+            return found
+        found |= successors
 
 
 def count_by_sender(sent: frozenset[Sent], n: int) -> Vector:

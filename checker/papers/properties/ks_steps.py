@@ -104,12 +104,15 @@ def ts_never_decreases_between(model: Any, before: Any, event: Any) -> bool:
 def entries_only_shrink_between(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Lemma 4 (KS-21b): an entry of LOG never gains a destination, and never returns once deleted."""
     known = known_before_event(process, event, past)
-    return all(
-        earlier[id] >= D if id in earlier else id not in known
-        for logs in intermediate_logs(model, before, event)
-        for earlier, later in pairwise(logs)
-        for id, D in later.items()
-    )
+    for logs in intermediate_logs(model, before, event):
+        for earlier, later in pairwise(logs):
+            for id, D in later.items():
+                if id in earlier:
+                    if not earlier[id] >= D:  # the entry has gained a destination
+                        return False
+                elif id in known:  # a new entry for a message that was known before has returned
+                    return False
+    return True
 
 
 @ks_claim("C-KS-L7-between", "Lemma 7 holds for LOG after every numbered step")

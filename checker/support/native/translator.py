@@ -136,13 +136,15 @@ def _struct(type: Type) -> str:
 
 def _parameters(values: Sequence[Value]) -> str:
     """List the registers of values with their types. LLVM moves loads out of loops if it knows a record's size."""
-    return ", ".join(
-        f"{kind} align 8 dereferenceable({8 * value.type.offsets[-1] or 1}) {register}"
-        if isinstance(value.type, Struct)
-        else f"{kind} {register}"
-        for value in values
-        for kind, register in zip(register_types(value.type), value.registers, strict=True)
-    )
+    parameters = []
+    for value in values:
+        for kind, register in zip(register_types(value.type), value.registers, strict=True):
+            if isinstance(value.type, Struct):
+                size = 8 * value.type.offsets[-1] or 1  # in bytes; LLVM refuses 0
+                parameters.append(f"{kind} align 8 dereferenceable({size}) {register}")
+            else:
+                parameters.append(f"{kind} {register}")
+    return ", ".join(parameters)
 
 
 @cache
@@ -214,15 +216,20 @@ class _Translator(Builder):
     def join(self, edges: Sequence[Edge]) -> bool:
         """Continue where these paths meet. Return False if there are none."""
         if len(edges) == 1:
-            self.block, self.variables = edges[0].block, dict(edges[0].variables)
+            self.block = edges[0].block
+            self.variables = dict(edges[0].variables)
         elif edges:
             variables = dict(edges[0].variables)
             types = _unify_variables(edges)
-            changed = [name for name in types if any(edge.variables[name] != variables[name] for edge in edges)]
-            merged = {name: self.new_value(types[name]) for name in changed}
+            # Only a variable whose value depends on the path needs new registers.
+            merged: dict[str, Value] = {}
+            for name in types:
+                if any(edge.variables[name] != variables[name] for edge in edges):
+                    merged[name] = self.new_value(types[name])
             target = self.new_block()
             self.connect(edges, target, merged)
-            self.block, self.variables = target, {name: variables[name] for name in types} | merged
+            self.block = target
+            self.variables = {name: variables[name] for name in types} | merged
         return bool(edges)
 
     def connect(self, edges: Sequence[Edge], target: Block, merged: Variables) -> None:

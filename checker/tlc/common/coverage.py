@@ -72,14 +72,17 @@ def sum_action_counts(
     A random simulation does not count states. When TLC checks fairness, it also evaluates an action to see whether it
     is enabled, so its count is not the number of steps.
     """
-    distinct, taken = Counter[str](), Counter[str]()
+    distinct = Counter[str]()
+    taken = Counter[str]()
     for report in reports:
         distinct[report.action] += report.distinct
         taken[report.action] += report.taken
-    return tuple(
-        ActionCount(name, taken[name] if counts_steps else None, distinct[name] if counts_states else None, not times)
-        for name, times in taken.items()
-    )
+    counts = []
+    for name, times in taken.items():
+        steps = times if counts_steps else None
+        states = distinct[name] if counts_states else None
+        counts.append(ActionCount(name, steps, states, never=not times))
+    return tuple(counts)
 
 
 def source_span(lines: Sequence[str], line: int, column: int, last_line: int, last_column: int) -> str:
@@ -112,7 +115,10 @@ def format_action_counts(counts: tuple[ActionCount, ...], file: str, is_complete
     so_far = "" if is_complete else " so far"
     if not counts:
         return [Text("TLC reported no coverage before it ended")]
-    columns = [name for name in ("taken", "states") if any(getattr(count, name) is not None for count in counts)]
+    columns = []
+    for column in ("taken", "states"):
+        if any(getattr(count, column) is not None for count in counts):  # None stands for "not counted"
+            columns.append(column)
     titles = {"taken": "taken", "states": "states first reached by it"}
     rows = [["action", *(titles[name] for name in columns)]]
     rows += [[count.action, *(_format_action_count(count, name) for name in columns)] for count in counts]

@@ -110,8 +110,10 @@ def format_configuration(
     """
     names = [f"p{n}" if symmetry else str(n) for n in range(1, bounds.processes + 1)]
     parameters = tla_specs.settings_to_constants(model, settings)
-    constants = {
-        **({name: name for name in names} if symmetry else {}),
+    constants: dict[str, str] = {}
+    if symmetry:
+        constants |= {name: name for name in names}  # `p1 = p1` makes p1 a model value
+    constants |= {
         "Procs": f"{{{', '.join(names)}}}",
         "MaxSends": str(bounds.sends),
         "MaxSendsPerProcess": str(bounds.per_process),
@@ -119,9 +121,11 @@ def format_configuration(
         "Groups": _format_constant(bounds.groups, names),
         "Channel": f'"{bounds.channel}"',
         "Self": f'"{bounds.self_addressed}"',
-        **{name: _format_constant(value, names) for name, value in parameters.items()},
-        **{name: f'"{letter}"' for name, letter in tla_specs.readings_to_constants(model, readings).items()},
     }
+    for name, value in parameters.items():
+        constants[name] = _format_constant(value, names)
+    for name, letter in tla_specs.readings_to_constants(model, readings).items():
+        constants[name] = f'"{letter}"'
     if tla_specs.VALUES_MODULE in tla_specs.list_extended_modules(SPEC_MODULES[model]):
         constants["None"] = "None"
     lines = ["SPECIFICATION Spec", "CONSTANTS", *(f"    {name} = {value}" for name, value in constants.items())]

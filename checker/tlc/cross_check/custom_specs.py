@@ -110,7 +110,11 @@ def _map_by_name(variables: set[str], convert: Callable[[Any], Value], *, splits
         return next((name for name in (field, variable_name(field), f"{field}_") if name in variables), None)
 
     def map_variables(state: Any) -> TlaState:
-        return {name: convert(value) for field, value in split(state).items() if (name := find_variable(field))}
+        mapped: TlaState = {}
+        for field, value in split(state).items():
+            if variable := find_variable(field):
+                mapped[variable] = convert(value)
+        return mapped
 
     def select_unmatched(state: Any) -> dict[str, Any]:
         return {field: value for field, value in split(state).items() if not find_variable(field)}

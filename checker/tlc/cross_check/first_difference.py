@@ -218,8 +218,11 @@ def _split(value: Value) -> dict[str, Value] | None:
             for key, part in value.pairs
         }
     elif isinstance(value, frozenset):
-        parts = {f"[{name}]": element for element in value if (name := _name_element(element))}
-        if len(parts) < len(value):
+        parts = {}
+        for element in value:
+            if name := _name_element(element):
+                parts[f"[{name}]"] = element
+        if len(parts) < len(value):  # an element has no name, or two have the same
             return None
     else:
         return None

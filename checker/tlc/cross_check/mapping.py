@@ -41,12 +41,14 @@ ORDERED_CHANNELS = ("fifo", "fifo-delivery", "fifo-arrival")
 
 def map_state(model: str, state: FullState, channel: str = "unordered") -> TlaState:
     """Return the values of all variables of the specification of `model` in this global state."""
-    mapping, count = get_state_mapping(model), len(state.locals)
+    mapping = get_state_mapping(model)
+    count = len(state.locals)
     mapped = [mapping.variables(process.state) for process in state.locals]
-    variables: TlaState = {
-        **{name: tuple(local_variables[name] for local_variables in mapped) for name in mapped[0]},
-        "past": tuple(map_past(process.past) for process in state.locals),
-    }
+    # In TLA+, each variable is a sequence with an entry for each process.
+    variables: TlaState = {}
+    for name in mapped[0]:
+        variables[name] = tuple(local_variables[name] for local_variables in mapped)
+    variables["past"] = tuple(map_past(process.past) for process in state.locals)
     if get_model_class(model).semantic:
         variables["events"] = tuple(tuple(map(_map_event, process.past.events)) for process in state.locals)
     if get_model_class(model).direct:

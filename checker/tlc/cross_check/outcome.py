@@ -184,25 +184,13 @@ class CrossCheck(JobResult):
                 files=[str(file) for file in self.written.files],
             )
         assert self.tlc is not None  # compared, simulated or interrupted
-        sets, outcome = self.state_sets, None
+        outcome = None
         with suppress(PrecedeError):  # `trace` raises it: the Python model cannot take TLC's steps
             outcome = self.replay.outcome if self.reports_replay else None
         return TLC.document(
             agree=self.agree,
             comparison=[row._asdict() for row in self.comparison],
-            state_sets=sets
-            and {
-                "common": sets.common,
-                "only_precede": sets.only_ours,
-                "only_tlc": sets.only_tlc,
-                "orbits": sets.orbits,
-                "kept": sets.kept,
-                "run_precede": None if sets.run_ours is None else list(sets.run_ours),
-                "run_tlc": None if sets.run_tlc is None else list(sets.run_tlc),
-                "fields_only_precede": list(sets.unmatched.only_ours),
-                "fields_only_tlc": list(sets.unmatched.only_tlc),
-                "fields_left_out": list(sets.unmatched.left_out),
-            },
+            state_sets=self.state_sets and _encode_state_sets(self.state_sets),
             states_left_out=self.states_left_out,
             first_difference=self.first_difference and self.first_difference.as_json(),
             executed=outcome,
@@ -219,3 +207,19 @@ def explain_violation(tlc: TlcResult) -> str:
     if tlc.loop is not None:
         return f"{found} of a run that goes on so for ever"
     return f"{found} of a run that ends here" if tlc.violated_property == DELIVERY.name else f"{found} of the last step"
+
+
+def _encode_state_sets(sets: StateSetComparison) -> dict[str, Any]:
+    """Return the object under "state_sets" in the JSON of `precede tlc`."""
+    return {
+        "common": sets.common,
+        "only_precede": sets.only_ours,
+        "only_tlc": sets.only_tlc,
+        "orbits": sets.orbits,
+        "kept": sets.kept,
+        "run_precede": None if sets.run_ours is None else list(sets.run_ours),
+        "run_tlc": None if sets.run_tlc is None else list(sets.run_tlc),
+        "fields_only_precede": list(sets.unmatched.only_ours),
+        "fields_only_tlc": list(sets.unmatched.only_tlc),
+        "fields_left_out": list(sets.unmatched.left_out),
+    }

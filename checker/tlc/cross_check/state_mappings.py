@@ -69,7 +69,10 @@ def map_ks_state(state: Any) -> TlaState:
 def _map_jang_ci(CI: Iterable[Any], processes: int) -> Value:
     """Map the tuples (k, t, D) of CI to a sequence in which CI[k] is a set of records [t, D]."""
     tuples = list(CI)
-    return tuple(frozenset(record(t=t, D=D) for k, t, D in tuples if k == sender) for sender in range(1, processes + 1))
+    by_sender = []
+    for sender in range(1, processes + 1):
+        by_sender.append(frozenset(record(t=t, D=D) for k, t, D in tuples if k == sender))
+    return tuple(by_sender)
 
 
 def _map_jang_state(state: Any) -> TlaState:

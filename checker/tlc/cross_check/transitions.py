@@ -142,7 +142,12 @@ def _describe_path(
     events = replay_prefix(calls, bounds, states)
     words = [step.label for step in record_trace(calls, bounds, events).steps]
     words += [f"{step.action}, which the Python model does not do" for step in path[len(words) :]]
-    if len(events) < len(path) - 1:
+    if len(events) < len(path) - 1:  # the model has left the path before its last step
         return tuple(words)
-    before, after = ({name: value for name, value in state.items() if name != "past"} for state in states[-2:])
-    return (*words[:-1], f"{words[-1]}: {describe_changes(before, after) or describe_changes(states[-2], states[-1])}")
+    before, after = states[-2:]
+    changes = describe_changes(_omit_past(before), _omit_past(after)) or describe_changes(before, after)
+    return (*words[:-1], f"{words[-1]}: {changes}")
+
+
+def _omit_past(state: TlaState) -> TlaState:
+    return {name: value for name, value in state.items() if name != "past"}

@@ -85,16 +85,19 @@ def find_next_action(tree: SyntaxTree, config: ConfigFile, workspace: Workspace)
         text = prefix + read_node(workspace, node)
         reader.visit(node, ActionDefinition("", node, []))
         reader.note_tested(node)
-    # Under ENABLED an action is tested, not taken. A definition in a LET is rewritten as a part of the one around it.
     spans = {name: one.body.span for name, one in reader.definitions.items()}
-    usable = {
-        name: one
-        for name, one in reader.definitions.items()
-        if spans[name].module in workspace.modules
-        and one.body.level is Level.ACTION
-        and name.rpartition("!")[2] not in reader.tested
-        and not any(_contains(span, spans[name]) for other, span in spans.items() if other != name)
-    }
+    usable = {}
+    for name, definition in reader.definitions.items():
+        span = spans[name]
+        # Only the modules of the workspace can be rewritten to report their calls.
+        if span.module not in workspace.modules or definition.body.level is not Level.ACTION:
+            continue
+        if name.rpartition("!")[2] in reader.tested:  # under ENABLED an action is tested, not taken
+            continue
+        # A definition in a LET is rewritten as a part of the one around it.
+        is_local = any(_contains(outer, span) for other, outer in spans.items() if other != name)
+        if not is_local:
+            usable[name] = definition
     for name, identifier in _iter_single_processes(tree, workspace):
         if name in usable and not usable[name].parameters and spans[name].module == identifier.span.module:
             usable[name].process = " ".join(read_node(workspace, identifier).split())

@@ -38,10 +38,19 @@ def list_true_states(trace: TlaTrace, printed: Sequence[State]) -> tuple[State, 
     """Return the variables in each state of a trace, which was built from the `printed` states."""
     if not any(FIELD in state or ERROR_FIELD in state for state in printed):
         return trace.states
-    rows = (list_pairs(state[FIELD]) if FIELD in state else state.items() for state in printed)
-    states = [{str(name): value for name, value in row if name != ERROR_FIELD} for row in rows]
+    states = []
+    for state in printed:
+        pairs = list_pairs(state[FIELD]) if FIELD in state else state.items()
+        states.append({str(name): value for name, value in pairs if name != ERROR_FIELD})
     # TLC ends a cycle with "Back to state n" and does not print that state again, but a `TlaTrace` ends with it.
-    return tuple(states if trace.loop is None or trace.stutters else [*states, states[trace.loop]])
+    if trace.loop is not None and not trace.stutters:
+        states.append(states[trace.loop])
+    return tuple(states)
+
+
+def omit_added_field(state: State) -> State:
+    """Return a state that TLC has printed as the user's own ALIAS shows it, without the field of `extend_alias`."""
+    return {name: value for name, value in state.items() if name != FIELD}
 
 
 def restore_alias(trace: TlaTrace, aliased: Sequence[State]) -> TlaTrace:
@@ -50,7 +59,7 @@ def restore_alias(trace: TlaTrace, aliased: Sequence[State]) -> TlaTrace:
     `trace.details[step].needed` are the messages without which a step is impossible, each a member of a collection in
     some `variable`. If the alias hides or changes that variable before the step, `needed` becomes None, for unknown.
     """
-    states = tuple({name: value for name, value in state.items() if name != FIELD} for state in aliased)
+    states = tuple(map(omit_added_field, aliased))
     details = dict(trace.details)
     for step, one in trace.details.items():
         true, shown = trace.states[step - 1], states[step - 1]

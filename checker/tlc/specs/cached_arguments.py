@@ -46,14 +46,19 @@ def find_stale_argument(formulas: CheckedFormulas) -> Node | None:
 def _find_among(formulas: CheckedFormulas, nodes: list[Node], cached_level: Level) -> Node | None:
     """Search the nodes of a predicate or action, in which TLC caches the arguments up to this level."""
     arguments = {node: _list_lazy_arguments(formulas, node) for node in nodes}
-    cached = {node: [one for one in arguments[node] if one.level <= cached_level] for node in nodes}
+    cached: dict[Node, list[Node]] = {}
+    for node in nodes:
+        cached[node] = [argument for argument in arguments[node] if argument.level <= cached_level]
     choosing = _find_choosing(formulas, nodes)
+    # The outer call of a suspect pair has an argument that is not cached, since it shows its variable.
+    outer_calls = [node for node in nodes if node in choosing and cached[node] != arguments[node]]
     bodies = []
-    for call in (node for node in nodes if node in choosing and cached[node] != arguments[node]):
+    for call in outer_calls:
         callee = formulas.symbol_of(call)
         if callee is not None and callee.tag != DEFINITION:  # an operator parameter, which may stand for anything
             return next(one for one in arguments[call] if one not in cached[call])
         bodies += [call.body] if callee is None else formulas.meanings(callee)
+    # The inner call is any call below those that has a cached argument.
     return next((one for node in formulas.walk(bodies) for one in cached.get(node, ())), None)
 
 

@@ -24,7 +24,7 @@ from precede.checker.support.portable import cpu_count
 from ..common.output import ASSUMPTION_FALSE, LIVENESS_WITH_SYMMETRY, TlcOutput
 from ..common.process import TlcProcess
 from ..traces.tla_trace import Failure, MessageHints, TlaTrace
-from .aliased_states import FIELD
+from .aliased_states import omit_added_field
 from .spec_result import SpecResult
 from .spec_runner import Session, run_session
 from .spec_setup import SpecRun
@@ -83,7 +83,9 @@ class TlcCommandLine:
         """Return what TLC is asked to check. Raises a PrecedeError if precede cannot follow the arguments."""
         assert self.jar is not None
         pending = deque([*filter(JAVA_OPTION.fullmatch, self.java_options), *self.arguments])
-        spec, passed, settings = Path(), list[str](), dict[str, list[str]]()
+        spec = Path()
+        passed: list[str] = []  # the options for which precede has none of its own
+        settings: dict[str, list[str]] = {}
         libraries = [path for path in self.paths if path.exists() and not Jar(path).has_tlc]
         while pending:
             if not pending[0].startswith("-"):
@@ -96,14 +98,17 @@ class TlcCommandLine:
                 passed += [name, *values]
             else:
                 settings[name] = values
-        options, workers = PassedOptions(passed), settings.get("-workers", ["1"])[0]
+        options = PassedOptions(passed)
+        workers = settings.get("-workers", ["1"])[0]
+        if spec.parent != Path():  # TLC also looks for modules in the current folder
+            libraries.insert(0, Path())
         return SpecRun(
             spec=spec,
             jar=self.jar,
             config=Path(settings["-config"][0]) if "-config" in settings else None,
-            deadlock=False if "-deadlock" in settings else None,
-            libraries=libraries if spec.parent == Path() else [Path(), *libraries],
-            workers=int(workers) if workers.isdecimal() else cpu_count(),
+            deadlock=False if "-deadlock" in settings else None,  # TLC's -deadlock switches the check off
+            libraries=libraries,
+            workers=int(workers) if workers.isdecimal() else cpu_count(),  # as for "auto"
             simulation=options.find_simulation(),
             passed=options,
             hints=hints,
@@ -140,9 +145,13 @@ def _find_main_class(words: Sequence[str]) -> int | None:
 def _remove_option(words: list[str], names: Sequence[str]) -> str | None:
     """Remove the options with these names and their values. Return the last value, which is the one that Java uses."""
     value = None
-    while indices := [index for index, word in enumerate(words[:-1]) if word in names]:
-        value = words[indices[0] + 1]
-        del words[indices[0] : indices[0] + 2]
+    index = 0
+    while index < len(words) - 1:  # the last word has no value after it
+        if words[index] in names:
+            value = words[index + 1]
+            del words[index : index + 2]
+        else:
+            index += 1
     return value
 
 
@@ -204,7 +213,7 @@ class _DropInSession(Session):
         shown = process.output.trace
         if process is self._wait() and shown and self.config.names("ALIAS"):
             process = self.tools.run_tlc(replace(self.search, workspace=self.workspace.copy()), self.patience)
-            repeated = [{name: state[name] for name in state if name != FIELD} for state in process.output.trace]
+            repeated = list(map(omit_added_field, process.output.trace))
             if repeated != shown:
                 self.warnings.append(
                     "there is no explanation: a second search, for what the ALIAS hides, found another run"

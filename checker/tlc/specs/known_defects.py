@@ -206,19 +206,25 @@ class _ValueFlow:
         """
         if not any(node.builtin == "$SetOfFcns" for node in self.nodes):
             return [], set()
-        sides = {
-            node: list(zip(node.operands, selections, strict=True))
-            for node in self.nodes
-            if (selections := COMPARISONS.get(node.builtin))
-        }
-        graph = FlowGraph[Selected](
-            (side for pair in sides.values() for side in pair),
+        sides: dict[Node, list[Selected]] = {}  # for each comparison, the two values that it compares
+        for node in self.nodes:
+            if selections := COMPARISONS.get(node.builtin):
+                sides[node] = list(zip(node.operands, selections, strict=True))
+
+        def list_sources(value: Selected) -> list[Selected]:
+            expression, count = value
             # Fewer selections can only find more, since a whole value contains its parts.
-            lambda value: self._list_sources(value[0], min(value[1], MAX_SELECTIONS)),
-            lambda value: value[0].builtin == "$SetOfFcns" and not value[1],
-        )
+            return self._list_sources(expression, min(count, MAX_SELECTIONS))
+
+        def is_function_set(value: Selected) -> bool:
+            expression, count = value
+            return expression.builtin == "$SetOfFcns" and count == ITSELF
+
+        all_sides = [side for pair in sides.values() for side in pair]
+        graph = FlowGraph[Selected](all_sides, list_sources, is_function_set)
         uses = [node for node, pair in sides.items() if graph.reaching.issuperset(pair)]
-        return uses, {node for node, _ in graph.find_targets(side for use in uses for side in sides[use])}
+        compared = [side for use in uses for side in sides[use]]
+        return uses, {node for node, _ in graph.find_targets(compared)}
 
     def _list_sources(self, node: Node, count: int) -> list[Selected]:
         """Return the expressions from which a node takes its value, each with the selections that are then left.
@@ -267,11 +273,12 @@ class _ValueFlow:
         edits = [(node, False) for node in self.nodes if node.builtin == "$Except"]
         lazy = FlowGraph[Entered](edits, list_edited, lambda value: self._may_build_sequence(value[0])).reaching
         causes = {node for node, _ in lazy.intersection(edits)}
-        operands = {
-            node: [(operand, False) for operand in self._list_sequence_operands(node)]
-            for node in self.nodes
-            if causes and self.formulas.origin(node)[0] == "Sequences" and node.span.module != "Sequences"
-        }
+        if not causes:
+            return [], set()
+        operands: dict[Node, list[Entered]] = {}  # for each call of an operator of Sequences from another module
+        for call in self.nodes:
+            if self.formulas.origin(call)[0] == "Sequences" and call.span.module != "Sequences":
+                operands[call] = [(operand, False) for operand in self._list_sequence_operands(call)]
         starts = [operand for group in operands.values() for operand in group]
         graph = FlowGraph[Entered](starts, self._list_unevaluated, lambda value: value[0] in causes)
         reached = [node for node, group in operands.items() if not graph.reaching.isdisjoint(group)]

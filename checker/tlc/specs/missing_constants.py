@@ -40,11 +40,15 @@ def explain_missing_constants(file: Path | None, config: ConfigFile, workspace: 
     settings = [_propose_setting(name, workspace) for name in missing]
     parts = ["CONSTANTS", *settings]
     if file is None:
-        place, advice = workspace.locate(workspace.root), f"start {workspace.root}.cfg from"
+        place = workspace.locate(workspace.root)
+        advice = f"start {workspace.root}.cfg from"
         parts[:0] = [f"{word} {name}" for word in ("SPECIFICATION", "INIT", "NEXT") for name in config.names(word)]
     else:
-        place, advice = str(file), "add"
-    if undefined := [setting.partition(" <- ")[2] for setting in settings if " <- " in setting]:
+        place = str(file)
+        advice = "add"
+    # A guess such as `Op <- MCOp` names a definition that the user has yet to write.
+    undefined = [setting.partition(" <- ")[2] for setting in settings if " <- " in setting]
+    if undefined:
         advice = f"define {join_with_and(undefined)} in the module and {advice}"
     option = f"--constant {missing[0]}=VALUE" + (" and so on" if missing[1:] else "")
     return f"{place}: {subject} no value. Give {option}, or {advice} these guesses: {' '.join(parts)}"

@@ -22,11 +22,18 @@ GET, SET = ("TLC", "TLCGet"), ("TLC", "TLCSet")
 EFFECTS = {
     ("TLC", "RandomElement"): RANDOM,
     ("TLC", "JavaTime"): CLOCK,
-    **{("Randomization", name): RANDOM for name in ("RandomSubset", "RandomSetOfSubsets", "RandomSubsetSet")},
+    ("Randomization", "RandomSubset"): RANDOM,
+    ("Randomization", "RandomSetOfSubsets"): RANDOM,
+    ("Randomization", "RandomSubsetSet"): RANDOM,
     ("Randomization", "TestRandomSetOfSubsets"): RANDOM,
-    **{("TLCExt", name): SEARCH for name in ("TLCGetOrDefault", "TLCGetAndSet", "Trace")},
+    ("TLCExt", "TLCGetOrDefault"): SEARCH,
+    ("TLCExt", "TLCGetAndSet"): SEARCH,
+    ("TLCExt", "Trace"): SEARCH,
     ("TLCExt", "PickSuccessor"): EXTERNAL,
-    **{("IOUtils", f"IO{env}Exec{template}"): EXTERNAL for env in ("", "Env") for template in ("", "Template")},
+    ("IOUtils", "IOExec"): EXTERNAL,
+    ("IOUtils", "IOExecTemplate"): EXTERNAL,
+    ("IOUtils", "IOEnvExec"): EXTERNAL,
+    ("IOUtils", "IOEnvExecTemplate"): EXTERNAL,
 }
 """What each operator does, by its module and name."""
 FIXED_KEYS = ("config", "spec", "revision", "-D")

@@ -79,7 +79,8 @@ class AlgorithmMap:
     """
 
     def __init__(self, text: str, run_mapping: Callable[[], str]) -> None:
-        self._run_mapping, text = run_mapping, text.expandtabs()
+        self._run_mapping = run_mapping
+        text = text.expandtabs()
         start, translation = ALGORITHM.search(text), TRANSLATION.search(text)
         assert start and translation
         self.lines = dict(enumerate(translation[1].split("\n")[:-1], _find_line(translation, 1)))
@@ -96,12 +97,17 @@ class AlgorithmMap:
         """Whether there is a variable pc. The translator omits it if each process is one loop with one label."""
         if len(labels) == len(units) == 1 and not self.has_counter:
             labels["Next"] = next(iter(labels.values()))
-        self._units, self._labels_by_name = units, labels
+        self._units = units
+        self._labels_by_name = labels
         self.labels: dict[int, Label] = {}
         """The label to whose translation a line belongs."""
         name = ""
         for number, line in self.lines.items():
-            name = head[1] if (head := DEFINITION.match(line)) else name if line[:1] in ("", " ") else ""
+            # A definition goes on over empty and indented lines. Any other line, such as a comment, ends it.
+            if head := DEFINITION.match(line):
+                name = head[1]
+            elif line and not line.startswith(" "):
+                name = ""
             if name in labels:
                 self.labels[number] = labels[name]
 
@@ -114,12 +120,15 @@ class AlgorithmMap:
         """The line and column of the origin of each line that has one. The user's translation may be that of another
         translator, or outdated, so only its lines that the new translation has too are mapped."""
         mapped = MAPPED_LINE.findall(self._run_mapping())
-        old, new = ([_normalize(one) for one in lines] for lines in (self.lines.values(), (row[-1] for row in mapped)))
-        numbers, statements = list(self.lines), {}
+        old = [_normalize(line) for line in self.lines.values()]
+        new = [_normalize(text) for _, _, text in mapped]
+        numbers = list(self.lines)
+        statements = {}
         for old_start, new_start, size in SequenceMatcher(None, old, new, autojunk=False).get_matching_blocks():
             for number, row in zip(numbers[old_start:], mapped[new_start : new_start + size], strict=False):
-                if row[0] != "0":
-                    statements[number] = int(row[0]), int(row[1])
+                line, column, _ = row
+                if line != "0":  # MAPPING_PROGRAM prints 0 for a line without an origin
+                    statements[number] = int(line), int(column)
         return statements
 
     def find_origin(self, line: int) -> tuple[int, str] | None:

@@ -183,25 +183,30 @@ class ProbeWriter:
         variables = list(self.trace.states[0])
         members = list(dict.fromkeys(member for probe in probes for member in probe.candidates))
         numbers = {member: number for number, member in enumerate(members, 1)}
+        states = self.trace.states[: probes[-1].number + 1]
+        # A state is the tuple of its values, so a member names its variable by a position, counted from 1.
+        state_tuples = tuple(tuple(map(state.get, variables)) for state in states)
+        member_records = tuple(
+            record(
+                p_keys=(variables.index(member.variable) + 1, *member.keys),
+                p_value=member.value,
+                p_kind=_name_kind(self.containers[member]),
+            )
+            for member in members
+        )
+        step_records = []
+        for probe in probes:
+            step = record(
+                p_number=probe.number,
+                p_names=frozenset(filter(None, [probe.name])),
+                p_members=tuple(numbers[member] for member in probe.candidates),
+                p_skipped=frozenset(probe.skipped),
+            )
+            step_records.append(step)
         data: dict[str, Value] = {
-            "States": tuple(tuple(map(state.get, variables)) for state in self.trace.states[: probes[-1].number + 1]),
-            "Members": tuple(
-                record(
-                    p_keys=(variables.index(member.variable) + 1, *member.keys),
-                    p_value=member.value,
-                    p_kind=_name_kind(self.containers[member]),
-                )
-                for member in members
-            ),
-            "Steps": tuple(
-                record(
-                    p_number=probe.number,
-                    p_names=frozenset(filter(None, [probe.name])),
-                    p_members=tuple(numbers[member] for member in probe.candidates),
-                    p_skipped=frozenset(probe.skipped),
-                )
-                for probe in probes
-            ),
+            "States": state_tuples,
+            "Members": member_records,
+            "Steps": tuple(step_records),
             "Names": frozenset(self.action.definitions),
             "ByText": self.compares_texts,
         }

@@ -147,13 +147,13 @@ class PropertyReader:
         if builtin == "[]" and not temporal:
             return Part(Role.ALWAYS if self.find_level(operands[0]) <= Level.STATE else Role.STEPS, node)
         atoms = list(self._iter_atoms(term, is_negated=False))
-        cuts = tuple(
-            (atom.node, "TRUE" if is_negated else "FALSE")
-            for atom, is_negated in atoms
-            if self.find_level(atom) == Level.TEMPORAL
-        )
+        cuts = []
+        for atom, is_negated in atoms:
+            if self.find_level(atom) == Level.TEMPORAL:
+                hardest_value = "TRUE" if is_negated else "FALSE"
+                cuts.append((atom.node, hardest_value))
         if any(self._is_condition(atom) for atom, _ in atoms):
-            return Part(Role.CONDITIONAL, node, cuts)
+            return Part(Role.CONDITIONAL, node, tuple(cuts))
         return Part(Role.LIVENESS, node)
 
     def _is_condition(self, atom: Term) -> bool:

@@ -47,7 +47,8 @@ def find_doubts(formulas: CheckedFormulas, states: int) -> list[Doubt]:
 
 def _examine_view(formulas: CheckedFormulas) -> Doubt | None:
     """There is no doubt if the view omits only history variables: those that nothing but their own updates read."""
-    tree, view = formulas.tree, formulas.roots("VIEW")
+    tree = formulas.tree
+    view = formulas.roots("VIEW")
     variables = {tree.symbols[name] for name in tree.variables}
     seen = {formulas.symbol_of(node) for node in formulas.walk(view)}
     # The view <<x, y % 2>> determines x. It is inexact for y, and for z, which it omits altogether.
@@ -60,11 +61,10 @@ def _examine_view(formulas: CheckedFormulas) -> Doubt | None:
             return _list_assertion_conditions(formulas, node.operands[1])
         return [] if builtin == "UNCHANGED" else formulas.expand(node)
 
-    actions = [
-        node.operands[ACTION_OPERANDS[builtin]]
-        for node in formulas.walk(formulas.roots("SPECIFICATION"))
-        if (builtin := node.builtin) in ACTION_OPERANDS
-    ]
+    actions = []
+    for formula in formulas.walk(formulas.roots("SPECIFICATION")):
+        if formula.builtin in ACTION_OPERANDS:
+            actions.append(formula.operands[ACTION_OPERANDS[formula.builtin]])
     readers = {
         "a checked formula": formulas.walk(formulas.roots(*PROPERTIES)),
         "the next-state action": formulas.walk([*actions, *formulas.roots("NEXT")], skip_updates),
@@ -131,7 +131,8 @@ class _UpdateAnalysis:
 
     def _examine(self, action: Node) -> set[Node]:
         """Return the variables that an action may update, and add its other parts to `tests`."""
-        formulas, builtin, operands = self.formulas, action.builtin, action.operands
+        formulas = self.formulas
+        builtin, operands = action.builtin, action.operands
         if builtin == "=" and (variable := _find_primed_variable(formulas, operands[0])) in self.variables:
             if _has_assertion(formulas, operands[1:]):
                 self.tests.append(operands[1])
@@ -145,8 +146,10 @@ class _UpdateAnalysis:
             branches = operands
         elif builtin in ("$IfThenElse", "$Pair"):
             branches = operands[1:]
-        else:
-            branches = [] if builtin else [part for part in formulas.expand(action) if part not in operands]
+        elif builtin:
+            branches = []
+        else:  # a call or a LET: its body is an action, and its arguments are not
+            branches = [part for part in formulas.expand(action) if part not in operands]
         self.tests += [part for part in formulas.expand(action) if part not in branches]
         if formulas.symbol_of(action) in self.variables:
             self.tests.append(action)

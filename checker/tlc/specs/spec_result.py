@@ -217,6 +217,13 @@ class SpecResult(JobResult):
 
     def as_json(self) -> dict[str, Any]:
         """Return the document of `--json`."""
+        why: Sequence[Finding]
+        reason: Sequence[Finding]
+        if self.trace:
+            why, reason = self.trace.why, self.trace.reason
+        else:  # a false postcondition can be explained without a run
+            why = reason = self.false_parts
+        coverage = None if self.coverage is None else [count._asdict() for count in self.coverage]
         return TLC_SPEC.document(
             spec=str(self.spec),
             config=self.config and str(self.config),
@@ -239,8 +246,8 @@ class SpecResult(JobResult):
             violation=self.failure and self.failure._asdict(),
             violations=[asdict(violation) for violation in self.violations],
             violation_count=self.violation_count,
-            why=[finding._asdict() for finding in (self.trace.why if self.trace else self.false_parts)],
-            reason=[finding._asdict() for finding in (self.trace.reason if self.trace else self.false_parts)],
+            why=[finding._asdict() for finding in why],
+            reason=[finding._asdict() for finding in reason],
             trace_length=self.trace and len(self.trace.actions),
             loop=self.trace and self.trace.loop,
             distinct_states=self.distinct_states,
@@ -248,7 +255,7 @@ class SpecResult(JobResult):
             transitions=self.transitions,
             depth=self.depth,
             queue=self.queue,
-            coverage=None if self.coverage is None else [count._asdict() for count in self.coverage],
+            coverage=coverage,
             printed=list(self.printed),
             warnings=list(self.warnings),
             seconds=round(self.seconds, 3),

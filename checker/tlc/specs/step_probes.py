@@ -122,7 +122,8 @@ def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, lo
     # If the size of a container numbers its messages, the trials say nothing about the steps that add to it.
     numbering = {one.variable for one in unordered if search.workspace.mentions(AS_COUNTER.format(one.variable))}
     owners = {difference.member: one for one in containers for difference in one.differences}
-    probes, sole = [], _find_sole_members(containers, trace)
+    sole = _find_sole_members(containers, trace)
+    probes = []
     for number, members in enumerate(_iter_members(unordered, len(trace.actions)), 1):
         name = trace.actions[number - 1].name.partition("(")[0]
         batches = [member for one in containers for member in one.batches.get(number, ())]
@@ -131,7 +132,8 @@ def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, lo
         probes.append(StepProbe(number, name if namesakes == [name] else "", candidates))
     answers, failure = _run_probes(tools, ProbeWriter(search, trace, action, owners), probes)
     # A path is the chain of calls from Next to the action that names the step; there is one for each way.
-    actions, details = list(trace.actions), {}
+    actions = list(trace.actions)
+    details = {}
     for probe in probes:
         answer = answers.get(probe.number)
         if answer and answer.ways:
@@ -139,8 +141,11 @@ def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, lo
             needed = None if _sends_to_any(unordered, numbering, probe.number) else _list_needed(probe, answer)
             tried = [member for member in sole[probe.number] if member in probe.candidates]
             # A queue's only member is thrown away unread (cleared) if the step is possible without it.
-            cleared = () if needed is None else tuple(member for member in tried if member not in needed)
-            names = tuple(dict.fromkeys(tuple(call.name for call in path) for path in paths if path))
+            cleared: tuple[Member, ...] = ()
+            if needed is not None:
+                cleared = tuple(member for member in tried if member not in needed)
+            # Ways that differ only in their arguments count as one action.
+            names = tuple(dict.fromkeys(_list_names(path) for path in paths if path))
             arguments = tuple(_list_common_arguments(paths, action.definitions)) if paths else ()
             details[probe.number] = StepDetails(names, arguments, needed, cleared)
             actions[probe.number - 1] = _name_step(actions[probe.number - 1], paths, action.definitions, locate)
@@ -357,19 +362,27 @@ def _find_call(calls: Sequence[Call], name: str) -> list[Call]:
     return []
 
 
+def _list_names(path: Sequence[Call]) -> tuple[str, ...]:
+    return tuple(call.name for call in path)
+
+
 def _list_common_arguments(
     paths: Sequence[Sequence[Call]], definitions: Mapping[str, ActionDefinition]
 ) -> list[tuple[str, Value]]:
     """Return the arguments on which all ways to take a step agree, those of the innermost call first."""
-    first, *others = (
-        [
-            pair
-            for call in reversed(path)
-            for pair in zip(definitions[call.name].parameters or [SELF], call.arguments, strict=False)
-        ]
-        for path in paths
-    )
-    return [pair for pair in dict.fromkeys(first) if all(pair in other for other in others)]
+    arguments_by_path = []
+    for path in paths:
+        pairs: list[tuple[str, Value]] = []
+        for call in reversed(path):
+            # A definition without parameters has an argument only if it is a single PlusCal process: its identifier.
+            parameters = definitions[call.name].parameters or [SELF]
+            pairs += zip(parameters, call.arguments, strict=False)
+        arguments_by_path.append(pairs)
+    first, *others = arguments_by_path
+    common = list(dict.fromkeys(first))
+    for other in others:
+        common = [pair for pair in common if pair in other]
+    return common
 
 
 def _name_step(
@@ -382,8 +395,11 @@ def _name_step(
     if len(names) > 1:
         more = " or ..." if names[MAX_ALTERNATIVES:] else ""
         return labelled._replace(name=" or ".join(names[:MAX_ALTERNATIVES]) + more)
-    definition, values = definitions[names[0]], dict(reversed(_list_common_arguments(paths, definitions)))
-    short = {name: text for name, value in values.items() if len(text := format_value(value)) <= MAX_ARGUMENT}
+    definition = definitions[names[0]]
+    # Of two parameters with one name, that of the innermost call comes last, and so stays.
+    values = dict(reversed(_list_common_arguments(paths, definitions)))
+    texts = {parameter: format_value(value) for parameter, value in values.items()}
+    short = {parameter: text for parameter, text in texts.items() if len(text) <= MAX_ARGUMENT}
     shown = [short.get(name, name) for name in definition.parameters]
     arguments = f"({', '.join(shown)})" if shown else ""
     name = labelled.name.partition("(")[0]

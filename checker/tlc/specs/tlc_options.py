@@ -78,10 +78,17 @@ def translate_option(name: str, *values: str) -> list[str] | None:
         return [f"-{name}={values[0].lower() if name == '-workers' else values[0]}"]
     if name in ("-cp", "-classpath", "-jar") or name.startswith("-DTLA-Library="):
         paths = (values[0] if values else name.partition("=")[2]).split(os.pathsep)
-        tlc = paths[0] if name == "-jar" else next((path for path in paths if Jar(Path(path)).has_tlc), None)
-        # Java and TLC skip an entry that does not exist.
-        return [f"--jar={path}" if path == tlc else f"--library={path}" for path in paths
-                if path == tlc or os.path.exists(path)]  # fmt: skip
+        if name == "-jar":
+            tlc: str | None = paths[0]
+        else:
+            tlc = next((path for path in paths if Jar(Path(path)).has_tlc), None)
+        arguments = []
+        for path in paths:
+            if path == tlc:
+                arguments.append(f"--jar={path}")
+            elif os.path.exists(path):  # Java and TLC skip an entry that does not exist
+                arguments.append(f"--library={path}")
+        return arguments
     return {"-deadlock": ["--no-deadlock"], "-coverage": ["--coverage"], "-help": ["--help"]}.get(name)
 
 

@@ -24,15 +24,16 @@ def add_sources(trace: TlaTrace, workspace: Workspace) -> TlaTrace:
     places += [place for step in trace.executed.values() for place in step]
     places += [one.location for findings in trace.conditions.values() for one in findings]
     cited = {split_place(place)[0] for place in places}
-    sources = {
-        module.path.name: [line[:MAX_TEXT] for line in re.split(r"\r\n?|\n", module.original)[:MAX_SOURCE_LINES]]
-        for module in workspace.modules.values()
-        if {module.path.name, str(module.path)} & cited
-    }
+    sources = {}
+    for module in workspace.modules.values():
+        if module.path.name in cited or str(module.path) in cited:
+            lines = re.split(r"\r\n?|\n", module.original)[:MAX_SOURCE_LINES]
+            sources[module.path.name] = [line[:MAX_TEXT] for line in lines]
     is_algorithm = any(" (label " in action.location for action in trace.actions)
     processes = _list_processes(trace) if is_algorithm else ()
     actions = tuple(_omit_label(_move_to_label(action, workspace)) for action in trace.actions)
-    reason, why = (tuple(_rename_steps(one, trace) for one in findings) for findings in (trace.reason, trace.why))
+    reason = tuple(_rename_steps(one, trace) for one in trace.reason)
+    why = tuple(_rename_steps(one, trace) for one in trace.why)
     return replace(trace, sources=sources, processes=processes, actions=actions, reason=reason, why=why)
 
 

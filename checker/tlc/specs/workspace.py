@@ -121,15 +121,17 @@ class Workspace:
         for library in libraries:
             if not library.is_dir() and not zipfile.is_zipfile(library):
                 raise EnvironmentProblem(f"--library {library}: there is no such folder or jar")
-        self.folder, self.root = folder, file.stem
+        self.folder = folder
+        self.root = file.stem
         self.folders = [file.parent, *(library for library in libraries if library.is_dir())]
         self.jars = [library.resolve() for library in libraries if not library.is_dir()]
         self.jars += [jar.resolve() for place in self.folders[1:] for jar in sorted(place.glob("*.jar"))]
         self.modules = {self.root: _read_module(file)}
         absent = self._read_imports()
-        self.missing_proof_libraries = [
-            name for name in PROOF_LIBRARIES if name in absent and not any(_has_module(jar, name) for jar in self.jars)
-        ]
+        self.missing_proof_libraries: list[str] = []
+        for name in PROOF_LIBRARIES:
+            if name in absent and not any(_has_module(jar, name) for jar in self.jars):
+                self.missing_proof_libraries.append(name)
 
     def _read_imports(self) -> set[str]:
         """Read all that the root imports, directly or not. Return the names without a file, such as Naturals."""

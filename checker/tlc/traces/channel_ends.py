@@ -143,11 +143,14 @@ class ChannelEnds:
             return
         if there.path in self.ends and back.path in self.ends:
             return
-        client_steps, server_steps = {*requests.added, *replies.taken}, {*requests.taken, *replies.added}
+        client_steps = {*requests.added, *replies.taken}
+        server_steps = {*requests.taken, *replies.added}
         actors = self._find_actors([there, back])
         owners = {step: actors.by_state(step) or find_role(self.trace, step) for step in client_steps | server_steps}
         if all(owners.values()):
-            names = [name for steps in (client_steps, server_steps) for name in {owners[step] for step in steps}]
+            client_names = {owners[step] for step in client_steps}
+            server_names = {owners[step] for step in server_steps}
+            names = [*client_names, *server_names]
         elif any(map(actors.by_argument, owners)):  # many processes use the channels
             return
         elif replies.taken and self._are_separate(requests, replies):
@@ -216,6 +219,8 @@ def _is_pool(first: Container, second: Container) -> bool:
 def _find_linked(steps: Iterable[int], links: Sequence[set[Hashable]]) -> set[Hashable]:
     """Return the steps with all that is linked to them, directly or not. Each link is a set of steps and variables."""
     linked = set[Hashable](steps)
-    while more := [link for link in links if not link.isdisjoint(linked) and not link <= linked]:
-        linked.update(*more)
-    return linked
+    while True:
+        partly_inside = [link for link in links if not link.isdisjoint(linked) and not link <= linked]
+        if not partly_inside:
+            return linked
+        linked.update(*partly_inside)

@@ -131,11 +131,11 @@ def _remove_fields(value: Value, paths: list[FieldPath]) -> Value:
     """Return the content of a message: what is left of a record or tuple without the fields at these paths."""
     if not paths or not isinstance(value, tuple | Function):
         return value
-    pairs = [
-        (key, _remove_fields(part, [path[1:] for path in paths if path[0] == str(key)]))
-        for key, part in list_pairs(value)
-        if (str(key),) not in paths
-    ]
+    pairs = []
+    for key, part in list_pairs(value):
+        if (str(key),) not in paths:
+            inner_paths = [path[1:] for path in paths if path[0] == str(key)]  # such as `from` of `header.from`
+            pairs.append((key, _remove_fields(part, inner_paths)))
     return tuple(part for _, part in pairs) if isinstance(value, tuple) else Function(frozenset(pairs))
 
 

@@ -281,7 +281,11 @@ class ChannelSearch:
         members = {difference.member.value for one in self.containers for difference in one.differences}
         fields = {(str(name), name_of(part)) for one in filter(is_record, members) for name, part in list_pairs(one)}
         keys = set[str]().union(*ends)
-        return all(actors.is_data(key, [name for name, part in fields if part == key]) for key in keys)
+        for key in keys:
+            fields_with_key = [name for name, part in fields if part == key]
+            if not actors.is_data(key, fields_with_key):
+                return False
+        return True
 
     def _is_plausible(self, candidate: Candidate) -> bool:
         """Return whether a container is a channel rather than, say, a log, a table or the queue of a lock."""

@@ -205,13 +205,14 @@ class Transit:
         """Without TLC's help, a step named like a receipt reads its actor's unread message, if there is just one."""
         if not self._growing or not actor or len(self._waiting) > MAX_SEARCHED or not is_response(self.trace, step):
             return []
-        unread = [
-            posted
-            for posted, copies in self._waiting.items()
-            if posted.channel in self._growing and posted.envelope.receiver in (None, actor)
-            for copy in copies
-            if copy.ended is None and copy.sender != actor and (copy, actor) not in self._reader_copies
-        ]
+        unread = []
+        for posted, copies in self._waiting.items():
+            # A channel that loses members shows its receipts by itself. A message without a receiver is for anyone.
+            if posted.channel not in self._growing or posted.envelope.receiver not in (None, actor):
+                continue
+            for copy in copies:
+                if copy.ended is None and copy.sender != actor and (copy, actor) not in self._reader_copies:
+                    unread.append(posted)
         return unread if len(unread) == 1 else []
 
     def _follow_rewriting(self, step: int, removed: list[_Posted], added: list[_Posted]) -> list[_Posted]:

@@ -17,7 +17,7 @@ from ..common.values import Value, is_record, list_pairs, natural_order
 from .action_names import name_action
 from .message_addresses import name_of
 from .message_channels import MAX_COPIES, ChannelSearch
-from .message_containers import MESSAGE_NAME
+from .message_containers import MESSAGE_NAME, Container
 from .message_labels import format_label, split_kind
 from .message_transit import ANYONE, MAX_SEARCHED, Copy, Fate, Transit
 from .step_actors import OTHERS, Actors
@@ -106,11 +106,15 @@ def find_messages(trace: TlaTrace) -> Messages | None:
     """
     if trace.hints.variable == NO_MESSAGES:
         return None
-    if (messages := _follow_messages(trace)) or not 1 < len(trace.processes) <= MAX_PROCESSES:
+    messages = _follow_messages(trace)
+    if messages or not 1 < len(trace.processes) <= MAX_PROCESSES:
         return messages
     actors = Actors(trace, (), set())
-    steps = [[name for name in trace.processes if name == actors.by_state(n)] for n in range(1, len(trace.states))]
-    return Messages([], list(trace.processes), [], [], steps)
+    step_actors = []
+    for step in range(1, len(trace.states)):
+        actor = actors.by_state(step)
+        step_actors.append([name for name in trace.processes if name == actor])
+    return Messages([], list(trace.processes), [], [], step_actors)
 
 
 def _follow_messages(trace: TlaTrace) -> Messages | None:
@@ -172,9 +176,16 @@ def explain_no_diagram(trace: TlaTrace) -> str:
 
 def _explain_no_channel(trace: TlaTrace, search: ChannelSearch) -> str:
     """Like `explain_no_diagram`, if no container is even a candidate. The advice names the likeliest one."""
-    changing = [one for one in search.containers if any(difference.step for difference in one.differences)]
+
+    def changes_members(container: Container) -> bool:
+        return any(difference.step for difference in container.differences)  # step 0 gives the initial members
+
+    def varies(variable: str) -> bool:
+        return any(state[variable] != trace.states[0][variable] for state in trace.states)
+
+    changing = list(filter(changes_members, search.containers))
     named = [name for name in trace.states[0] if MESSAGE_NAME.search(name)]
-    varying = [name for name in named if any(state[name] != trace.states[0][name] for state in trace.states)]
+    varying = list(filter(varies, named))
     if named and not varying and not trace.hints.variable:
         return f"{named[0]} does not change in this run, so no message is sent; --messages names another variable"
     likely = [one for one in changing if one.is_named or one.has_compound_members]
@@ -286,7 +297,10 @@ def _list_notes(transit: Transit, messages: Messages) -> list[str]:
 def _list_actors(messages: Messages, step: int, transit: Transit) -> list[str]:
     """Return the processes that send or receive in a step; if it moves no message, the one whose variables change."""
     ended, sent = messages.ended_in[step], messages.sent_in[step]
-    actors = {copy.receiver for copy in ended if not copy.lost} | {copy.sender for copy in sent if not copy.original}
+    # A loss and a duplication are the network's doing, and so name no process.
+    receivers = {copy.receiver for copy in ended if not copy.lost}
+    senders = {copy.sender for copy in sent if not copy.original}
+    actors = receivers | senders
     if not actors:
         actors = {transit.actors.by_state(step) if ended or sent else transit.step_actors[step]}
     return sorted(actors.intersection(messages.processes), key=natural_order)

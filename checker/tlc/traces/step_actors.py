@@ -61,7 +61,9 @@ class Actors:
     """
 
     def __init__(self, trace: TlaTrace, channels: Collection[tuple[str, ...]], addresses: set[str]) -> None:
-        self.trace, self.channels, self.addresses = trace, set(channels), addresses
+        self.trace = trace
+        self.channels = set(channels)
+        self.addresses = addresses
         steps = range(1, len(trace.states))
         # The (parameter, value) pairs of each step's action.
         self._arguments = {step: trace.list_arguments(step) for step in steps}
@@ -69,10 +71,7 @@ class Actors:
         self.processes = addresses.union(*self._tables.values())
         self._changes = {step: self._find_changes(step) for step in steps}
         self._by_state = {step: self._choose_changed(step) for step in steps}
-        self._process_parameters = {
-            next((name for name, value in self._arguments[step] if name_of(value) == actor), None)
-            for step, actor in self._by_state.items()
-        }
+        self._process_parameters = {self._find_parameter(step, actor) for step, actor in self._by_state.items()}
         """The parameters that have held the actor of some step, as its changes show it."""
         roles = {step: find_role(trace, step) for step in steps}
         self._global_roles = {roles[step] for step in steps if self._changes[step].shared} - {""}
@@ -81,7 +80,9 @@ class Actors:
         self._common = {name for one in self._changes.values() if one.processes for name in one.shared}
         """The global variables that steps of processes change, the tables, and counters that may only bound a run."""
         self._common |= {path[0] for path in self._tables}
-        self._common |= {name for name in trace.states[0] if _is_counter([one[name] for one in trace.states])}
+        for variable in trace.states[0]:
+            if _is_counter([state[variable] for state in trace.states]):
+                self._common.add(variable)
 
     def by_state(self, step: int) -> str:
         """Return the process whose variables change in a step; "" if there is none, or no single one."""
@@ -217,9 +218,12 @@ class Actors:
         if not keys or keys[0] in arguments or domain & self.addresses:
             return keys[0] if keys else ""
         foreign = [name for name in arguments if name not in domain and not VALUE_PARAMETER.fullmatch(arguments[name])]
-        if later := next((key for key in keys[1:] if key in foreign), ""):
+        later = next((key for key in keys[1:] if key in foreign), "")
+        if later:
             return later
-        return "" if any(name in self.processes and not name.isdigit() for name in foreign) else keys[0]
+        # A number may be a ballot or a round, even if a process has that number too.
+        has_foreign_process = any(name in self.processes and not name.isdigit() for name in foreign)
+        return "" if has_foreign_process else keys[0]
 
     def _iter_changed_paths(self, path: tuple[str, ...], old: Value, new: Value) -> Iterator[tuple[str, ...]]:
         """Yield the paths at which two values differ outside the channels, down to the entries of processes."""
@@ -234,9 +238,14 @@ class Actors:
         for key in olds:
             yield from self._iter_changed_paths((*path, key), olds[key], news[key])
 
+    def _find_parameter(self, step: int, process: str) -> str | None:
+        """Return the first parameter of a step's action whose argument is this process; None if there is none."""
+        return next((parameter for parameter, value in self._arguments[step] if name_of(value) == process), None)
+
     def _choose_changed(self, step: int) -> str:
         """Return `SELF`, or the one process that a step changes; of several, the first that is an argument; or ""."""
-        if own := [name_of(value) for parameter, value in self._arguments[step] if parameter == SELF]:
+        own = [name_of(value) for parameter, value in self._arguments[step] if parameter == SELF]
+        if own:
             return own[0]
         if self.trace.processes:  # a process of PlusCal that has no parameter is the only one at its label
             label = self.trace.actions[step - 1].name
@@ -246,7 +255,8 @@ class Actors:
         changed = self._changes[step].processes
         if len(changed) == 1:
             return next(iter(changed))
-        return next((name for _, value in self._arguments[step] if (name := name_of(value)) in changed), "")
+        arguments = (name_of(value) for _, value in self._arguments[step])
+        return next((name for name in arguments if name in changed), "")
 
 
 def _is_counter(values: Sequence[Value]) -> bool:

@@ -246,7 +246,16 @@ class TlaTrace:
         for name, by_step in (("conditions", self.conditions), ("assignments", self.assignments)):
             for number, findings in by_step.items():
                 steps[number - 1][name] = [finding._asdict() for finding in findings]
-        return TLA_TRACE.document(
+        optional: dict[str, Any] = {
+            "why": [finding._asdict() for finding in self.why],
+            "reason": [finding._asdict() for finding in self.reason],
+            "sources": dict(self.sources),
+            "processes": list(self.processes),
+            "action_variables": dict(self.action_variables),
+            "lacks_end": self.lacks_end,
+            "deepest_states": self.deepest_states,
+        }
+        document = TLA_TRACE.document(
             module=self.module,
             source=self.source,
             violation=self.failure and self.failure._asdict(),
@@ -254,14 +263,8 @@ class TlaTrace:
             messages=self.hints._asdict(),
             initial={name: format_value(value) for name, value in self.states[0].items()},
             steps=steps,
-            **({"why": [finding._asdict() for finding in self.why]} if self.why else {}),
-            **({"reason": [finding._asdict() for finding in self.reason]} if self.reason else {}),
-            **({"sources": dict(self.sources)} if self.sources else {}),
-            **({"processes": list(self.processes)} if self.processes else {}),
-            **({"action_variables": dict(self.action_variables)} if self.action_variables else {}),
-            **({"lacks_end": True} if self.lacks_end else {}),
-            **({"deepest_states": self.deepest_states} if self.deepest_states else {}),
         )
+        return document | {name: value for name, value in optional.items() if value}
 
     def write(self, path: str | Path) -> None:
         """Write the trace file. Raises EnvironmentProblem, also for a file that would be too large to read again."""

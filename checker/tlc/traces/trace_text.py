@@ -45,7 +45,8 @@ def summarize(trace: TlaTrace, messages: Messages | None) -> str:
 def chart_of(trace: TlaTrace, messages: Messages) -> Chart:
     """Return the space-time diagram of a run."""
     columns = {name: index for index, name in enumerate(messages.processes)}
-    overtaking, rows = messages.overtaking, []
+    overtaking = messages.overtaking
+    rows = []
     for step, (action, actors) in enumerate(zip(trace.actions, messages.actors, strict=True), 1):
         text = messages.describe_step(step)
         is_wrong = step == len(trace.actions) and trace.fails_in_last_step
@@ -55,16 +56,22 @@ def chart_of(trace: TlaTrace, messages: Messages) -> Chart:
             rows.append(Row(marked, text or action.name, "wrong", note))
         else:
             rows.append(Row(marked, text or action.name, "event" if text else "minor", note))
-    # The row of step n has the index n - 1.
     indices = {copy: index for index, copy in enumerate(messages.copies)}
-    arrows = [
-        Arrow(
-            columns[copy.sender], columns[copy.receiver], copy.sent - 1 if copy.sent else None,
-            copy.ended and copy.ended - 1, copy.label, highlighted=copy in (overtaking or ()), lost=copy.lost,
-            copy_of=indices[copy.original] if copy.original else None, inferred=copy.inferred,
+    arrows = []
+    for copy in messages.copies:
+        # The row of step n has the index n - 1. A copy of step 0 is in the initial state, which has no row.
+        arrow = Arrow(
+            source=columns[copy.sender],
+            target=columns[copy.receiver],
+            sent=copy.sent - 1 if copy.sent else None,
+            ended=copy.ended and copy.ended - 1,
+            label=copy.label,
+            highlighted=copy in (overtaking or ()),
+            lost=copy.lost,
+            copy_of=indices[copy.original] if copy.original else None,
+            inferred=copy.inferred,
         )
-        for copy in messages.copies
-    ]  # fmt: skip
+        arrows.append(arrow)
     return Chart(messages.processes, rows, arrows, loop=trace.loop)
 
 

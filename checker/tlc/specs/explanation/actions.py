@@ -225,7 +225,8 @@ class ActionWriter:
         return write_sequence(self.marks.write(place.label, scope), action)
 
     def _write(self, node: Node, scope: Scope, place: _Place) -> str:
-        marks, quote = self.marks, self.companions.quote
+        marks = self.marks
+        quote = self.companions.quote
         builtin, operands = node.builtin, node.operands
         if not place.is_named and not self._leads_to_call(node):
             return self._write_named(node, scope, place._replace(label=self._label_text(node, scope, place.prefix)))
@@ -251,7 +252,8 @@ class ActionWriter:
             has_case = self._write_guard(f"\\E {bounds} : TRUE", guard._replace(outcome=EMPTY), values)
             return f"({has_case} /\\ \\E {bounds} : {self._write_case(node, inner, place)})"
         if builtin == "$IfThenElse":
-            test, mark = quote(operands[0]), "TRUE"
+            test = quote(operands[0])
+            mark = "TRUE"
             if operands[0].level is Level.STATE:
                 branching = Branching(place.label, operands[0], tuple(operands[1:]))
                 report = marks.write_detail(marks.reports.write_condition(operands[0], CONDITION))
@@ -261,12 +263,15 @@ class ActionWriter:
             otherwise = self._write_branch(operands[2], scope, place, operands[0], value=False)
             return write_sequence(mark, write_if(test, then, otherwise))
         if builtin == "$Case":
-            arms = (
-                f"OTHER -> {self._write(result, scope, place)}"
-                if test.tag == "StringNode"
-                else f"{quote(test)} -> {self._write_branch(result, scope, place, test, value=True)}"
-                for test, result in (arm.operands for arm in operands)
-            )
+            arms = []
+            for arm in operands:
+                condition, result = arm.operands
+                if condition.tag == "StringNode":  # that is how the syntax tree writes OTHER
+                    arms.append(f"OTHER -> {self._write(result, scope, place)}")
+                else:
+                    quoted = quote(condition)
+                    branch = self._write_branch(result, scope, place, condition, value=True)
+                    arms.append(f"{quoted} -> {branch}")
             return f"(CASE {' [] '.join(arms)})"
         if builtin == "$AngleAct" and self.reports_primes:
             changes = self._write_guard(f"~UNCHANGED {quote(operands[1])}", guard._replace(outcome=IDLE), "TRUE")

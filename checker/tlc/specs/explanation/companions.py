@@ -150,7 +150,8 @@ class Companions:
         for placeholder, companion in self._overrides.items():
             config.assign(placeholder, f"<- {companion}")
         for name, module in self.workspace.modules.items():
-            if definitions := [one for one in self._written if one.span.module == name]:
+            definitions = [one for one in self._written if one.span.module == name]
+            if definitions:
                 module.text = self._insert(module.text, definitions)
                 extend_module(module, "PrecedePrinting")
 

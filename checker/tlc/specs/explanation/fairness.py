@@ -222,7 +222,9 @@ class Loop:
     @property
     def uncovered(self) -> list[Action]:
         """The neglected actions that certainly have no fairness."""
-        return [] if self._writer.unread else [one for one in self.neglected if not self.enabled[one].covering]
+        if self._writer.unread:  # a formula that was not understood may be a fairness condition for any action
+            return []
+        return [action for action in self.neglected if not self.enabled[action].covering]
 
     def list_closed_branches(self) -> set[tuple[Guard, Case]]:
         """Return the guards that are false in every state of the loop in which their action is enabled."""

@@ -69,7 +69,9 @@ def _iter_cases(marks: Marks, guard: Guard, cases: NamesByReport, limit: int) ->
         else:
             text = quote_bounds(marks, guard.node) if guard.outcome == EMPTY else marks.companions.abridge(guard.node)
             yield from (Finding(0, marks.locate(guard.node), role, text, guard.outcome), *indent(report))
-    if others := [name for names in list(cases.values())[limit:] for name in names]:
+    unshown_cases = list(cases.values())[limit:]
+    others = [name for names in unshown_cases for name in names]
+    if others:
         yield Finding(1, outcome=f"likewise for {join_some(others)}")
 
 

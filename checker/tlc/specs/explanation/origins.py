@@ -62,11 +62,11 @@ class Origins:
         The assignments that ran in the steps which the `findings` cite come first.
         """
         cited = {one.step for one in findings}
-        sections = [
-            [Finding(outcome=f"what assigns `{variable}`:"), *entries]
-            for variable in variables
-            if (entries := list(self._iter_assignments(variable, cited)))
-        ]
+        sections = []
+        for variable in variables:
+            entries = list(self._iter_assignments(variable, cited))
+            if entries:
+                sections.append([Finding(outcome=f"what assigns `{variable}`:"), *entries])
         idle = self._list_idle_assignments(variables, findings)
         return idle, [line for section in sections[:limit] for line in section]
 
@@ -194,13 +194,15 @@ class Origins:
         Many a reset is harmless, so only `v' = v` counts for a variable that the findings do not show.
         """
         shown = list_shown_variables(self._marks, findings)
-        return [
-            self._describe_execution(variable, max(steps))._replace(depth=0)
-            for variable in variables
-            for steps in self._group_steps(variable)
-            if not any(self._changes(step, variable) for step in steps)
-            and (variable in shown or self._steps[steps[0]].assignments[variable].conjunct.node in self._identities)
-        ][:MAX_SUSPECTS]
+        idle = []
+        for variable in variables:
+            for steps in self._group_steps(variable):  # those in which one assignment ran
+                if any(self._changes(step, variable) for step in steps):
+                    continue
+                conjunct = self._steps[steps[0]].assignments[variable].conjunct
+                if variable in shown or conjunct.node in self._identities:
+                    idle.append(self._describe_execution(variable, max(steps))._replace(depth=0))
+        return idle[:MAX_SUSPECTS]
 
     def name_step(self, step: int) -> str:
         """Return words such as "step 3, `Send(1)`". A disjunct without a name is called as TLC calls it."""

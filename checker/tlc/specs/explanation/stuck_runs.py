@@ -72,6 +72,7 @@ def describe_deadlock(
 
 def _describe_counters(trace: TlaTrace, origins: Origins) -> list[Finding]:
     """Return the lines on the processes of an algorithm that are at "Error" or "Done", which have no action."""
+    # In an algorithm without processes, pc is a single label. It gets the key None.
     counters = [dict(list_pairs(state.get("pc"))) or {None: state.get("pc")} for state in trace.states]
     lines = []
     for label in ("Error", "Done"):
@@ -83,9 +84,13 @@ def _describe_counters(trace: TlaTrace, origins: Origins) -> list[Finding]:
             names = join_some(list(map(format_value, processes)))
             subject = f"the processes {names} are" if processes[1:] else f"the process {names} is"
         lines.append(Finding(outcome=f'{subject} at the label "{label}"'))
-        arrivals = (next(n for n, now in enumerate(counters) if now.get(key) == label) for key in processes)
-        causes = filter(None, map(origins.name_error_label, arrivals if label == "Error" else ()))
-        lines += indent(list({cause.location: cause for cause in causes}.values()))
+        if label == "Error":
+            causes: dict[str, Finding] = {}  # by location, since several processes may fail in one procedure
+            for process in processes:
+                arrival = next(step for step, counter in enumerate(counters) if counter.get(process) == label)
+                if cause := origins.name_error_label(arrival):
+                    causes[cause.location] = cause
+            lines += indent(list(causes.values()))
     return lines
 
 

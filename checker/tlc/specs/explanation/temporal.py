@@ -159,7 +159,9 @@ def _reduce(builtin: str, operands: Sequence[Formula]) -> Formula:
 
 def _combine(truths: Sequence[Truth], deciding: bool) -> Truth:
     """Return the conjunction of values if `deciding` is False, and their disjunction if it is True."""
-    if horizons := [truth.horizon for truth in truths if truth.value is deciding]:
+    # One deciding operand settles the value, so the earliest counts. Without one, all operands must be settled.
+    horizons = [truth.horizon for truth in truths if truth.value is deciding]
+    if horizons:
         return Truth(deciding, min(horizons))
     return Truth(not deciding, max((truth.horizon for truth in truths), default=0))
 
