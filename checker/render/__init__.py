@@ -14,7 +14,10 @@ receipt or loss is *inferred* if it is only a guess, as in some runs of TLA+ spe
 pixels, with y downwards.
 """
 
-from typing import TYPE_CHECKING, Any
+from types import ModuleType
+from typing import TYPE_CHECKING
+
+from precede.checker.support.lazy_exports import export_lazily
 
 if TYPE_CHECKING:
     from .chart import Arrow, Chart, Row, Wait
@@ -25,10 +28,11 @@ if TYPE_CHECKING:
 __all__ = ["Arrow", "Chart", "Row", "Wait", "chart_of", "draw_diagram", "draw_text"]
 
 
-def __getattr__(name: str) -> Any:
+def _import_diagrams() -> list[ModuleType]:
     """Import the diagrams on first use. Every check imports `report`, and most draw nothing."""
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     from . import chart, renderer, text, trace_chart
 
-    return next(getattr(module, name) for module in (chart, renderer, text, trace_chart) if hasattr(module, name))
+    return [chart, renderer, text, trace_chart]
+
+
+__getattr__ = export_lazily(__name__, __all__, _import_diagrams)

@@ -9,9 +9,11 @@
 Throughout, a record is a TLA+ record.
 """
 
-from typing import TYPE_CHECKING, Any
+from types import ModuleType
+from typing import TYPE_CHECKING
 
 from precede.checker.core.tla_specs import require_expressible, require_symmetry
+from precede.checker.support.lazy_exports import export_lazily
 from .common.process import Simulation
 from .common.values import format_value
 
@@ -48,11 +50,11 @@ __all__ = [
 ]
 
 
-def __getattr__(name: str) -> Any:
+def _import_cross_check() -> list[ModuleType]:
     """Import the cross-check on first use. It needs precede's engines, which a user's specification does without."""
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     from .cross_check import comparison, configuration, replay, result, runner
 
-    modules = (comparison, configuration, replay, result, runner)
-    return next(getattr(module, name) for module in modules if hasattr(module, name))
+    return [comparison, configuration, replay, result, runner]
+
+
+__getattr__ = export_lazily(__name__, __all__, _import_cross_check)
