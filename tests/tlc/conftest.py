@@ -6,7 +6,7 @@ import pytest
 
 from precede.checker.output.viewer import render_page
 from precede.checker.output.viewer.tla_document import build_tla_document
-from precede.checker.tlc.specs import spec_runner
+from precede.checker.tlc.specs import counterexamples
 from tests.common.support.browser import console_messages, unavailable_reason
 from tests.common.support.label_faults import FIND_LABEL_FAULTS
 from tests.common.support.platforms import write_shell_script
@@ -21,14 +21,14 @@ def check_labels(request, tmp_path_factory):
     if not request.node.get_closest_marker("sweep") or unavailable_reason():
         yield
         return
-    browser, traces, probe_steps = request.getfixturevalue("browser"), [], spec_runner.probe_steps
+    browser, traces, probe_steps = request.getfixturevalue("browser"), [], counterexamples.probe_steps
 
     def record(*arguments):
         traces.append(probe_steps(*arguments))
         return traces[-1]
 
     with pytest.MonkeyPatch.context() as patches:
-        patches.setattr(spec_runner, "probe_steps", record)
+        patches.setattr(counterexamples, "probe_steps", record)
         yield
     for trace in traces:
         page = tmp_path_factory.mktemp("labels") / f"{trace.module}.html"

@@ -8,7 +8,7 @@ from itertools import dropwhile, takewhile
 import pytest
 
 import precede
-from precede.checker.tlc.specs import spec_runner
+from precede.checker.tlc.specs import counterexamples
 from precede.checker.tlc.specs.spec_tools import Tools
 from precede.checker.tlc.traces.findings import Finding, take_entries
 from precede.checker.tlc.traces.tla_trace import trace_from_output
@@ -92,7 +92,7 @@ def test_a_property_that_a_prefix_violates_blames_no_fairness(has_loop, monkeypa
         return replace(trace, states=trace.states[:3], actions=trace.actions[:2], loop=None)
 
     if not has_loop:
-        monkeypatch.setattr(spec_runner, "trace_from_output", cut)
+        monkeypatch.setattr(counterexamples, "trace_from_output", cut)
     lines = list_lines(check("Once", property="StaysBroken"))
     assert [one for one in lines if one[0]] == [
         (9, "`StaysBroken` is false after step 2, whatever follows"),

@@ -1,14 +1,15 @@
 """Checks any TLA+ specification with TLC, and makes sure that TLC's answer supports the verdict.
 
-- The check: `spec_runner` leads from `workspace`, `pluscal` and `spec_setup` through `spec_tools` to `spec_errors`,
-  `missing_constants` and `spec_result`. `spec_progress` shows how far it has come, and `tlc_options` reads the options
-  of TLC itself. `side_effects` lets only the first search write files. With `drop_in`, that search is the user's own.
+- The check: `spec_runner` leads from `workspace`, `pluscal` and `spec_setup` through `spec_tools` to `spec_failure`,
+  `spec_errors`, `missing_constants` and `spec_result`. `spec_progress` shows how far it has come, and `tlc_options`
+  reads the options of TLC itself. `side_effects` lets only the first search write files. With `drop_in`, that search is
+  the user's own.
 - Before a violation is reported, `spec_recheck` confirms it.
 - Before "holds" is reported, `spec_evidence` and `property_parts` find out whether each formula was evaluated at all,
   and `nondeterminism`, `reductions`, `known_defects` and `cached_arguments` look for states that TLC may have missed.
   They read the `syntax_tree` and its `checked_formulas`, some as a `flow_graph`. `machine_closure` saves a search.
-- For a counterexample, `step_probes`, `action_calls` and `probe_module` find the action of each step, and the messages
-  that it reads.
+- `counterexamples` builds the run of a violation. `step_probes`, `action_calls` and `probe_module` find the action of
+  each step, and the messages that it reads.
 
 The programs of TLA+ work on a `Workspace`, a temporary copy of the user's modules. The analyses read the syntax tree
 through `formulas`, a `CheckedFormulas`. In that tree, built-in operators have names such as "$IfThenElse", and a node's

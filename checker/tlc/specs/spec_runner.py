@@ -11,6 +11,8 @@ This is `precede tlc FILE.tla`. TLC's own answer is not always enough, so one ch
 - "No error" becomes "holds" only if each formula was really evaluated (`spec_evidence`), and TLC drew no random values
   (`nondeterminism`). Otherwise it is "incomplete".
 
+`spec_failure` reads what each search has found, and `counterexamples` builds the run of a violation.
+
 So that the verdict comes little later than TLC's own, the parser and the PlusCal translator run beside the search, and
 a violation is announced before it is explained.
 """
@@ -18,9 +20,8 @@ a violation is announced before it is explained.
 from __future__ import annotations
 
 import os
-import re
 import shutil
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
@@ -28,14 +29,7 @@ from functools import partial
 from pathlib import Path
 
 from precede.checker.core.trace.values import printable
-from precede.checker.support.errors import (
-    ConfigurationError,
-    ModelError,
-    PrecedeError,
-    PropertyError,
-    SpecificationError,
-    UsageError,
-)
+from precede.checker.support.errors import ModelError, PrecedeError, PropertyError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import HOW_TO_UPDATE
 from precede.checker.support.progress import join_with_and
@@ -43,51 +37,34 @@ from precede.checker.support.shell import format_command
 from precede.checker.support.stop_reason import INTERRUPTED
 from ..common.config_file import ConfigFile
 from ..common.coverage import sum_action_counts
-from ..common.output import (
-    ASSUMPTION_FALSE,
-    LIVENESS_WITH_SYMMETRY,
-    NO_INITIAL_STATE,
-    WRONG_OPTION,
-    TlcOutput,
-    is_call_stack,
-)
-from ..common.process import (
-    PARSE_ERROR,
-    UNLIMITED_WALKS,
-    OnProgress,
-    TlcProcess,
-    diagnose_incomplete,
-    raise_crash_error,
-)
+from ..common.output import ASSUMPTION_FALSE, LIVENESS_WITH_SYMMETRY, TlcOutput, is_call_stack
+from ..common.process import UNLIMITED_WALKS, OnProgress, TlcProcess, diagnose_incomplete
 from ..common.values import list_pairs
 from ..traces.findings import limit_findings
-from ..traces.messages import require_usable_hints
-from ..traces.tla_trace import NO_HINTS, SPAN, Failure, State, TlaTrace, locate_error, trace_from_output
+from ..traces.tla_trace import Failure, TlaTrace, trace_from_output
 from . import pluscal, spec_errors
-from .aliased_states import extend_alias, list_true_states, restore_alias
+from .aliased_states import extend_alias
 from .cached_arguments import CACHE_ISSUE, WITHOUT_CACHE, find_stale_argument, may_cache_wrongly
 from .checked_formulas import REDUCTIONS, CheckedFormulas
 from .checkpoints import Checkpoints
-from .explanation.passes import INCOMPLETE, NoExplanation, NothingFalse
+from .counterexamples import CounterexampleBuilder
+from .explanation.passes import NoExplanation, NothingFalse
 from .explanation.postconditions import is_about_depth, repeat_search
-from .explanation.runner import explain_violation, explaining
+from .explanation.runner import explaining
 from .known_defects import find_defects, repair_defects
-from .missing_constants import explain_missing_constants, list_missing_constants
 from .nondeterminism import explain_nondeterminism
 from .reductions import Doubt, find_doubts
 from .spec_evidence import Evidence, collect_evidence
-from .spec_recheck import confirm_violation, find_violated_property, repeat_for_assertion
+from .spec_failure import NO_INITIAL_STATE_CODES, find_failure
+from .spec_recheck import confirm_violation, find_violated_property
 from .spec_result import Remarks, SpecResult
 from .spec_setup import SpecRun, SpecSetup
 from .spec_tools import Search, Tools, ToolStopped
-from .step_probes import probe_steps
 from .syntax_tree import parse_module
-from .trace_sources import add_sources
 from .workspace import Workspace
 
 # Codes of TLC's messages.
 PROPERTY_ERROR_CODES = frozenset([2111, 2113, 2146])
-NO_INITIAL_STATE_CODES = frozenset(NO_INITIAL_STATE)
 IRRELEVANT_WARNINGS = (2401, 2776)
 TRACE_SPECIFICATIONS = ("*_TTrace_*", "SpecTE.*")
 """The files of -generateSpecTE, with a current and with the bundled TLC."""
@@ -137,8 +114,11 @@ class Session:
         announce_violation: Callable[[str], None] = lambda summary: None,
     ) -> None:
         self.run = run = tools.run
-        self.tools, self.workspace, self.background = tools, workspace, background
-        self.announce, self.announce_violation = announce, announce_violation
+        self.tools = tools
+        self.workspace = workspace
+        self.background = background
+        self.announce = announce
+        self.announce_violation = announce_violation
         self.warnings = [
             f"{name} has no translation of its PlusCal algorithm; a copy was translated"
             for name in pluscal.translate_missing(tools, workspace)
@@ -159,6 +139,9 @@ class Session:
         """The clauses that qualify the verdict in its own line. `warnings` are notes below the result."""
         self.defect_warning: str | None = None
         """Describes a defect of TLC that the specification may meet, and that could not be avoided."""
+        self.counterexamples = CounterexampleBuilder(
+            tools, self.search, background, lambda: self.formulas, self.warnings.append
+        )
         self.warnings += self.setup.warnings
         if workspace.missing_proof_libraries:
             names = ", ".join(workspace.missing_proof_libraries)
@@ -369,18 +352,15 @@ class Session:
         caveats = [f"but {self.defect_warning}"] if self.defect_warning else []
         if is_postcondition:
             self.announce_violation("; ".join([failure.title, *self.caveats, *caveats]))
+        locate = self.counterexamples.locate_briefly
         try:
             with explaining(self.tools):
                 findings, second, count = repeat_search(
-                    self.tools, self.search, formulas, process, failure, self.patience, self._locate_briefly
+                    self.tools, self.search, formulas, process, failure, self.patience, locate
                 )
                 if is_postcondition and not findings:
                     raise NothingFalse("precede found no false part of it in a second search")
-                run = (
-                    trace_from_output(second.output, self.workspace.root, failure, self._locate_briefly)
-                    if count
-                    else None
-                )
+                run = trace_from_output(second.output, self.workspace.root, failure, locate) if count else None
         except NoExplanation as reason:
             self.warnings.append(f"there is no explanation of why the {failure.title} is false: {reason}")
             return None
@@ -390,7 +370,7 @@ class Session:
         if not run:
             return replace(self._build_result(process, failure), false_parts=limit_findings(findings))
         run = replace(run, why=limit_findings(findings), deepest_states=count, hints=self.run.hints)
-        return self._build_result(process, failure, self._complete_trace(run, failure, run.states))
+        return self._build_result(process, failure, self.counterexamples.complete(run, failure, run.states))
 
     def _may_be_due_to_symmetry(self, failure: Failure, output: TlcOutput) -> bool:
         """A cycle among merged states need not be a run, and TLC itself may fail when it tries to print it."""
@@ -435,12 +415,22 @@ class Session:
         trace: TlaTrace | None = None,
         stopped: str | None = None,
     ) -> SpecResult:
+        run = self.run
+        config = self.config
+        output = process.output
         # An expression on the command line was given a generated name. `as_typed` puts the user's own text back.
-        run, config, output, as_typed = self.run, self.config, process.output, self.setup.restore_expressions
+        as_typed = self.setup.restore_expressions
         failure = failure and failure._replace(name=as_typed(failure.name))
         if trace and trace.failure:
             trace = replace(trace, failure=trace.failure._replace(name=as_typed(trace.failure.name)))
         counts = sum_action_counts(output.coverage, counts_states=not run.simulation, counts_steps=True)
+        violations = []
+        if failure:
+            for violation in output.violations:
+                title = spec_errors.replace_spans(as_typed(violation.name), self.workspace)
+                state_on_one_line = " ".join(violation.state.split()).removeprefix("/\\ ")
+                violations.append(replace(violation, name=title, state=state_on_one_line))
+        error_class = PropertyError if output.codes & PROPERTY_ERROR_CODES else ModelError
         return SpecResult(
             spec=run.spec,
             config=self.setup.config_file,
@@ -450,17 +440,11 @@ class Session:
             invariants=tuple(map(as_typed, config.names("INVARIANT"))),
             properties=tuple(map(as_typed, config.names("PROPERTY"))),
             constraints=config.constraints,
+            # A second search may have taken these two out of `config`.
             view=next(iter(self.setup.original.names("VIEW")), None),
             symmetry=next(iter(self.setup.original.names("SYMMETRY")), None),
             caveats=tuple(self.caveats),
-            violations=tuple(
-                replace(
-                    one,
-                    name=spec_errors.replace_spans(as_typed(one.name), self.workspace),
-                    state=" ".join(one.state.split()).removeprefix("/\\ "),
-                )
-                for one in (output.violations if failure else ())
-            ),
+            violations=tuple(violations),
             violation_count=output.violation_count if failure else 0,
             verbose=run.verbose,
             checks_deadlock=self.search.checks_deadlock,
@@ -481,12 +465,14 @@ class Session:
             seconds=self.tools.seconds,
             evaluated={as_typed(name): count.evaluated for name, count in self.evidence.counts.items()},
             scopes={as_typed(name): scope for name, scope in self.evidence.scopes.items()},
-            error_code=(PropertyError if output.codes & PROPERTY_ERROR_CODES else ModelError).exit_code,
+            error_code=error_class.exit_code,
         )
 
     def list_messages(self, output: TlcOutput, known_errors: int) -> list[str]:
         """Return the warnings of TLC and its parser, and its errors after the first `known_errors`."""
-        passed, workspace, ignored = self.run.passed, self.workspace, (*IRRELEVANT_WARNINGS, *NO_INITIAL_STATE_CODES)
+        passed = self.run.passed
+        workspace = self.workspace
+        ignored = (*IRRELEVANT_WARNINGS, *NO_INITIAL_STATE_CODES)
         errors = [] if output.codes & NO_INITIAL_STATE_CODES else output.errors
         cleaned = [spec_errors.clean_error(error, workspace) for error in errors if not is_call_stack(error)]
         further = [f"TLC also reports: {error}" for error in list(dict.fromkeys(cleaned))[known_errors:]]
@@ -518,50 +504,6 @@ class Session:
             return True
         counter = output.trace[-1].get("pc") if output.trace else None
         return ({label for _, label in list_pairs(counter)} or {counter}) == {"Done"}
-
-    def _find_failure(self, process: TlcProcess) -> Failure | None:
-        """Return the violation or evaluation error, or None. Raise the errors that precede the search."""
-        output, workspace = process.output, self.workspace
-        if process.exit_status.code == PARSE_ERROR:
-            raise SpecificationError(spec_errors.explain_parse_error(output.free_text, workspace, self.run.jar))
-        if output.kind is not None:  # TLC has reported a violation
-            name = output.violated or ""
-            if output.kind in ("liveness", "step") and (not name or SPAN.search(name)):
-                properties = self.config.names("PROPERTY")
-                name = properties[0] if len(properties) == 1 else ""
-            if output.kind == "postcondition" and not name and "-postCondition" not in self.run.passed.given:
-                name = next(iter(self.config.names("POSTCONDITION")), "")  # a TLC that names none takes only one
-            return Failure(output.kind, name, self._locate_assertion(output) if output.kind == "assertion" else "")
-        if process.stopped or output.out_of_memory or not output.errors or output.codes & NO_INITIAL_STATE_CODES:
-            return None
-        if output.version is None or WRONG_OPTION in output.codes:
-            raise_crash_error(process)
-        spec_errors.require_fitting_libraries(output, self.tools.list_library_jars(workspace), self.run.jar)
-        if output.codes & spec_errors.CONFIGURATION_CODES:
-            file, original = self.setup.config_file, self.setup.original
-            if "is not assigned a value" in output.errors[0] and list_missing_constants(self.config, workspace):
-                raise ConfigurationError(explain_missing_constants(file, self.config, workspace))
-            message = spec_errors.explain_configuration_error(output, file, original, workspace)
-            raise ConfigurationError(self.setup.restore_expressions(message))
-        message, place = spec_errors.explain_evaluation_error(output, workspace, self.run.jar)
-        if ASSUMPTION_FALSE not in output.codes:
-            if output.call_stack and self.formulas:
-                calls = spec_errors.describe_calls(output, self.formulas.tree, workspace)
-                message = f"{message.removesuffix('.')}. {calls}" if calls else message
-            return Failure("error", message, place)
-        if self.config.has_behaviours:
-            raise ConfigurationError(f"{place}: this assumption is false for the given constants")
-        return Failure("assumption", "", place)
-
-    def _locate_assertion(self, output: TlcOutput) -> str:
-        """Return the place of the failed assertion. That in PlusCal's message may be outdated, and comes second."""
-        workspace = self.workspace
-        place = locate_error(output, workspace.locate, workspace.modules.__contains__)
-        line = re.search(r"Failure of assertion at line (\d+)", output.violated or "")
-        is_mapped = any(one.algorithm and one.algorithm.statements for one in workspace.modules.values())
-        if is_mapped or not line or not place:
-            return place.partition(" (label ")[0]
-        return f"{re.sub(r':[0-9]+[^:]*$', '', place)}:{line[1]}"
 
     def _find_stop_reason(self, process: TlcProcess) -> str | None:
         """Return why a run without a failure proves nothing; None if it shows that all formulas hold."""
@@ -602,77 +544,9 @@ class Session:
         self.evidence = collect_evidence(self.tools, self.search, output, self.formulas.tree)
         return self.tools.stopped or self.evidence.explain_lack()
 
+    def _find_failure(self, process: TlcProcess) -> Failure | None:
+        return find_failure(process, self.tools, self.setup, self.workspace, lambda: self.formulas)
+
     def build_trace(self, process: TlcProcess, failure: Failure) -> TlaTrace | None:
-        """Return the counterexample with the action and the messages of each step; None if TLC printed no whole one."""
-        output = process.output
-        if failure.kind == "assertion" and not output.trace and output.initial_states and not process.stopped:
-            output = repeat_for_assertion(self.tools, self.search, output) or output
-        is_whole = output.is_trace_whole or output.has_totals or output.violation_count > 1
-        is_cut_off = output.unreadable or (process.stopped and not is_whole)
-        if is_cut_off:
-            self.warnings.append(f"the counterexample is missing: {output.unreadable or process.stopped}"[:300])
-        if is_cut_off or not output.trace:
-            return None
-        is_exhaustive = not self.run.simulation and self.workers == 1
-        is_old_invariant = (
-            self.run.jar.is_old and failure.kind == "invariant" and "-continue" not in self.run.passed.given
-        )
-        lacks_end = is_exhaustive and is_old_invariant and len(output.trace) < (output.depth or 0)
-        if lacks_end:
-            self.warnings.append(
-                f"TLC printed only {len(output.trace)} of the {output.depth} states of its counterexample, so the "
-                "invariant fails later than shown; an old TLC does that if a variable changes its type"
-            )
-        trace = trace_from_output(output, self.workspace.root, failure, self._locate_briefly)
-        aliased, trace = trace.states, replace(trace, states=list_true_states(trace, output.trace))
-        return self._complete_trace(replace(trace, hints=self.run.hints, lacks_end=lacks_end), failure, aliased)
-
-    def _complete_trace(self, trace: TlaTrace, failure: Failure, aliased: Sequence[State]) -> TlaTrace:
-        """Return a run with its explanation and the details of its steps. It then shows the `aliased` states."""
-        # Both start TLC, and neither needs the other's answer.
-        arguments = (self.tools, self.search, lambda: self.formulas, trace, self._locate_briefly)
-        probing = self.background.submit(probe_steps, *arguments)
-        explained, steps = self._explain(trace, failure), self._await_probes(probing)
-        probed = replace(
-            explained,
-            actions=steps.actions,
-            details=steps.details,
-            action_variables=steps.action_variables,
-            hints=steps.hints,
-        )
-        hinted = restore_alias(add_sources(probed, self.workspace), aliased)
-        try:
-            require_usable_hints(hinted)
-        except UsageError as error:  # the result of a long run must not get lost
-            self.warnings.append(str(error))
-            return replace(hinted, hints=NO_HINTS)
-        return hinted
-
-    def _await_probes(self, probing: Future[TlaTrace]) -> TlaTrace:
-        try:
-            return probing.result()
-        except KeyboardInterrupt:
-            self.tools.stopped = INTERRUPTED
-            return probing.result()
-
-    def _explain(self, trace: TlaTrace, failure: Failure) -> TlaTrace:
-        """Return the trace with why it is a violation. If that cannot be computed, add a note."""
-        kinds = ("invariant", "deadlock", "liveness", "assertion", "postcondition")
-        if trace.lacks_end or (failure.kind not in kinds and not (failure.kind == "step" and trace.actions)):
-            return trace
-        try:
-            return explain_violation(self.tools, self.search, lambda: self.formulas, trace, self._locate_briefly)
-        except NoExplanation as reason:
-            noun = failure.kind if failure.kind in ("invariant", "assertion") else "property"
-            subject = "the deadlock" if failure.kind == "deadlock" else f"why the {noun} is false"
-            subject = "why this run ends" if trace.deepest_states else subject
-            self.tools.omissions.pop(INCOMPLETE, None)
-            is_doubtful = isinstance(reason, NothingFalse)
-            remedy = f". This old TLC may be wrong; {HOW_TO_UPDATE}" if is_doubtful and self.run.jar.is_old else ""
-            self.warnings.append(f"there is no explanation of {subject}: {reason}{remedy}")
-            return replace(trace, lacks_end=is_doubtful and failure.kind == "invariant")
-
-    def _locate_briefly(self, module: str, line: int) -> str:
-        place = self.workspace.locate(module, line)
-        is_generated = "(in the translation" in place or place.startswith("--")  # or it was given with an option
-        return "" if is_generated else os.path.basename(place)
+        """Return the explained counterexample of a search; None if TLC printed no whole one."""
+        return self.counterexamples.build(process, failure, self.workers)
