@@ -44,7 +44,7 @@ def _group_by_paper(rows: Sequence[RegistryRow]) -> dict[str, list[RegistryRow]]
     groups: dict[str, list[RegistryRow]] = {prefix: [] for prefix in PAPERS}
     for row in rows:
         groups.setdefault(row.id.removeprefix("C-").partition("-")[0], []).append(row)
-    ordered = sorted(groups, key=lambda prefix: prefix in MIXED)  # the sort is stable, so it only moves those back
+    ordered = sorted(groups, key=lambda prefix: prefix in MIXED)  # a stable sort: it only moves MIXED to the end
     return {prefix: groups[prefix] for prefix in ordered if groups[prefix]}
 
 

@@ -110,7 +110,7 @@ def entries_only_shrink_between(model: Any, process: int, before: Any, event: An
                 if id in earlier:
                     if not earlier[id] >= D:  # the entry has gained a destination
                         return False
-                elif id in known:  # a new entry for a message that was known before has returned
+                elif id in known:  # the message was known and had no entry, so a deleted entry has returned
                     return False
     return True
 
