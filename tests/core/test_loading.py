@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from pathlib import Path
 
 import pytest
@@ -51,6 +52,15 @@ def test_a_models_own_file_is_loaded(tmp_path: Path) -> None:
     loaded = load_model(f"{write_file(tmp_path, EAGER)}:Eager")
     assert not loaded.built_in
     assert ModelCalls(loaded, Bounds()).start(2) == 2
+
+
+def test_the_module_of_a_model_has_the_loader_that_python_3_15_demands(tmp_path: Path) -> None:
+    """Without it, each traceback through the model gives a DeprecationWarning there."""
+    for spec in (f"{write_file(tmp_path, EAGER)}:Eager", "rst"):
+        module = sys.modules[type(load_model(spec).model).__module__]
+        assert "__marks__" in vars(module) and module.__spec__.loader is module.__loader__
+        assert module.__loader__.get_source(module.__spec__.name) == Path(module.__file__).read_text("utf-8")
+        assert not module.__spec__.has_location  # else an audit would send it to Spark's workers as a module
 
 
 def with_line(line: str) -> str:

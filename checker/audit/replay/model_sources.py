@@ -54,7 +54,7 @@ def _list_user_modules(loaded: LoadedModel) -> dict[str, Path]:
     for name, module in sys.modules.copy().items():
         namespace = getattr(module, "__dict__", {})
         file = Path(namespace.get("__file__") or "")
-        is_importable = namespace.get("__spec__") is not None and name != "__main__"
+        is_importable = getattr(namespace.get("__spec__"), "has_location", False) and name != "__main__"
         if is_importable and file.suffix == ".py" and is_user_module(name, loaded.model) and file.is_file():
             files[name.replace(".", "/") + ("/__init__.py" if "__path__" in namespace else ".py")] = file
     return files

@@ -12,6 +12,7 @@ import traceback
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from hashlib import sha256
+from importlib.machinery import ModuleSpec, SourceFileLoader
 from itertools import count
 from pathlib import Path
 from types import CodeType, FrameType, ModuleType
@@ -101,6 +102,10 @@ def execute_module(
         module = ModuleType(next(free for free in names if free not in sys.modules))
         module.__file__ = file
         module.__package__ = package
+        # Since Python 3.15, formatting a traceback warns of a module without a loader in its spec. The spec has no
+        # location, because the module cannot be imported by this name.
+        module.__loader__ = SourceFileLoader(module.__name__, file or "")
+        module.__spec__ = ModuleSpec(module.__name__, module.__loader__)
         module.__dict__.update(labels.namespace())
         sys.modules[module.__name__] = module
         try:
