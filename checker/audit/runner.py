@@ -19,7 +19,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from precede.checker.core.loading.digest import model_digest
+from precede.checker.core.loading.digest import list_digests, model_digest
 from precede.checker.runtime.step_records import locate_steps
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.spark.storage import StoragePath
@@ -148,7 +148,8 @@ def _open_store(request: AuditRequest, logs: Sequence[Log]) -> AuditStore | None
     """Open the folder of --out, if there is one, and discard the results that must be computed again."""
     if not request.out:
         return None
-    store = AuditStore(request.out, describe_inputs(request, logs))
+    digests = list_digests(load_replayable_model(request.algorithm).model) if request.algorithm else []
+    store = AuditStore(request.out, describe_inputs(request, logs), digests)
     has_spans = any(log.format == SPANS for log in logs)
     has_key, has_model = bool(request.rules.key), bool(request.algorithm)
     store.discard(partial(is_outdated, has_key=has_key, has_model=has_model, has_spans=has_spans))

@@ -262,7 +262,7 @@ class Result:
     program: str | None = None
     """The command of the program that was checked; None for a model."""
     digest: str | None = None
-    """The digest of the model's source (`loading.digest`)."""
+    """The digest of the model's code (`loading.digest`)."""
     effort: int = 0
     """Always 0; kept because releases offered it. Not in JSON."""
     exhaustive: bool = False

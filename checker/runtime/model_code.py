@@ -28,12 +28,16 @@ from typing import Any
 
 from precede.models import Model
 from precede.models.attribute_uses import nested_code
+from precede.models.released import read_released_text
+from precede.models.syntax import describe_syntax
 from .code_walk import CodeWalk, PortableWalk, UserWalk, is_dataclass_method
-from .sources import Sources, describe_syntax
+from .sources import Sources
 
 _GENERATED_REPR = "__create_fn__.<locals>.__repr__"
 """Under Python 3.11, this text entered the digest for each dataclass with a generated `__repr__`."""
 _QUOTES = ("'", '"', '"""', "'''")
+_EXTENDED_MODULES = {"precede.models.prs": "prs.py"}
+"""The built-in modules that have gained code since 39dc329b, with the names of their released texts."""
 
 
 class ModelCode:
@@ -125,19 +129,27 @@ def _compares_identities(function: FunctionType) -> bool:
 
 
 def _compute_released_digest(walk: CodeWalk, unparse: Callable[[ast.AST], str], generated: list[str]) -> str:
-    definitions = [_normalise_source(definition, unparse) for definition in walk.definitions]
+    definitions = [text for definition in walk.definitions if (text := _normalise_source(definition, unparse))]
     tables = set(map(unparse, walk.list_table_statements()))
     texts = sorted(definitions + generated) + sorted(set(walk.scalars)) + sorted(tables)
     return sha256(ascii(texts).encode()).hexdigest()[:12]
 
 
-def _normalise_source(definition: Any, unparse: Callable[[ast.AST], str]) -> str:
-    """Return the source of a class or function without comments and docstrings; only its name if there is none."""
-    try:
-        tree = ast.parse(textwrap.dedent(inspect.getsource(definition)))
-    except (OSError, TypeError, SyntaxError, TokenError):
-        return str(definition.__qualname__)
-    return unparse(_DocstringRemover().visit(tree))
+def _normalise_source(definition: Any, unparse: Callable[[ast.AST], str]) -> str | None:
+    """Return the source of a class or function without comments and docstrings; only its name if there is none.
+
+    Return None for built-in code that the earlier releases did not have.
+    """
+    tree: ast.AST | None
+    if file_name := _EXTENDED_MODULES.get(definition.__module__):
+        statements = ast.parse(read_released_text(file_name) or b"").body
+        tree = next((each for each in statements if getattr(each, "name", None) == definition.__name__), None)
+    else:
+        try:
+            tree = ast.parse(textwrap.dedent(inspect.getsource(definition)))
+        except (OSError, TypeError, SyntaxError, TokenError):
+            return str(definition.__qualname__)
+    return None if tree is None else unparse(_DocstringRemover().visit(tree))
 
 
 class _DocstringRemover(ast.NodeTransformer):

@@ -1,7 +1,6 @@
 """Finds the source of classes and functions, and describes it regardless of its layout and the version of Python.
 
-The standard library does neither: `inspect.getsource` returns all that shares a line with a lambda, and the texts of
-`ast.dump` and `ast.unparse` change between versions.
+`inspect.getsource` cannot do that: it returns all that shares a line with a lambda.
 """
 
 from __future__ import annotations
@@ -15,13 +14,14 @@ from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
+from precede.models.syntax import describe_syntax
+
 _COMPREHENSIONS = {
     ast.ListComp: "<listcomp>",
     ast.SetComp: "<setcomp>",
     ast.DictComp: "<dictcomp>",
     ast.GeneratorExp: "<genexpr>",
 }
-_IGNORED_FIELDS = ("ctx", "kind", "simple", "type_comment")
 _INTERACTIVE_FILES = ("<string>", "<stdin", "<python-input")
 """Only some versions of Python keep their text."""
 
@@ -146,37 +146,3 @@ def _list_definitions(node: ast.AST, prefix: str) -> Iterator[Definition]:
     else:
         for child in ast.iter_child_nodes(node):
             yield from _list_definitions(child, prefix)
-
-
-def describe_syntax(node: Any) -> str:
-    """Return a text for a syntax tree, without docstrings and all else that a formatter may change."""
-    match node:
-        case list():
-            return f"[{','.join(describe_syntax(item) for item in node if not _does_nothing(item))}]"
-        case ast.Constant():
-            return ascii(node.value)
-        case ast.JoinedStr():
-            return _describe_f_string(node)
-        case ast.Delete(targets=[ast.Tuple(elts=targets)]):
-            return describe_syntax(ast.Delete(targets))
-        case ast.AST():
-            # New versions of Python add fields, which are empty in code that older ones accept.
-            fields = sorted(item for item in ast.iter_fields(node) if item[1] and item[0] not in _IGNORED_FIELDS)
-            return f"{type(node).__name__}({','.join(f'{name}={describe_syntax(value)}' for name, value in fields)})"
-    return ascii(node)
-
-
-def _does_nothing(node: Any) -> bool:
-    return isinstance(node, ast.Pass) or (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant))
-
-
-def _describe_f_string(node: ast.JoinedStr) -> str:
-    """Describe texts and fields in turn. Versions of Python differ in how they split the texts."""
-    parts, text = [], ""
-    for value in node.values:
-        if isinstance(value, ast.Constant):
-            text += str(value.value)
-        else:
-            parts += [ascii(text), describe_syntax(value)]
-            text = ""
-    return "+".join([*parts, ascii(text)])

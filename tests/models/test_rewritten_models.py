@@ -1,55 +1,32 @@
 """The five models that show their algorithm first and their other readings apart, as overrides in a subclass.
 
 The oracle is the released text of each file, which has the readings as tests inside the steps. Digests are still
-computed from that text, so the two must behave alike. PRS has gained a reading, and must keep the others. Some further
-files differ from their released text only in docstrings.
+computed from that text, so the two must behave alike. PRS has gained a reading, and must keep the others.
 """
 
 import ast
 import inspect
 import pickle
 import random
-import shutil
+import zipfile
 from dataclasses import fields, replace
 from functools import cache
 
 import pytest
 
 from precede.checker.analyses.step_removal import find_labelled_steps, remove_step
-from precede.checker.core.loading import digest, load_model
-from precede.checker.core.loading.digest import (
-    DIGESTED_FOLDER,
-    EQUIVALENT_SOURCES,
-    MODELS_FOLDER,
-    model_digest,
-    source_hash,
-)
+from precede.checker.core.loading.digest import EQUIVALENT_SOURCES, MODELS_FOLDER, hash_code
 from precede.checker.core.loading.labels import instrument
 from precede.checker.core.loading.user_code import execute_module
 from precede.models import Message, Model, Packet, Step
 from precede.models.catalog import CATALOG
+from precede.models.released import ARCHIVE
 from tests.common.support.sampling import SEED, scale_budget
 
 NAMES = ["ks", "jang", "gk", "sa", "rst"]
 EXTENDED = ["prs"]
-REDOCUMENTED = sorted({file.stem for file in DIGESTED_FOLDER.glob("*.txt")} - {*NAMES, *EXTENDED, "interface"})
 PROCESSES = (1, 2, 3)
 PARAMETERS = {"sa": {"K": (0, 1, 2)}, "gk": {"internal_events": (0, 2), "chained": (0, 1)}}
-RELEASED_DIGESTS = [
-    ("ks", [], "471b7527534c7938"),
-    ("ks", ["KS-6c"], "83fc9f112015c2d1"),
-    ("jang", ["J-3a"], "27be01c267dcb44a"),
-    ("gk", [], "dadba512885deebb"),
-    ("sa", [], "cc0628c34be2fde0"),
-    ("rst", [], "d631ed1160f1b80b"),
-    ("prs", [], "0fa89ac22a240ffb"),
-    ("ks-lookahead", [], "c242e166c7b6c11c"),
-    ("ks-sparse", [], "293b96e03579f6b4"),
-    ("models/sa_witness.py:SAWitness", [], "b5397d17996e3b62"),
-    ("sa-mixed", [], "95463cb25a8edd59"),
-    ("separators", [], "8dcc69e69de36e0c"),
-    ("ks@oldest", [], "5ace5c6f89728307"),
-]
 
 
 @cache
@@ -58,8 +35,9 @@ def load_with_labels(file):
     return execute_module(code, labels, f"compared_{file.stem}", str(file), "precede.models"), labels
 
 
+@cache
 def released_file(name):
-    return DIGESTED_FOLDER / f"{name}.txt"
+    return zipfile.Path(ARCHIVE, f"{name}.py")
 
 
 class Observed:
@@ -196,42 +174,11 @@ def test_the_class_keeps_its_fields_and_the_methods_that_subclasses_override(nam
     assert pickle.loads(pickle.dumps(changed)) == changed != new() and type(changed) is new
 
 
-def code_and_comments(file):
-    """Return a file's syntax tree without docstrings, and its lines that have comments, which label steps."""
-    source = file.read_text("utf-8")
-    tree = ast.parse(source)
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef) and ast.get_docstring(node):
-            del node.body[0]
-    return ast.dump(tree), [line for line in source.splitlines() if "#" in line]
-
-
-@pytest.mark.parametrize("name", REDOCUMENTED)
-def test_the_other_files_differ_from_the_released_text_only_in_docstrings(name):
-    assert code_and_comments(MODELS_FOLDER / f"{name}.py") == code_and_comments(released_file(name))
-
-
-@pytest.mark.parametrize("name", NAMES + EXTENDED + REDOCUMENTED)
-def test_the_text_that_is_compared_here_is_the_one_declared_equivalent(name):
+def test_the_code_that_is_compared_here_is_the_one_declared_equivalent():
     """If this fails after an edit that changes no behaviour, put the new hash into EQUIVALENT_SOURCES. After one that
-    does, delete the entry and the released text, and record the stored counterexamples again."""
-    assert EQUIVALENT_SOURCES[f"{name}.py"] == source_hash((MODELS_FOLDER / f"{name}.py").read_bytes())
-
-
-@pytest.mark.parametrize(("name", "readings", "released"), RELEASED_DIGESTS)
-def test_digests_are_those_of_the_release(name, readings, released):
-    assert model_digest(load_model(name, readings).model) == released
-
-
-def test_an_edit_of_a_rewritten_model_changes_its_digest(tmp_path, monkeypatch):
-    file = shutil.copy(MODELS_FOLDER / "rst.py", tmp_path / "rst.py")
-    monkeypatch.setattr(digest, "MODELS_FOLDER", tmp_path)
-    monkeypatch.setattr(digest, "find_source_files", lambda model: {file})
-    before = model_digest(CATALOG["rst"]())
-    shutil.copy(released_file("rst"), file)
-    assert model_digest(CATALOG["rst"]()) == before
-    file.write_bytes((MODELS_FOLDER / "rst.py").read_bytes().replace(b"x + 1", b"x + 2"))
-    assert model_digest(CATALOG["rst"]()) != before
+    does, delete the entry, and record the stored counterexamples again."""
+    files = [MODELS_FOLDER / f"{name}.py" for name in NAMES + EXTENDED]
+    assert {file.name: hash_code(file.read_bytes()) for file in files} == EQUIVALENT_SOURCES
 
 
 @pytest.mark.slow

@@ -3,7 +3,6 @@
 tests/test_emulators.py has the tests under Wine. No test runs on the real systems.
 """
 
-import inspect
 import os
 import subprocess
 import sys
@@ -195,10 +194,9 @@ def test_line_ends_change_no_digest_and_a_released_one_is_still_known(tmp_path):
         file.write_text(MODEL.format("pass"), newline=line_end)
         model = load_model(str(file)).model
         digests.append((model_digest(model), Program(f'python "{file}"').digest))
-    assert digests[0] == digests[1] and digests[0][0] == "e798310aec0904cb"
+    assert digests[0] == digests[1]
     assert not has_digest(model, "0" * 16)
-    if b"\r" not in Path(inspect.getfile(type(model).__base__)).read_bytes():  # a released digest covers that file too
-        assert has_digest(model, "377a4b9bbfe3ad4a")
+    assert has_digest(model, "e798310aec0904cb") and has_digest(model, "377a4b9bbfe3ad4a")  # of 0.11 and of 0.10
 
 
 def test_a_folder_that_cannot_be_deleted_loses_no_result(monkeypatch, tmp_path):

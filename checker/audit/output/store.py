@@ -36,8 +36,11 @@ SUMMARY_FIELDS = ("verdict", "processes", "events", "messages", "copies", "undel
 class AuditStore:
     """The output folder of an audit. Opening an existing folder resumes the audit where it stopped."""
 
-    def __init__(self, folder: StoragePath, inputs: dict[str, Any]) -> None:
-        """Open the folder. Raises UsageError if it holds something else, EnvironmentProblem if it is not writable."""
+    def __init__(self, folder: StoragePath, inputs: dict[str, Any], model_digests: Sequence[str] = ()) -> None:
+        """Open the folder. Raises UsageError if it holds something else, EnvironmentProblem if it is not writable.
+
+        An earlier release may have recorded the model of `inputs` by any of `model_digests`.
+        """
         self.folder = folder
         self.parts = folder / "parts"
         try:
@@ -45,7 +48,8 @@ class AuditStore:
                 raise UsageError(f"--out {folder}: not a folder")
             inputs_file = folder / INPUTS_FILE
             if inputs_file.is_file():
-                if _read_json(inputs_file) != inputs:
+                earlier_inputs = [inputs | {"model": digest} for digest in model_digests]
+                if _read_json(inputs_file) not in (inputs, *earlier_inputs):
                     raise UsageError(f"--out {folder}: holds an audit of other logs or settings; name another folder")
             elif folder.exists() and any(folder.iterdir()):
                 raise UsageError(f"--out {folder}: not empty, and not an audit; name another folder")

@@ -1,14 +1,19 @@
-"""A digest of a model's source. Results, traces and folders store it, to detect later changes of the model.
+"""A digest of a model's code. Results, traces and folders store it, to detect later changes of the model.
 
-A built-in model may be rewritten for clarity without any change in behaviour. Stored results must then stay valid, so
-its digest is still computed from the released text (`EQUIVALENT_SOURCES`).
+Docstrings, comments, layout and the version of Python do not count. Releases up to 0.11 hashed the text of the files,
+and what they stored stays valid in two ways. A built-in file that still has its released code is represented by its
+released text, so built-in models keep their digests. For a user's model, `list_digests` also computes the old digest.
 """
 
 from __future__ import annotations
 
+import ast
 import hashlib
-from collections.abc import Callable, Iterator, Mapping
+import sys
+import warnings
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields
+from functools import lru_cache
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -16,34 +21,30 @@ from typing import Any
 from precede import models
 from precede.checker.support.files import normalize_line_ends
 from precede.models import Model
+from precede.models.released import read_released_text
+from precede.models.syntax import describe_syntax
+from ..code.reach import is_standard_module
 from ..external import ExternalProgram
 from . import LoadedModel
+from .prints import user_code_lock
 
 MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
-DIGESTED_FOLDER = Path(__file__).with_name("digested")
-"""The texts that some files of models/ had in an earlier release. A digest is computed from these in place of today's
-files. They never change, so a file can be rewritten without making stored results look out of date."""
-UNDIGESTED = {MODELS_FOLDER / name for name in ("attribute_uses.py", "references.py", "validation.py")}
+UNDIGESTED = {
+    MODELS_FOLDER / f"{name}.py" for name in ("attribute_uses", "references", "released", "syntax", "validation")
+}
 """Files that no model runs. A user's file reaches them all the same if it imports the package as a whole."""
 EQUIVALENT_SOURCES = {
-    "gk.py": "01b64ae955ba067d",
-    "isolated_buffers.py": "05b44423533854cf",
-    "jang.py": "9fc821b99be4bd9a",
-    "ks.py": "8b3be6f9789a37d4",
-    "ks_arrival.py": "3fa8c07b714c1d5d",
-    "ks_complement.py": "2d510a5857a11a79",
-    "ks_differences.py": "83e5dd0a24751d38",
-    "ks_dynamic.py": "2c3c522ecd495bee",
-    "ks_encodings.py": "e020235da5e0eac6",
-    "ks_lookahead.py": "a7cec5e466e2bced",
-    "mostefaoui_raynal.py": "4ab1346eeed4f18e",
-    "prs.py": "9219f2c0f62aea3f",
-    "rst.py": "4e4ca8f73381d643",
-    "sa.py": "b08f4f345bc7ae1b",
-    "sa_witness.py": "886cc267cff48a36",
+    "gk.py": "83a787d677761b20",
+    "jang.py": "ba9ccf8043131954",
+    "ks.py": "d0ca636c021d5f32",
+    "prs.py": "e87700c944f2a9ad",
+    "rst.py": "e8e14d834257c055",
+    "sa.py": "aed71d4e04d0d1d1",
 }
-"""For each rewritten model, the `source_hash` of the text that behaves like its released one. Any other text of the
-file goes into the digest itself. tests/models/test_rewritten_models.py compares the two texts."""
+"""For each built-in file whose code was rewritten, the `hash_code` of the code that behaves like the released one.
+tests/models/test_rewritten_models.py compares the two."""
+CODE_PREFIX = "code-"
+"""Marks a digest that cannot be compared with one of a release up to 0.11."""
 
 
 def model_result_fields(loaded: LoadedModel) -> dict[str, Any]:
@@ -67,43 +68,77 @@ def _format_setting(value: Any) -> str:
 
 
 def model_digest(model: Model) -> str:
-    """Return sixteen hexadecimal digits that change with the model's source, its parameters and its readings (the
-    selected interpretations of ambiguous steps of its paper).
+    """Return a text that changes with the model's code, its parameters and its readings (the selected interpretations
+    of ambiguous steps of its paper): sixteen hexadecimal digits, after `CODE_PREFIX` unless all its code is released.
 
-    The source is the file of the model's class, and every file beside it (or among the built-in models) that it uses.
-    Its line ends do not count.
+    The code is that in the file of the model's class, and in every file beside it (or among the built-in models) that
+    it uses.
     """
-    return _compute_digest(model, normalize_line_ends)
+    if isinstance(model, ExternalProgram):
+        return model.digest
+    prefix, contents = "", {}
+    for file in find_source_files(model):
+        if released := _find_released_text(file):
+            contents[file] = released
+        else:
+            contents[file] = hash_code(file.read_bytes()).encode()
+            prefix = CODE_PREFIX
+    return prefix + _hash_model(model, contents)
+
+
+def list_digests(model: Model) -> list[str]:
+    """Return `model_digest`, and the digests that releases up to 0.11 gave the model if its files had today's text."""
+    if isinstance(model, ExternalProgram):
+        return [model.digest]
+    files = _collect_files(_model_globals(model))  # they overlooked the file of a class without methods
+    texts = {file: _find_released_text(file) or file.read_bytes() for file in files}
+    normalized = {file: normalize_line_ends(text) for file, text in texts.items()}  # up to 0.10, line ends counted
+    return [model_digest(model), _hash_model(model, normalized), _hash_model(model, texts)]
 
 
 def has_digest(model: Model, digest: str) -> bool:
-    """Return whether a stored digest is that of this model. Up to version 0.10, the line ends of its files counted."""
-    return digest in (model_digest(model), _compute_digest(model, bytes))
+    """Return whether a stored digest is that of this model, whichever release stored it."""
+    return digest in list_digests(model)
 
 
-def _compute_digest(model: Model, convert: Callable[[bytes], bytes]) -> str:
-    if isinstance(model, ExternalProgram):
-        return model.digest
+def _hash_model(model: Model, contents: Mapping[Path, bytes]) -> str:
     hasher = hashlib.sha256(_format_configuration(model).encode())
-    for file in sorted(find_source_files(model), key=lambda path: path.name):
-        hasher.update(file.name.encode() + b"\0" + convert(_read_digested_text(file)) + b"\0")
+    # Files in two folders may have one name. Their contents then decide the order, since folders can be moved.
+    for name, content in sorted((file.name, content) for file, content in contents.items()):
+        hasher.update(name.encode() + b"\0" + content + b"\0")
     return hasher.hexdigest()[:16]
 
 
-def source_hash(text: bytes) -> str:
-    """Return sixteen hexadecimal digits that identify the text of one file."""
-    return hashlib.sha256(normalize_line_ends(text)).hexdigest()[:16]
-
-
-def _read_digested_text(file: Path) -> bytes:
-    """Return the text that stands for a source file in a digest: its own, or the released text that it replaces."""
+def _find_released_text(file: Path) -> bytes | None:
+    """Return the released text of a built-in file, unless its code has changed since; None for any other file."""
+    released = read_released_text(file.name) if file.parent == MODELS_FOLDER else None
+    if released is None:
+        return None
     text = file.read_bytes()
-    if file.parent != MODELS_FOLDER:
-        return text
-    # The interface holds no algorithm, so a new docstring or hook in it changes no model.
-    if file.name == "interface.py" or EQUIVALENT_SOURCES.get(file.name) == source_hash(text):
-        return (DIGESTED_FOLDER / f"{file.stem}.txt").read_bytes()
-    return text
+    # The interface holds no algorithm, so a new hook in it changes no model.
+    if text == released or file.name == "interface.py":
+        return released
+    expected = EQUIVALENT_SOURCES.get(file.name) or hash_code(released)
+    return released if hash_code(text) == expected else None
+
+
+@lru_cache(maxsize=256)
+def hash_code(text: bytes) -> str:
+    """Return sixteen hexadecimal digits that identify the code of one file, or its text if that cannot be analysed."""
+    try:
+        code = _describe_code(text).encode()
+    except (SyntaxError, ValueError, RecursionError, MemoryError):  # edited since it was loaded, or nested too deeply
+        code = normalize_line_ends(text)
+    return hashlib.sha256(code).hexdigest()[:16]
+
+
+def _describe_code(text: bytes) -> str:
+    # Loading the file has shown its warnings already. All threads share the filters, hence the lock.
+    with user_code_lock, warnings.catch_warnings(action="ignore"):
+        tree = ast.parse(text)
+    # `describe_syntax` does not tell `case None` from `case False`, and the runtime's stores forbid changing it.
+    singletons = [node.value for node in ast.walk(tree) if isinstance(node, ast.MatchSingleton)]
+    return describe_syntax(tree) + repr(singletons)
 
 
 def _format_configuration(model: Model) -> str:
@@ -120,11 +155,15 @@ def _format_configuration(model: Model) -> str:
 
 def find_source_files(model: Model) -> set[Path]:
     """Return the source files of a model, of the models that it wraps, and of the sibling modules that they use."""
+    return _collect_files([*_class_namespaces(model), *_model_globals(model)])
+
+
+def _collect_files(namespaces: Iterable[Mapping[str, Any]]) -> set[Path]:
     files: set[Path] = set()
     visited: set[int] = set()
     # Each entry has the globals of a module, and the file that uses it; None for the modules of the model's own
     # classes.
-    stack: list[tuple[Mapping[str, Any], Path | None]] = [(namespace, None) for namespace in _model_globals(model)]
+    stack: list[tuple[Mapping[str, Any], Path | None]] = [(namespace, None) for namespace in namespaces]
     while stack:
         namespace, importer = stack.pop()
         if id(namespace) in visited:
@@ -137,11 +176,23 @@ def find_source_files(model: Model) -> set[Path]:
     return files - UNDIGESTED
 
 
-def _model_globals(model: Model) -> Iterator[Mapping[str, Any]]:
-    yield from _method_globals(type(model))
+def _model_classes(model: Model) -> Iterator[type]:
+    yield type(model)
     for field in fields(model):
         if isinstance(inner := getattr(model, field.name, None), Model):
-            yield from _model_globals(inner)
+            yield from _model_classes(inner)
+
+
+def _model_globals(model: Model) -> Iterator[Mapping[str, Any]]:
+    for cls in _model_classes(model):
+        yield from _method_globals(cls)
+
+
+def _class_namespaces(model: Model) -> Iterator[Mapping[str, Any]]:
+    for cls in _model_classes(model):
+        for base in cls.__mro__:
+            if base.__module__ in sys.modules and not is_standard_module(base.__module__):
+                yield vars(sys.modules[base.__module__])
 
 
 def _method_globals(cls: type) -> Iterator[Mapping[str, Any]]:

@@ -6,6 +6,7 @@ from typing import Literal, NotRequired
 
 from .common import (
     BOUNDS_FIELDS,
+    DIGEST_FIELD,
     MODEL_FIELDS,
     REPLICA_BOUNDS_FIELDS,
     SENDING_FIELDS,
@@ -56,7 +57,7 @@ RESULT = Format(
         ),
         "readings": (dict[str, str], "the letter of every reading of the model"),
         "settings": (Added[list[str]], "the parameters of the model that were set, one string each, such as K=5"),
-        "digest": (Added[str | None], "changes with the source of the model, its readings and its parameters"),
+        "digest": (Added[str | None], DIGEST_FIELD),
         **BOUNDS_FIELDS,
         **REPLICA_BOUNDS_FIELDS,
         "channel": (str, "as in the bounds"),

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any, NotRequired
 
-from .common import BOUNDS_FIELDS, MODEL_FIELDS, Format
+from .common import BOUNDS_FIELDS, DIGEST_FIELD, MODEL_FIELDS, Format
 from .json_schema import Added
 
 EXPLORATION = Format(
@@ -18,10 +18,7 @@ EXPLORATION = Format(
     {
         **MODEL_FIELDS,
         "settings": (dict[str, Any], "the parameters that were set, by name, encoded as in traces"),
-        "digest": (
-            Added[str | None],
-            "changes with the source of the model, its readings and its parameters; null in old folders",
-        ),
+        "digest": (Added[str | None], f"{DIGEST_FIELD}; null in old folders"),
         **BOUNDS_FIELDS,
         "scenario": (str | None, "the text of the scenario that the runs follow, or null"),
         "properties": (list[str], "the names of the properties that are checked"),

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Literal, NotRequired
 
-from .common import BOUNDS_FIELDS, REPLICA_BOUNDS_FIELDS, Fields, Format
+from .common import BOUNDS_FIELDS, DIGEST_FIELD, REPLICA_BOUNDS_FIELDS, Fields, Format
 from .json_schema import Added
 
 
@@ -55,10 +55,7 @@ TRACE = Format(
     2,
     {
         "source": (str, 'which command or tool found the run: "precede check", "TLC"'),
-        "digest": (
-            Added[str | None],
-            "a hash of the model's source, readings and parameters at the time of the run; null if unknown",
-        ),
+        "digest": (Added[str | None], f"{DIGEST_FIELD}; null if unknown"),
         "model": (str, "the model as it was named: a built-in name, or path/to/file.py:Class"),
         "title": (str, "the model's own title"),
         "readings": (dict[str, str], 'the letter of every reading of the model: {"RST-1": "a"}'),
