@@ -1,6 +1,6 @@
 """ABCAST: K. Birman, T. Joseph, "Reliable communication in the presence of failures", ACM TOCS 5(1):47-76, 1987.
 
-Total order by agreed priorities, without the recovery from failures. The step labels are those of models/README.md.
+Total order by agreed priorities, without the recovery from failures. The step labels are those of models/pseudocode.md.
 *Found*: the original was not read, the form is that of public descriptions of the ISIS algorithm.
 """
 

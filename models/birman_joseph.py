@@ -1,6 +1,6 @@
 """BJ: Birman, Joseph, "Reliable communication in the presence of failures", ACM TOCS 5(1), 1987: CBCAST as in ISIS.
 
-It follows the pseudo-code in models/README.md, without its stability protocol (`birman_joseph_stable` has one); the
+It follows the pseudo-code in models/pseudocode.md, without its stability protocol (`birman_joseph_stable` has one); the
 step labels s1 to d3 are those of that page. *Reconstructed* from memory and from what Kshemkalyani and Singhal say of
 it.
 """

@@ -1,8 +1,8 @@
 """BJ with a stability protocol: Birman, Joseph, "Reliable communication in the presence of failures", ACM TOCS 5(1),
 1987: CBCAST as in ISIS.
 
-models/README.md has the pseudo-code of s1, s2 and d1 to d3. The stability protocol is ours: a receiver acknowledges the
-messages in a packet (d4, g1); a message leaves BUF when all its destinations are known to have it (g2); any process
+models/pseudocode.md has the pseudo-code of s1, s2 and d1 to d3. The stability protocol is ours: a receiver acknowledges
+the messages in a packet (d4, g1); a message leaves BUF when all its destinations are known to have it (g2); any process
 that holds a message may send it again (r1). *Reconstructed*.
 """
 

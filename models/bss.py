@@ -1,7 +1,7 @@
 """BSS: Birman, Schiper, Stephenson, "Lightweight causal and atomic group multicast", ACM TOCS 9(3), 1991: CBCAST.
 
-The protocol for one group of models/README.md; the step labels s1 to d3 are those of that page. *Found*: the original
-was not read, the form is that of public specifications.
+The protocol for one group of models/pseudocode.md; the step labels s1 to d3 are those of that page. *Found*: the
+original was not read, the form is that of public specifications.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """BSS in overlapping groups, sending only the vectors that have changed: Birman, Schiper, Stephenson, "Lightweight
 causal and atomic group multicast", ACM TOCS 9(3), 1991.
 
-models/README.md has the pseudo-code with the step labels. *Reconstructed*.
+models/pseudocode.md has the pseudo-code with the step labels. *Reconstructed*.
 """
 
 from __future__ import annotations

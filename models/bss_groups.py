@@ -1,7 +1,7 @@
 """BSS: Birman, Schiper, Stephenson, "Lightweight causal and atomic group multicast", ACM TOCS 9(3), 1991: CBCAST in
 groups that may overlap.
 
-models/README.md has the pseudo-code with the step labels s1 to d3. *Reconstructed* from memory, and checked against
+models/pseudocode.md has the pseudo-code with the step labels s1 to d3. *Reconstructed* from memory, and checked against
 what Kshemkalyani and Singhal say of it.
 """
 

@@ -1,7 +1,7 @@
 """Cykas: Y. Tong, N. Liittschwager, L. Kuper, "Can you keep a secret? A new protocol for sender-side enforcement of
 causal message delivery", arXiv 2603.14690, 2026.
 
-*Reconstructed* from the abstract and public descriptions. The labels are those of models/README.md. The signal that
+*Reconstructed* from the abstract and public descriptions. The labels are those of models/pseudocode.md. The signal that
 ends a secret is called a permit here. Multicasts are our extension, by the rule of reading HB-4b.
 """
 

@@ -1,7 +1,7 @@
 """SK: Singhal, Kshemkalyani, "An efficient implementation of vector clocks", IPL 43, 1992: differential vector clocks,
 under the delivery condition of BSS in one group.
 
-models/README.md has the pseudo-code with the step labels. *Found* in public text, and completed from memory.
+models/pseudocode.md has the pseudo-code with the step labels. *Found* in public text, and completed from memory.
 """
 
 from __future__ import annotations

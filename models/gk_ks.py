@@ -1,7 +1,7 @@
 """The semantic order of Gambhire and Kshemkalyani on the logs of Kshemkalyani and Singhal.
 
 Section 3.2 of Gambhire, Kshemkalyani (HiPC 2000) suggests this combination and does not work it out. The construction
-and its labels g1 to g9 are ours (models/README.md).
+and its labels g1 to g9 are ours (models/pseudocode.md).
 """
 
 from __future__ import annotations

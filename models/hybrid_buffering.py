@@ -1,7 +1,7 @@
 """Hybrid buffering: P. S. Almeida, "Space-Optimal, Computation-Optimal, Topology-Agnostic, Throughput-Scalable Causal
 Delivery through Hybrid Buffering", arXiv 2601.11487, 2026; the basic algorithm.
 
-*Reconstructed* from the abstract and a public description. The labels are those of models/README.md, which also
+*Reconstructed* from the abstract and a public description. The labels are those of models/pseudocode.md, which also
 explains how a finite number of repetitions stands for the endless ones of steps c1 and c2.
 """
 

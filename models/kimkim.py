@@ -1,7 +1,7 @@
 """Kim-Kim: J. Kim, C. Kim, "An efficient causal ordering protocol in group communications", ICOIN-10, 1996.
 
-models/README.md has the pseudo-code with the step labels s1 to d3. *Reconstructed* from what Kshemkalyani and Singhal
-say of it; the n x n arrays that the original also sends are left out.
+models/pseudocode.md has the pseudo-code with the step labels s1 to d3. *Reconstructed* from what Kshemkalyani and
+Singhal say of it; the n x n arrays that the original also sends are left out.
 """
 
 from __future__ import annotations

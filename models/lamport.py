@@ -1,6 +1,6 @@
 """Lamport: L. Lamport, "Time, clocks, and the ordering of events in a distributed system", CACM 21(7):558-565, 1978.
 
-Total order by logical clocks. The step labels are those of models/README.md. *Reconstructed*: the original was not
+Total order by logical clocks. The step labels are those of models/pseudocode.md. *Reconstructed*: the original was not
 read; it orders requests for a resource, and this is the usual way to order messages by the same rule.
 """
 

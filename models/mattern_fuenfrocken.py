@@ -1,9 +1,9 @@
 """Mattern-Fuenfrocken: F. Mattern, S. Fuenfrocken, "A non-blocking lightweight implementation of causal order message
 delivery", LNCS 938:197-213, 1995.
 
-models/README.md has the pseudo-code with the step labels; a3 takes an acknowledgement, r1 and r2 release (MF-2d). The
-transport acts as soon as it can, the application when it likes. *Reconstructed* from the abstract, a public description
-and the summary of Kshemkalyani and Singhal.
+models/pseudocode.md has the pseudo-code with the step labels; a3 takes an acknowledgement, r1 and r2 release (MF-2d).
+The transport acts as soon as it can, the application when it likes. *Reconstructed* from the abstract, a public
+description and the summary of Kshemkalyani and Singhal.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """PRS: Prakash, Raynal, Singhal, "An efficient causal ordering algorithm for mobile computing environments", ICDCS
 1996.
 
-models/README.md has the pseudo-code with the step labels s1 to d6. *Reconstructed*: only abstracts of the paper and of
-its journal form (JPDC, March 1997) were available. The subtraction of the reading PRS-2c is recalled, not read.
+models/pseudocode.md has the pseudo-code with the step labels s1 to d6. *Reconstructed*: only abstracts of the paper and
+of its journal form (JPDC, March 1997) were available. The subtraction of the reading PRS-2c is recalled, not read.
 """
 
 from __future__ import annotations

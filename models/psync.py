@@ -1,8 +1,8 @@
 """Psync: Peterson, Buchholz, Schlichting, "Preserving and using context information in interprocess communication", ACM
 TOCS 7(3), 1989.
 
-It follows the pseudo-code in models/README.md, for channels that lose nothing (`psync_requests` is for the others); the
-step labels s1 to d2 are those of that page. *Reconstructed* from abstract and summary, and completed from memory.
+It follows the pseudo-code in models/pseudocode.md, for channels that lose nothing (`psync_requests` is for the others);
+the step labels s1 to d2 are those of that page. *Reconstructed* from abstract and summary, and completed from memory.
 """
 
 from __future__ import annotations

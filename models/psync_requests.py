@@ -1,9 +1,9 @@
 """Psync over channels that lose: Peterson, Buchholz, Schlichting, "Preserving and using context information in
 interprocess communication", ACM TOCS 7(3), 1989.
 
-models/README.md has the pseudo-code with the step labels. A message that arrives names those before it; what is missing
-is asked of the participant who named it (a1, a2), again if need be (a3), and answered (r1). *Reconstructed* from
-abstract and summary, and completed from memory.
+models/pseudocode.md has the pseudo-code with the step labels. A message that arrives names those before it; what is
+missing is asked of the participant who named it (a1, a2), again if need be (a3), and answered (r1). *Reconstructed*
+from abstract and summary, and completed from memory.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Section 5 of Sanchez, Alvarez (DISC 2000) expects fewer extra messages from a scheme like that of Mostefaoui and Theel
 (IRISA report 1062, 1996). We have not read that report. The abstract of their ICPADS 1998 paper says that they divide
-a run into phases with small timestamps. Only that idea is theirs; the steps p1 to p9 are ours (models/README.md).
+a run into phases with small timestamps. Only that idea is theirs; the steps p1 to p9 are ours (models/pseudocode.md).
 """
 
 from __future__ import annotations

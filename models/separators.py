@@ -2,7 +2,7 @@
 ICDCS, 83-91, 1995.
 
 Each zone orders messages with its own algorithm, and a gateway connects zones by being a member of each
-(models/README.md). The step labels s1 to g1 are ours. *Reconstructed* from the abstract.
+(models/pseudocode.md). The step labels s1 to g1 are ours. *Reconstructed* from the abstract.
 """
 
 from __future__ import annotations

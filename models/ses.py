@@ -1,7 +1,7 @@
 """SES: Schiper, Eggli, Sandoz, "A new algorithm to implement causal ordering", LNCS 392, 1989.
 
-models/README.md has the pseudo-code for multicasts, with the step labels s1 to d5. *Reconstructed*: the original was
-not available.
+models/pseudocode.md has the pseudo-code for multicasts, with the step labels s1 to d5. *Reconstructed*: the original
+was not available.
 """
 
 from __future__ import annotations
