@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol, Self, TypedDict
 
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.result import Result
+from precede.checker.support.formats.attributes import ResultAttributes
 from precede.checker.support.hooks import html_renderers
 from precede.checker.support.stop_reason import StopReason, reason_of
 from precede.checker.support.verdicts import Verdict
@@ -76,75 +77,7 @@ class CompletedBound(TypedDict):
     warnings: list[str]
 
 
-class _OtherFields:
-    """The less common JSON fields of a check or a proof, declared for type checkers.
-
-    Which of them a result has, and their types, depend on the kind of search (docs/reference/json-formats.md).
-    """
-
-    begins: Any
-    bounds: Any
-    calls: Any
-    channel: Any
-    check_defaults: Any
-    deliveries: Any
-    departures: Any
-    digest: Any
-    engine: Any
-    explanation: Any
-    explored: Any
-    forwards: Any
-    global_states: Any
-    hard: Any
-    judged: Any
-    kept: Any
-    known: Any
-    labels: Any
-    largest: Any
-    local_states: Any
-    long_runs: Any
-    lost: Any
-    notes: Any
-    obstacles: Any
-    omission_probability: Any
-    on_paper: Any
-    orbits: Any
-    order: Any
-    outside: Any
-    packets: Any
-    pairs: Any
-    pasts: Any
-    peak_memory_bytes: Any
-    process: Any
-    program: Any
-    read_states: Any
-    reduced: Any
-    rounds: Any
-    runs: Any
-    scenario: Any
-    search: Any
-    seed: Any
-    seeds: Any
-    sending: Any
-    sends: Any
-    settings: Any
-    shortest: Any
-    signals: Any
-    states: Any
-    steps: Any
-    symmetry: Any
-    to_the_end: Any
-    tool: Any
-    trace_length: Any
-    uncompared_branches: Any
-    unexecuted_steps: Any
-    values: Any
-    version: Any
-    violations: Any
-    warnings: Any
-
-
-class Checked(str, _OtherFields):
+class Checked(str, ResultAttributes):
     """The result of `check`. It is true if the properties hold.
 
     As a string it is the output of the command, so `assert result.holds, result` shows the counterexample. Each field

@@ -3,17 +3,41 @@
 from __future__ import annotations
 
 from copy import deepcopy
+from types import SimpleNamespace
+from typing import NotRequired
 
 import pytest
 
 from precede.checker.support.errors import ConfigurationError
-from precede.checker.support.formats import schemas
+from precede.checker.support.formats import Format, schemas
+from precede.checker.support.formats.json_schema import Added
 
 
 def test_the_frozen_schemas_match_the_code():
     """After adding a field, update the snapshot with `python -m precede.checker.support.formats.schemas`."""
     assert schemas.load_snapshot() == schemas.current_schemas()
     assert schemas.FILE.read_text() == schemas.format_snapshot(schemas.current_schemas())
+
+
+def test_the_generated_attributes_match_the_code():
+    """The same command generates them."""
+    assert schemas.ATTRIBUTES_FILE.read_text() == schemas.format_attributes()
+
+
+def test_one_declaration_gives_a_field_its_value_and_its_attribute(monkeypatch):
+    fields = {
+        "hops": (Added[list[int]], "new"),
+        "bounds": (dict, "converted"),
+        "bounds.sends": (int, "nested"),
+        "rare": (NotRequired[int], "absent"),
+    }
+    declared = Format("precede-test", 1, fields)
+    document = declared.document_from(SimpleNamespace(hops=(1, 2), bounds=None, rare=3), bounds={"sends": 2})
+    assert document == declared.document(hops=[1, 2], bounds={"sends": 2})
+    monkeypatch.setattr(schemas, "RESULT_FORMATS", [declared])
+    namespace = {}
+    exec(schemas.format_attributes(), namespace)
+    assert list(namespace["ResultAttributes"].__annotations__) == ["bounds", "hops", "rare", "tool", "version"]
 
 
 def modified_schemas(version=0, fields=()):

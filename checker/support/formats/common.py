@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Literal, NotRequired
+from typing import Any, Literal, NotRequired, get_origin
 
 from ..version import TOOL
 from .json_schema import DIALECT, Added, Schema, build_schema
@@ -42,6 +42,20 @@ class Format:
     def document(self, **values: Any) -> dict[str, Any]:
         """Return a JSON object with these values, preceded by the format's name, its version and the tool's version."""
         return {"format": self.name, "version": self.version, "tool": TOOL, **values}
+
+    def document_from(self, source: object, **values: Any) -> dict[str, Any]:
+        """Like `document`, but a declared field that is not among `values` is the attribute of that name of `source`.
+
+        A `NotRequired` field is written only if it is among `values`.
+        """
+        ordered = {}
+        for name, declared in self.types.items():
+            if name in values:
+                ordered[name] = values[name]
+            elif name.isidentifier() and name != "tool" and get_origin(declared) is not NotRequired:
+                value = getattr(source, name)
+                ordered[name] = list(value) if isinstance(value, tuple) else value
+        return self.document(**ordered | values)  # an undeclared field stays, so that the strict schema finds it
 
     def list_all_fields(self) -> Fields:
         """Return the fields of a whole document, with `format` and `version`."""
