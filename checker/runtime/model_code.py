@@ -129,7 +129,8 @@ def _compares_identities(function: FunctionType) -> bool:
 
 
 def _compute_released_digest(walk: CodeWalk, unparse: Callable[[ast.AST], str], generated: list[str]) -> str:
-    definitions = [text for definition in walk.definitions if (text := _normalise_source(definition, unparse))]
+    sources = [_normalise_source(definition, unparse) for definition in walk.definitions]
+    definitions = [text for text in sources if text is not None]
     tables = set(map(unparse, walk.list_table_statements()))
     texts = sorted(definitions + generated) + sorted(set(walk.scalars)) + sorted(tables)
     return sha256(ascii(texts).encode()).hexdigest()[:12]

@@ -1,6 +1,6 @@
 """Finds the source of classes and functions, and describes it regardless of its layout and the version of Python.
 
-`inspect.getsource` cannot do that: it returns all that shares a line with a lambda.
+`inspect.getsource` would not do: it returns all that shares a line with a lambda.
 """
 
 from __future__ import annotations
