@@ -1,7 +1,7 @@
 """Ablation: removes each labelled step of a model in turn, and model-checks the rest to see what the step is for.
 
 If a model violates CausalOrder without a step, the *purpose* of that step is safety; `PURPOSES` has the others. The
-search of the model with all its steps is the *baseline*. A property is `empty` if it had nothing to check.
+search of the model with all its steps is the *baseline search*. A property is `empty` if it had nothing to check.
 
     ablation = Ablation(calls, bounds, default_properties(calls), Limits())
     for result in ablation.ablate_each(ablation.run_baseline()):

@@ -1,7 +1,6 @@
 """The job `precede ablate`: removes each labelled step of a model in turn, and prints a table of what breaks.
 
-`ablation` does the searches. The *baseline* is the search of the model with all its steps, and a step's *purpose*, such
-as safety, names what fails without it.
+`ablation` does the searches, and defines the baseline search and a step's purpose.
 """
 
 from __future__ import annotations

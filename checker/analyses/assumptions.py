@@ -1,7 +1,7 @@
 """Computes the table of which algorithm needs which assumption about the network, by model checking at a small bound.
 
-A *switch* changes one assumption: the channel order, self-addressed messages, or a fault. A *cell* is the verdict on
-CausalOrder, Delivery and Integrity for one model under one switch. For example, rst is "stuck" under "loss".
+A *switch* changes one assumption: the channel order, self-addressed messages, or a fault. A *table cell* is the verdict
+on CausalOrder, Delivery and Integrity for one model under one switch. For example, rst is "stuck" under "loss".
 """
 
 from __future__ import annotations
@@ -190,7 +190,7 @@ def compute_cells(
     spec: AnyModel, sends: int | None = None, on_progress: Callable[[str, Progress], None] | None = None
 ) -> Iterator[Cell]:
     """Yield one model's cell for each switch. Raises KeyboardInterrupt on Ctrl-C, and the search's errors."""
-    # Some built-in models are checked with a particular *reading*: an interpretation of an ambiguous step of the paper.
+    # Some built-in models are checked with a particular reading: an interpretation of an ambiguous step of the paper.
     reading = find_default_reading(spec, ())
     loaded = load_model(spec, [reading.value] if reading else [])
     for switch in SWITCHES:

@@ -1,4 +1,4 @@
-"""The text of `precede assumptions`: a line for each model, and a column for each *switch*, a changed assumption."""
+"""The text of `precede assumptions`: a line for each model, and a column for each switch, a changed assumption."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def format_assumptions(table: Table) -> list[Text]:
         styled = {s: Text(c.format(), style=STYLES["violated" if c.property else c.verdict]) for s, c in cells.items()}
         bounds = [cell.bound for cell in cells.values()]
         sends = "/".join(dict.fromkeys(str(bound.sends) for bound in bounds))
-        # The switch "crash" leaves the channel alone, so its cell has the one that the model is made for.
+        # The switch "crash" leaves the channel alone, so its table cell has the one that the model is made for.
         made_for = cells["crash"].bound.channel if "crash" in cells else ""
         rows.append([model, made_for, f"{sends} {bounds[0].dests}", *(styled.get(s, Text()) for s in SWITCHES)])
     return [*format_table(rows), *_warnings(table), Text(), *(Text(f"  {line}") for line in LEGEND)]

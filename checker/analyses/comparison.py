@@ -1,8 +1,8 @@
 """Compares two algorithms over all runs that both allow: their deliveries, stored information and packet sizes.
 
 The two *sides*, "a" and "b", run in lockstep as one model (product_model.py). Four *measures* are compared: the bytes,
-units and facts of a *copy* (the packet to one destination), and the facts of a process state. Units are those of the
-algorithm's paper, and a *fact* says "process d must still get message m". The entry point is `compare_models`.
+units and facts of a copy (the packet to one destination), and the facts of a process state. Units are those of the
+algorithm's paper, and a fact says "process d must still get message m". The entry point is `compare_models`.
 
 The comparison is an ordinary model check of that model. `Recorder` states each kind of difference as a property, such
 as "no more bytes in a", so that a counterexample is a shortest run in which side a has the larger packet.
@@ -138,7 +138,7 @@ def compare_models(
 
 
 def common_load(*models: LoadedModel) -> str:
-    """Return the widest *load* (unicast, broadcast or multicast) that all models support, or raise UsageError."""
+    """Return the widest load (unicast, broadcast or multicast) that all models support, or raise UsageError."""
     made_for = {loaded.model.load: loaded.name for loaded in models}
     if {"unicast", "broadcast"} <= set(made_for):
         conflict = " and ".join(f"{made_for[load]} is made for {load}" for load in ("unicast", "broadcast"))

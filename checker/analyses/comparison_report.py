@@ -1,6 +1,6 @@
-"""The text and the JSON of `precede compare`, for the `Comparison` of two *sides*, the models A and B.
+"""The text and the JSON of `precede compare`, for the `Comparison` of two sides, the models A and B.
 
-The table has a row for the deliveries and for each *measure*, such as the bytes of a packet. It counts the cases in
+The table has a row for the deliveries and for each measure, such as the bytes of a packet. It counts the cases in
 which each side has more, and a shortest run to each kind of difference follows.
 """
 

@@ -1,6 +1,6 @@
 """Measures how much an algorithm adds to its messages, over all runs within a bound (`precede check --sizes`).
 
-A model gives the size in two *measures*: bytes, and the units of its paper. One that it does not give can be estimated
+A model gives the size in two measures: bytes, and the units of its paper. One that it does not give can be estimated
 from the contents. A first search collects all packets and signals; equal ones count separately if their causal pasts
 differ. A second search finds a shortest run to a largest packet.
 """

@@ -1,6 +1,6 @@
 """The text and the JSON of `precede check --sizes`: a table of the sizes that `sizes` has measured, and a run.
 
-Sizes are given in bytes and in the *units* of the algorithm's paper, for packets and for *signals* (control messages).
+Sizes are given in bytes and in the units of the algorithm's paper, for packets and for signals (control messages).
 """
 
 from __future__ import annotations

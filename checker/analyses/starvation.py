@@ -1,8 +1,9 @@
 """Measures sender starvation: the *silence* of a process that wants to send, and must wait while others keep sending.
 
-Asynchronous runs have no clock, so a silence is measured in rounds. A round ends when none of the packets that were in
-transit at its start can be received any more, and each process with a continuously enabled internal step has taken one.
-A run with infinitely many rounds is fair. If the model refuses a send, the process tries again after every step.
+Runs have no clock, so a silence is measured in *asynchronous rounds*. A round ends when none of the packets
+that were in transit at its start can be received any more, and each process with a continuously enabled internal step
+has taken one. A run with infinitely many rounds is fair. If the model refuses a send, the process tries again after
+every step.
 
 `measure_starvation` lists every reachable state in which a wanted send does not leave at once. From these it explores
 one round, drops the runs in which the message leaves, and so gets the start states of the next round. The number of
@@ -67,7 +68,7 @@ class StarvationResult:
 class WaitingState(NamedTuple):
     """A system state in which `message` has not left. `later_sends` counts the others' sends since the silence began.
 
-    `owing` has the processes that must still take an internal step in this round.
+    `owing` has the processes that must still take an internal step in this asynchronous round.
     """
 
     system: SystemState
@@ -125,7 +126,7 @@ class _StarvationSearch:
                 return
             # A state with the fewest later sends is the strongest example, since it counts for every larger limit too.
             strongest = min(starts, key=lambda state: state.later_sends)
-            if frozenset(starts) in seen:  # the rounds repeat for ever
+            if frozenset(starts) in seen:  # the asynchronous rounds repeat for ever
                 self.record_silence(strongest, starts[strongest], inf)
                 return
             seen.add(frozenset(starts))
@@ -163,7 +164,7 @@ class _StarvationSearch:
                     queue.append(move.after)
 
     def explore_round(self, paths: dict[WaitingState, EventList]) -> dict[WaitingState, EventList]:
-        """Explore one round from its start states, and return the start states of the next."""
+        """Explore one asynchronous round from its start states, and return the start states of the next."""
         queue = deque(paths)
         following: dict[WaitingState, EventList] = {}
         while queue:

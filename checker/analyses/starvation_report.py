@@ -1,7 +1,6 @@
 """The text and the JSON of `precede check --silence`.
 
-A *silence* is the time for which a process wants to send and cannot. `starvation` measures it in *rounds*, of which
-each lasts until the packets in transit at its start are received or have to wait.
+`starvation` defines the silence of a process, and measures it in asynchronous rounds.
 """
 
 from __future__ import annotations

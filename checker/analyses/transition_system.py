@@ -25,7 +25,7 @@ from precede.models import Message, Packet, Signal, State, Step
 class InTransit(NamedTuple):
     """A packet from `sender` to `to`, by its index in `TransitionSystem.packets`.
 
-    `is_old` says that it was in transit when the round began.
+    `is_old` says that it was in transit when the asynchronous round began.
     """
 
     sender: int

@@ -1,6 +1,6 @@
 """`precede compare` and `precede.compare`: two models A and B on the same schedules.
 
-The result says where one delivers a message that the other holds back, where one has a *fact* ("process d must still
+The result says where one delivers a message that the other holds back, where one has a fact ("process d must still
 get message m") that the other lacks, and whose packets are larger.
 """
 

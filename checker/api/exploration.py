@@ -1,6 +1,6 @@
 """`precede explore` and `precede.explore`: the whole state space of a model, stored as tables.
 
-It is the breadth-first search of `precede check`, but the states at each depth (a *level*) are written to Parquet
+It is the breadth-first search of `precede check`, but the states at each depth (a level) are written to Parquet
 files, and large levels are computed on Spark. So the search can be resumed, and `precede query` can run SQL on it.
 """
 

@@ -1,7 +1,7 @@
 """Does an algorithm keep more information than causal order needs? For `precede minimal` and `precede.minimal`.
 
 There are two analyses. For any model, `headers/` finds the parts of its header that are not needed. A model
-may also declare its *facts*, of the form "process d must still get message m". Then `prover/minimality.py` compares
+may also declare its facts, of the form "process d must still get message m". Then `prover/minimality.py` compares
 those of each state and packet with the facts that Z3 finds necessary.
 """
 

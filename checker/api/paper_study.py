@@ -1,6 +1,6 @@
 """`precede study NAME` and `precede.study`: repeats the simulation study of a paper, such as jang for Jang et al.
 
-A study consists of *points*: one simulation of one algorithm under one workload. Spark runs the points and stores each
+A study consists of points: one simulation of one algorithm under one workload. Spark runs the points and stores each
 in the folder `out`, so an interrupted study can be resumed. The report then compares the results with the paper's
 claims. The *variations* of jang are further workloads that the paper does not have.
 """

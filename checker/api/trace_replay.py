@@ -1,6 +1,6 @@
 """`precede trace replay` and `validate`, and their functions: checks of a trace.
 
-A replay executes the steps again, and says whether the *subject*, a model or a program, still does the same. A
+A replay executes the steps again, and says whether the model or program (`subject`) still does the same. A
 validation asks TLC whether the algorithm's TLA+ specification allows each step.
 """
 

@@ -3,10 +3,10 @@
 The readers convert every log to `EVENTS`, with one row per event. A plain log needs only the first ten columns. Those
 from `sequence` to `is_presumed` are for spans:
 
-- Two events of a process may have run at the same time if they belong to different *requests*, the outermost spans
+- Two events of a process may have run at the same time if they belong to different requests, the outermost spans
   around them. `request_start` and `settled` (when the event is over) decide that. They are *ticks*: ranks among all
   times of the log, which stay exact where a float would round nanoseconds away.
-- A "receive" span may cover only the wait for a message (a *poll*), or its handler. `time` takes it for a poll, and
+- A "receive" span may cover only the wait for a message (a poll), or its handler. `time` takes it for a poll, and
   `earliest_time` for a handler. `latest_end` and `is_presumed` likewise record what the span leaves open.
 
 `--out` stores each finished execution as a row of `PARTS`, and derives `EXECUTIONS`, `PROBLEMS` and `VIOLATIONS` from

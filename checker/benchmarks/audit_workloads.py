@@ -204,7 +204,7 @@ def _format_ids(numbers: Array) -> pa.Array:
 
 
 def _format_clocked_events(orders: Array, planted: Array) -> pa.Array:
-    """Return the lines of whole *rounds*. In a round, each site starts an order, and all take the steps together."""
+    """Return the lines of whole rounds, in which each site starts an order, and all take the steps together."""
     rounds, shops = np.divmod(orders, len(SITES))
     clocks, lines = _compute_round_clocks(), []
     for number, step in enumerate(STEPS):

@@ -1,6 +1,6 @@
 """Times `precede audit` in one process beside a window query of DuckDB (`precede bench --audit local-events`).
 
-Both read the same generated NDJSON, each in a fresh Python process whose start counts. The log has known, *planted*
+Both read the same generated NDJSON, each in a fresh Python process whose start counts. The log has known, planted
 violations, which both must find. There are two cases:
 
 - "local-events": sends and deliveries, audited with --key. The query joins them, and compares the times of the sends.

@@ -237,7 +237,7 @@ def table_rows(measurements: Sequence[Measurement], defaults: Sequence[Timing] =
     """Return the table that `precede bench` prints: the headings, and a row for each model and tool.
 
     `defaults` are results of `measure_default_engine`; each gets a row above precede's own for that model. For each
-    other tool (*peer*) there is a column such as "times TLC", with that tool's time divided by precede's.
+    other tool (peer) there is a column such as "times TLC", with that tool's time divided by precede's.
     """
     seconds = {
         (measured.model, measured.tool.split()[0]): measured.seconds

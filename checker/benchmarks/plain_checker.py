@@ -7,7 +7,7 @@ engine, it explores each process alone, for each sequence of sends. It checks Ca
 processes on reliable, unordered channels, and also demands that no message waits needlessly. The model must transmit
 one packet to each destination of a send, and nothing else. There is no counterexample, and no check of the contract.
 
-A *copy*, a message to one destination, is one bit of an integer, so a set of copies is a mask.
+A copy, a message to one destination, is one bit of an integer, so a set of copies is a mask.
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 
 `measure_throughput` gives the deliveries per CPU second, and the share of that time which the model itself takes. All
 nodes run in this process, over TCP on loopback, and CPU time is that of the process, system calls included.
-`measure_drains` times how a node clears a *backlog* of messages that all wait for one late message; with two sizes, it
-shows whether that time is linear. It needs no network: `Core` is a node without input and output, whose *frames* of
+`measure_drains` times how a node clears a backlog of messages that all wait for one late message; with two sizes, it
+shows whether that time is linear. It needs no network: `Core` is a node without input and output, whose frames of
 bytes are passed on by hand. `measure_buffers` does the same for a model that keeps those messages in its own state.
 """
 

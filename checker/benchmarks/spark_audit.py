@@ -1,6 +1,6 @@
 """Times `precede audit`, which finds messages that were delivered out of order, on Spark (`precede bench --audit`).
 
-`audit_workloads` generates a log with known, *planted* violations, so each run can also be checked for finding exactly
+`audit_workloads` generates a log with known, planted violations, so each run can also be checked for finding exactly
 those. The audit is compared with a plain Spark job that parses the same files and runs one window. The cases are:
 
 - "spans": OpenTelemetry spans of a shop, in which the messages about one order must be handled in causal order.

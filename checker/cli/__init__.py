@@ -193,7 +193,7 @@ def _fail(message: str, code: int) -> int:
 def _suggest_claims_command(error: UnknownReading) -> str | None:
     """Return a hint if `precede claims` knows the value of --reading, although no model does; else None.
 
-    A *reading* is an interpretation of an ambiguous step in a paper. The id KS-1 matches KS-1a, but not KS-10a.
+    The id KS-1 matches KS-1a, but not KS-10a.
     """
     from precede.checker.papers.loader import load_registry
 

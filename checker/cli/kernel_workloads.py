@@ -77,7 +77,7 @@ SAMPLE_LOG = {
 }
 """The runs in the log that is audited, by name. "a send m1 c" means that process a sends the message m1 to c.
 
-Each has another defect, such as a *crown* (a cycle of crossing messages), to reach the kernel that examines it.
+Each has another defect, such as a crown (a cycle of crossing messages), to reach the kernel that examines it.
 """
 
 NORMAL_EXIT_CODES = (0, 3, 11, 12, 13)

@@ -28,10 +28,10 @@ NO_FAILURE = "NoFailure"
 MAELSTROM_PROPERTIES, MAELSTROM_SENDS = (DELIVERY.name, INTEGRITY.name), 1
 """The defaults for a Maelstrom node, whose acknowledgements and timers make many runs of each broadcast."""
 BATCH_RULES = ("none", "mentioned", "known")
-"""A program's packet names one message, but its body may hold others (a *batch*), and precede must guess which. "none":
-only those in the causal past of the named one. "mentioned": also those whose names occur in the body. "known": all that
-its sender knows. Each rule makes more states than the one before it, so a search moves on to the next only when the
-program delivers a message that cannot have reached it."""
+"""A program's packet names one message, but its body may hold others (a batch; see `core.protocols`), and precede must
+guess which. "none": only those in the causal past of the named one. "mentioned": also those whose names occur in the
+body. "known": all that its sender knows. Each rule makes more states than the one before it, so a search moves on to
+the next only when the program delivers a message that cannot have reached it."""
 
 
 class Body(NamedTuple):

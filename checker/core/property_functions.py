@@ -1,6 +1,6 @@
 """Inspects a property that is a Python function, and wraps it for the checker.
 
-Its parameter names determine its *kind*: `def small(packet): ...` is called for each packet, and
+Its parameter names determine its *property kind*: `def small(packet): ...` is called for each packet, and
 `def grows(before, after): ...` for each step. The wrappers report its errors, give it copies of mutable values, and
 test it for a dependence on the order of sets. `spec` is the property's name, for error messages.
 

@@ -2,7 +2,7 @@
 
 TLC silently ignores a constant that no module declares, and would then check a different problem. So
 `require_expressible` rejects options for which the specification has no constant. A parameter is the constant of the
-same name. A *reading*, one interpretation of an ambiguous step, is a constant too: KS-2b is `KS_2 = "b"`.
+same name. A reading, one interpretation of an ambiguous step, is a constant too: KS-2b is `KS_2 = "b"`.
 """
 
 from __future__ import annotations

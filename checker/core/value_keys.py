@@ -1,7 +1,7 @@
-"""Encodes model values as *keys*: bytes that are equal exactly for identical values, and can be decoded.
+"""Encodes model values as *value keys*: bytes that are equal exactly for identical values, and can be decoded.
 
 `freeze` gives the canonical *form* of a value: for an object `(shape, *forms of its parts)`, where a `Shape` stands for
-its class. A repeated mutable object is an *alias* there: the number of its first occurrence. Forms hold addresses, but
+its class. A repeated mutable object is an alias there: the number of its first occurrence. Forms hold addresses, but
 a key means the same in another process. So a search can number its workers' states without building them.
 
 A key is a *tree* in the format of `marshal`, which sorts sets. A value made of ints, strings, Booleans, None, tuples

@@ -7,7 +7,7 @@
 4. Try to prove the reduced model for any number of processes; failing that, the model without fewer parts.
 
 The set is maximal in that no further candidate could be added. Another set may be larger. Parts may overlap, as a row
-and a column of a matrix do, so they are compared as sets of *cells*, such as `control[receiver][sender]`.
+and a column of a matrix do, so they are compared as sets of header cells, such as `control[receiver][sender]`.
 """
 
 from __future__ import annotations
@@ -236,7 +236,7 @@ class HeaderAnalysis:
     # The report on each part.
 
     def _list_kept(self) -> list[Part]:
-        """Return the smallest parts that stay. A row of a matrix is not listed if one of its cells is."""
+        """Return the smallest parts that stay. A row of a matrix is not listed if one of its header cells is."""
         gone = collect_cells(self.removed)
         kept: list[Part] = []
         refuted = [part for part in self._candidates if part in self._refuted and part.cells - gone]

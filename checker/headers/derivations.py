@@ -56,7 +56,7 @@ def find_equal(samples: Sequence[Sample], expressions: Expressions, sources: Seq
 
 
 def list_subscripts(derivation: str) -> Roles:
-    """Return the roles at which a derivation reads the other field: ("sender",) for `{}[sender]`."""
+    """Return the index roles at which a derivation reads the other field: ("sender",) for `{}[sender]`."""
     return tuple(re.findall(r"\[(\w+)\]", derivation))
 
 

@@ -2,7 +2,8 @@
 
 The optimum carries the *required facts* "process d must still get message m" of Kshemkalyani and Singhal; `precede
 minimal ks` lets Z3 confirm that exactly these are necessary. They depend only on the causal past of the send. The model
-is measured in *entries* (`Shape.count_entries`), since a non-zero counter or a member of a set states one such fact.
+is measured in *header entries* (`Shape.count_entries`), since a non-zero counter or a member of a set states one such
+fact.
 """
 
 from __future__ import annotations

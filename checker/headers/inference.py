@@ -4,7 +4,7 @@ That variety tells a vector, whose length follows the number of processes, from 
 from a counter. The shape only decides which reduced models are tried. Each of these is then checked as it stands.
 
 Each shape gets a path such as `control.clock[<0>]` or `control{(<0>, *, <1>)}`. There `<i>` stands for the i-th process
-on the way to the value (its *index*), `*` for any other data, and braces for a member of a collection.
+on the way to the value (its index), `*` for any other data, and braces for a member of a collection.
 """
 
 from __future__ import annotations

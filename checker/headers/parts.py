@@ -1,8 +1,8 @@
-"""The parts of a header that are candidates for removal: a path, with a condition on the roles of its indices.
+"""The parts of a header that are candidates for removal: a path, with a condition on its index roles.
 
 A role relates a process to the packet (`shapes`), so a part means the same for any number of processes. Parts overlap:
 `control[receiver][*]` is a row of a matrix, and `control[j][j]` its diagonal. To compare them, each is a set of
-*cells*, such as `control[receiver][receiver]`, which belongs to both.
+*header cells*, such as `control[receiver][receiver]`, which belongs to both.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from typing import NamedTuple
 from .shapes import Collection, Entry, Headers, Roles, Scalar, Shape, Struct, Variants, Vector
 
 ANY, SAME = "*", "j"
-"""Beside the roles, a pattern may have these: any process, and any process that is the same at both indices."""
+"""Beside the index roles, a pattern may have these: any process, and any process that is the same at both indices."""
 MAX_COMBINED_INDICES = 2
-"""All combinations of roles are tried for so many indices: two have 10 of them, and three would have 37."""
+"""All combinations of index roles are tried for so many indices: two have 10 of them, and three would have 37."""
 
 INDEX_PLACEHOLDER = re.compile(r"<(\d+)>")
 ANY_ENTRY = re.compile(r"\{(?:[(), *]|\w+=)+\}")
@@ -28,11 +28,11 @@ NESTED_SELECTION = re.compile(r"\{[^{}]+\(")
 """The start of a selection whose items have items, such as `{((*, k), *)}`. Ordinals could not name those."""
 ORDINALS = ("first", "second", "third", "fourth", "fifth", "sixth")
 Condition = dict[int, str]
-"""The role that a part demands of some indices, by their position."""
+"""The index role that a part demands of some indices, by their position."""
 
 
 class Cell(NamedTuple):
-    """The values of one shape whose indices have exactly these roles."""
+    """The values of one shape whose indices have exactly these index roles."""
 
     shape: Shape
     roles: Roles

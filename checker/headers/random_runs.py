@@ -1,8 +1,9 @@
 """Random runs of a model with more processes and sends than an exhaustive search can cover.
 
-Some are the biased walks of the guided search, and the others follow a *chain*: one packet is late, and a causal chain
-of other messages overtakes it. Every violation of causal order has this form, but busy random runs rarely expose it:
-other late packets hold the last message back, or other messages pass on the dependency that the chain has lost.
+Some are the biased walks of the guided search, and the others follow a pattern (`chain`): one packet is late, and a
+causal chain of other messages overtakes it. Every violation of causal order has this form, but busy random runs rarely
+expose it: other late packets hold the last message back, or other messages pass on the dependency that the chain has
+lost.
 
 After each step, every packet that is too early is offered to its receiver in a copy of the run, whether or not the run
 would have tried it.

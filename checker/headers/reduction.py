@@ -88,7 +88,7 @@ PARAMETERS = {
 """The methods that can transmit in a run without faults."""
 BUILT_IN_MODULES = ("builtins", "types")
 ROLE_HOLDERS = {SENDER: "sender", RELAY: "sender", RECEIVER: "receiver", AUTHOR: "packet.message.sender"}
-"""The expression in the generated code for the process that has each role."""
+"""The expression in the generated code for the process that has each index role."""
 
 
 class ReducedModel(NamedTuple):

@@ -3,7 +3,7 @@
 For example, a header `(hops, clock)` is a `Struct` of a `Scalar` and a `Vector`, whose item is another `Scalar`.
 
 An *index* is a process that locates a value in the header, such as k and d in `control[k][d]`, or in an entry (k, t, d)
-of a set. Its *role* is its relation to the packet: the sender, the receiver, or some other process. If the model
+of a set. Its *index role* is its relation to the packet: the sender, the receiver, or some other process. If the model
 relays messages, two roles take the place of the sender: the *author* of the message, and the *relay* that passes it on.
 """
 

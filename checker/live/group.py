@@ -1,6 +1,6 @@
 """Starts the processes of `precede run`, follows their progress, and collects what they have measured.
 
-Each process, a *member*, runs the model as one node and exchanges questions and answers with the others over TCP. This
+Each process, a member, runs the model as one node and exchanges questions and answers with the others over TCP. This
 module talks to the members in lines of JSON on their standard input and output:
 
 - It sends each its `Assignment`, pickled, and each reports the "port" on which it listens.

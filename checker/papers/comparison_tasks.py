@@ -1,6 +1,6 @@
 """The tasks of `precede claims` that compare two algorithms, or two readings of one.
 
-`CompareTask` runs both in lockstep, which only *direct* models allow: those without buffers, relays or signals.
+`CompareTask` runs both in lockstep, which only direct models allow: those without buffers, relays or signals.
 `BehaviourTask` explores each by itself, and compares the causal pasts that they can reach.
 """
 

@@ -1,7 +1,7 @@
 """Generate one Markdown page with all verdicts on the papers (`precede claims --findings`); see also `paper_pages`.
 
 The page shows the verdicts of the *registry* (registry/*.toml) without recomputing them; `precede claims --check` does
-that. findings.toml lists the main findings, and refers to rows by their ids.
+that. findings.toml lists the main findings, and refers to registry rows by their ids.
 """
 
 from __future__ import annotations

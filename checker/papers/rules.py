@@ -1,4 +1,4 @@
-"""The rules that derive a row's verdict from the outcomes of its evidence, regardless of what the registry expects.
+"""The rules that derive a registry row's verdict from the outcomes of its evidence, whatever the row expects.
 
 For a claim, all outcomes count. For a reading, those count that are about the properties which the paper claims
 (`Model.claims`), about claims by id, or proved by Z3. In this order:

@@ -1,4 +1,4 @@
-"""Runs one instance of a program as a subprocess, with non-blocking pipes and a timeout for replies."""
+"""Runs one program instance as a subprocess, with non-blocking pipes and a timeout for replies."""
 
 from __future__ import annotations
 

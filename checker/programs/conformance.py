@@ -6,7 +6,7 @@ automaton can stand for very many sequences.
 
 A program cannot be reset to an earlier state, so each *longest* sequence, one that cannot be extended, is sent whole,
 from `init` on. That tests its prefixes too: for the paths a, ab and ac, the program gets "init a b init a c". The
-sequences are streamed in chunks to one instance for each worker, and nothing is kept of them.
+sequences are streamed in chunks to one program instance for each worker, and nothing is kept of them.
 """
 
 from __future__ import annotations

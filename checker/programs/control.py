@@ -21,7 +21,7 @@ BULK_VARIABLE = "PRECEDE_BULK"
 """With "on", the injected code answers many inputs at once, which is faster, but ignores the time and the seed of each.
 With "states", it also answers `STATE_REQUEST`."""
 STATE_REQUEST, OPAQUE_PREFIX = b"#state", b"#opaque "
-"""A line that asks for a digest of a Python program's state. The answer is that word and the digest, or else
+"""A line that asks for the state digest of a Python program. The answer is that word and the digest, or else
 `OPAQUE_PREFIX` and the reason why the state cannot be read."""
 REMARK_PREFIX = b"#precede "
 CLOCK, RANDOM, CONTROLLED = "clock", "random", "controlled"

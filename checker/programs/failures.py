@@ -1,6 +1,7 @@
 """Reports a program's failure in one line, and writes a file of inputs that reproduces it without precede.
 
-One instance serves many requests, so a failure may also be due to an earlier one; `diagnose_failure` finds that out.
+One program instance serves many requests, so a failure may also be due to an earlier one; `diagnose_failure` finds that
+out.
 """
 
 from __future__ import annotations

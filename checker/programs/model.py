@@ -169,7 +169,7 @@ class Program(ExternalProgram):
         running = ((node, event) for node, event in wanted if node.reply.error is None)
         pairs = [(node, event) for node, event in running if event is not None or self.may_fire(node)]
         self.answers.prefetch(pairs, interrupted)
-        # If the program has ever read the clock, also ask for the same inputs after each jump.
+        # If the program has ever read the clock, also ask for the same inputs after each clock jump.
         if CLOCK in self.answers.remarks and not interrupted():
             pairs = [(node, event) for node, event in pairs if self._may_jump(self.answers.step(node, event))]
             jumps = [(node, jump) for node, event in pairs for jump in (Jump(event), *_list_short_jumps(event))]

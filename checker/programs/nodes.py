@@ -208,5 +208,5 @@ class Request(NamedTuple):
 
 
 def describe_jumps(*jumps: int) -> str:
-    """Name the time that passes in jumps of these lengths: "a year and 3 seconds"."""
+    """Name the time that passes in clock jumps of these lengths: "a year and 3 seconds"."""
     return " and ".join(JUMP_NAMES[jump] for jump in jumps)

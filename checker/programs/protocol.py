@@ -31,9 +31,9 @@ MAELSTROM, MAELSTROM_BASE = "maelstrom", 1000
 START_TIME = 1_800_000_000_000
 """The virtual time at `init`, in milliseconds since 1970."""
 INPUT_MILLISECONDS, TIMER_MILLISECONDS, JUMP_MILLISECONDS = 10, 60_000, 366 * 86_400_000
-"""How far the virtual time moves on with an input, with a timer, and with a jump."""
+"""How far the virtual time moves on with an input, with a timer, and with a clock jump."""
 JUMP_NAMES = {3000: "3 seconds", 90_000: "90 seconds", 7_200_000: "2 hours", JUMP_MILLISECONDS: "a year"}
-"""The lengths of jumps, in milliseconds. The shorter ones look for what happens only between two timeouts."""
+"""The lengths of clock jumps, in milliseconds. The shorter ones look for what happens only between two timeouts."""
 
 _STAMP = re.compile(rb'(?:,"seed":\d+)?(,"jump":true)?,"time":\d+}$')
 _MESSAGE_ID = re.compile(r"([1-9]\d{0,3})\.([1-9]\d{0,8})", re.ASCII)

@@ -94,7 +94,7 @@ class _RecordedReplies(ReplyCache):
         for line in request.lines():
             bare, is_jump = remove_stamp(line)
             branch, may_jump = branch.after.get(line if is_jump else bare) or _Branch(), bare in branch.jumped
-        # A jump is offered only for a step that reads the clock, so mark this reply as one that did.
+        # A clock jump is offered only for a step that reads the clock, so mark this reply as one that did.
         return ClockLine(branch.reply) if may_jump else branch.reply
 
 

@@ -77,7 +77,7 @@ class ReplyCache:
         self._replies: dict[bytes, Reply] = {}  # parsed, by their line
         self._lines: dict[Input, bytes] = {None: TIMER_LINE}  # the line of each input, without a stamp
         self._twins: dict[Node, Node] = {}
-        """With --merge-states: for each node its *twin*, the latest node that has reported the same state."""
+        """With --merge-states: for each node its *twin node*, the latest node that has reported the same state."""
 
     def tolerate_failures(self) -> None:
         """From now on, make a failure of the program a state with an "error", in place of raising ProgramError."""
@@ -86,7 +86,7 @@ class ReplyCache:
     def retry(self, search: Callable[[], Found]) -> Found:
         """Run `search`, and start again whenever its failure may be due to an assumption about the program.
 
-        If a message is delivered that cannot have arrived, packets may hold several (a *batch*), so the next of the
+        If a message is delivered that cannot have arrived, packets may hold several (a batch), so the next of the
         `BATCH_RULES` is tried. If an input is rejected, the program may not know stamps, so they are left out.
         """
         while True:

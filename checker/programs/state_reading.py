@@ -1,7 +1,7 @@
 """Tests a Python program on all input sequences of an automaton (`conformance`) by reading its state.
 
-Sending each path to the program takes long. So injected/precede_state.py computes a *digest* of all that the program
-remembers. Sequences with the same digest have the same future, so each input is tried only once on each digest.
+Sending each path to the program takes long. So injected/precede_state.py computes a *state digest* of all that the
+program remembers. Sequences with the same digest have the same future, so each input is tried only once on each digest.
 Billions of sequences then take some thousand requests. Unlike the "state" that a program reports for --merge-states, a
 digest leaves nothing out; where it would have to, the program is *opaque* and there is none.
 """

@@ -8,8 +8,8 @@ builds the markup, and `renderer` assembles the picture, with its `legend` and `
 
 As PDF, PNG or TikZ (`figures`): `shapes` reads that SVG, and `plotted` and `tikz` draw the shapes.
 
-A *mark* is the symbol of a step. A *bar* shows a packet that its receiver refuses for now (it *waits*), or a message
-that is received but not delivered (it is *held*). Arrows and bars that would overlap run in different *lanes*. A
+A *step mark* is the symbol of a step. A *bar* shows a packet that its receiver refuses for now (it waits), or a message
+that is received but not delivered (it is held). Arrows and bars that would overlap run in different lanes. A
 receipt or loss is *inferred* if it is only a guess, as in some runs of TLA+ specifications. Pictures are measured in
 pixels, with y downwards.
 """

@@ -46,7 +46,7 @@ class Arrow:
 
 @dataclass(frozen=True)
 class Bar:
-    """An interval in which a process refuses a packet (it *waits*) or, if `is_held`, has received a message without
+    """An interval in which a process refuses a packet (it waits) or, if `is_held`, has received a message without
     delivering it. It lasts from step `since`, which may lie halfway between steps, to step `until` (None: for ever)."""
 
     message: MessageId | None
@@ -117,7 +117,7 @@ def find_bars(trace: Trace) -> list[Bar]:
 
 
 def find_marks(trace: Trace) -> tuple[StepMark, ...]:
-    """Return the marks of a trace in the order of its steps; in a rendezvous the sender comes first."""
+    """Return the step marks of a trace in the order of its steps; in a rendezvous the sender comes first."""
     packet_names = {packet.number: name_packet(trace, packet) for step in trace.steps for packet in step.packets}
     names, marks = shorten_display_names(trace.names), []
     for i, step in enumerate(trace.steps):
@@ -150,7 +150,7 @@ def _marks_of_step(i: int, step: TraceStep, names: DisplayNames) -> list[StepMar
 
 
 def _receipt_mark(i: int, step: TraceStep, process: int, message: MessageId | None, names: DisplayNames) -> StepMark:
-    """Return the mark for the receipt of a packet. A held message is named on its bar, not at this mark."""
+    """Return the step mark for the receipt of a packet. A held message is named on its bar, not at this mark."""
     delivered = _delivered_at(step, process)
     shape = "signal" if message is None else "arrival"
     name = "" if message is None or (message, process) in step.held else names.message(message)
@@ -167,7 +167,7 @@ def _format_names(messages: tuple[MessageId, ...], names: DisplayNames) -> str:
 
 
 def shorten_display_names(names: DisplayNames) -> DisplayNames:
-    """Return the names of processes and messages in forms that fit beside a mark."""
+    """Return the names of processes and messages in forms that fit beside a step mark."""
     processes, messages = shorten_names(names.processes), shorten_names(names.messages.values())
     short_messages = {message: messages[name] for message, name in names.messages.items()}
     return DisplayNames(tuple(processes[name] for name in names.processes), short_messages)

@@ -1,4 +1,4 @@
-"""Places the names of messages beside the marks of a diagram, and chooses columns that leave room for them.
+"""Places the names of messages beside the step marks of a diagram, and chooses columns that leave room for them.
 
 Placement is greedy: each name takes the best of up to four positions around its mark.
 """
@@ -120,7 +120,7 @@ def _reaches_other_mark(label: Label, own: StepMark, layout: Layout) -> bool:
 
 
 def _positions_around(text: str, x: float, y: float, distance: float, to_the_left: bool) -> list[Label]:
-    """Return the four positions around a mark, the preferred one first: above, and away from the mark's arrow."""
+    """Return the four positions around a step mark, the preferred one first: above, and away from the mark's arrow."""
     width = text_width(text, LABEL_FONT_SIZE)
     above, below = y - distance - 2, y + distance + LABEL_FONT_SIZE - 3
     left, right = x - distance - width, x + distance

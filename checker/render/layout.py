@@ -46,7 +46,7 @@ LOST_ARROW_FRACTION = 0.6
 SELF_ARROW_HEIGHT = 30
 BEND = 22
 MIN_CLEARANCE = 8
-"""An arrow that would come nearer than this to the mark of a third process bends away by `BEND`."""
+"""An arrow that would come nearer than this to the step mark of a third process bends away by `BEND`."""
 Point = tuple[float, float]
 
 
@@ -139,7 +139,7 @@ class Layout:
     def bend(self, arrow: Arrow) -> float:
         """Return how far the middle of an arrow lies below the straight line.
 
-        An arrow bends around the mark of a third process, which would otherwise seem to receive it.
+        An arrow bends around the step mark of a third process, which would otherwise seem to receive it.
         """
         (x1, y1), (x2, y2) = self.arrow_start(arrow), self.arrow_end(arrow)
         passed = [m for m in self.marks if m.shape != "none" and m.process not in (arrow.sender, arrow.to)]
@@ -159,7 +159,7 @@ class Layout:
 def compute_layout(trace: Trace, column: float | None = None) -> Layout:
     """Compute the positions of everything in the diagram, from y = 0 down.
 
-    By default a `column` is wide enough for a name on either side of its mark.
+    By default a `column` is wide enough for a name on either side of its step mark.
     """
     processes = range(1, trace.bounds.processes + 1)
     arrows = tuple(_assign_end_columns(find_arrows(trace)))
@@ -227,7 +227,7 @@ def _caption_height(marks: Sequence[StepMark], column: float) -> float:
 
 
 def _min_column_width(marks: Sequence[StepMark]) -> float:
-    """Return the width that fits a name on either side of a mark, the delivery squares, and the captions."""
+    """Return the width that fits a name on either side of a step mark, the delivery squares, and the captions."""
     longest = max((text_width(m.text, LABEL_FONT_SIZE) for m in marks), default=0)
     squares = max((min(len(m.delivered), MAX_SQUARES) for m in marks), default=0)
     caption = MIN_CAPTION_COLUMN_WIDTH if any(m.caption for m in marks) else MIN_COLUMN_WIDTH

@@ -117,5 +117,5 @@ def wait_bar(x1: float, x2: float, y: float, process_y: float, bar: Bar, role: R
 
 
 def ink_colour(role: Role) -> str:
-    """Return the colour of a mark or a name."""
+    """Return the colour of a step mark or a name."""
     return TEXT_COLOUR if role is ORDINARY else role.colour

@@ -1,12 +1,12 @@
 """Paints a chart as lines of text: a column for each process, time downwards, and each row's description in the margin.
 
-Each process has a vertical *lifeline*. An arrow runs from its sender across to a *lane*, a free column of characters
+Each process has a vertical *lifeline*. An arrow runs from its sender across to a lane, a free column of characters
 beside its receiver, then down that lane, and through the *door*, the cell next to the receiver's lifeline:
 
     1  ●──1.1──╮ ┃   send 1.1 to 2
     2  ┃       ╰►●   receive 1.1 at 2
 
-The row numbers on the left are in the *gutter*, and the descriptions on the right in the *margin*. The `Geometry` has
+The row numbers on the left are in the gutter, and the descriptions on the right in the margin. The `Geometry` has
 the x of each lifeline and lane; an arrow has no lane if there is no room. Here `i` is always the index of an arrow or a
 wait in the chart, and `index` that of a row. An arrow's `sent` and `ended` are rows, and its `source` and `target`
 columns. It is `control` if it is a signal, and `copy_of` another if it is a duplicate.

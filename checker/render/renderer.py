@@ -1,7 +1,7 @@
 """Renders a trace as a space-time diagram: a line per process, time to the right, packets as arrows, waits as bars.
 
 The result is SVG. `layout` has computed all positions. The `Role` of a message (ordinary, a signal, or a part of the
-violation) gives the colour and the width of its arrows and marks. A `halo` is a white outline around a text.
+violation) gives the colour and the width of its arrows and step marks. A `halo` is a white outline around a text.
 """
 
 from __future__ import annotations
@@ -280,7 +280,7 @@ def _draw_label(label: Label, role: Role) -> str:
 
 
 def _tip_gap(arrow: Arrow) -> float:
-    """Return the distance between the tip of an arrow and the centre of the mark that it points at."""
+    """Return the distance between the tip of an arrow and the centre of the step mark that it points at."""
     if arrow.waits or arrow.message is None:
         return 4.5
     return 6.5 if arrow.received is not None or arrow.lost is not None else 1

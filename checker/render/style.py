@@ -12,13 +12,13 @@ from .svg import element, format_points
 TEXT_COLOUR = "#1f2933"
 MUTED_COLOUR = "#5b6875"
 RING_RADIUS = 13
-"""The radius of the ring around the mark where a property is violated."""
+"""The radius of the ring around the step mark where a property is violated."""
 
 
 @dataclass(frozen=True)
 class Role:
     """A packet's role in the violation, with its drawing style: the *offender* is the message that violates the
-    property, an *overtaken* one should have been delivered before it, and a *signal* is a control message."""
+    property, an overtaken one should have been delivered before it, and a signal is a control message."""
 
     id: str
     colour: str

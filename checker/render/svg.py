@@ -60,7 +60,7 @@ def escape_text(content: str) -> str:
 
 
 def shorten_name(name: str) -> str:
-    """Shorten a name to fit beside a mark. Both its ends are kept, since ids often differ only at the end.
+    """Shorten a name to fit beside a step mark. Both its ends are kept, since ids often differ only at the end.
 
     The last word of a name in camel case stays whole if it fits: "Appen…Response(1)".
     """

@@ -5,7 +5,7 @@ Start at `check`. `source`, `protocol` and `instances` run a replica; `problem` 
 
 - A replica depends only on its own inputs, so its state is their sequence with the replies: its *history*.
 - Usually each operation broadcasts one update. In a *sync protocol* any step may instead send packets to single peers.
-- A *reload* saves a replica and loads it again. A *jump* lets its clock leap ahead.
+- A *reload* saves a replica and loads it again. A clock jump lets its clock leap ahead.
 - A *refusal* is an error that the replica has declared as expected. After one, its view is not compared any more.
 - A library may make an update of its own during a receipt. That is *unsent* until the replica's next packet carries it.
 - A replica's updates are *causally complete* if none depends on one that it lacks.

@@ -77,9 +77,9 @@ class Knowledge(NamedTuple):
     def operate(self, interface: Interface, name: str, bit: int, effect: Effect) -> tuple[Knowledge, Content]:
         """Return the knowledge after the own operation `name` with this `bit`, and the content of its packet.
 
-        Three kinds of operation only pass on earlier updates: a *snapshot* has all that the replica has, a *batch* all
-        its own, and a *difference* those since its last difference. Any other makes a new update if it sends a packet
-        or changes the view. An unsent update counts as a new one of the operation that sends it.
+        Three kinds of operation only pass on earlier updates: a *snapshot operation* has all that the replica has, a
+        *batch operation* all its own, and a *difference* those since its last difference. Any other makes a new update
+        if it sends a packet or changes the view. An unsent update counts as a new one of the operation that sends it.
         """
         known, is_new = self, effect.sends and effect.had_unsent
         settled = 0 if effect.has_refused else self.settled  # after a refusal, the replica may lack any update

@@ -106,7 +106,7 @@ def to_replica_script(trace: Trace) -> str:
 def _define_command(trace: Trace) -> list[str]:
     """Return the lines that define COMMAND. The trace's `title` is the program's command, or "FILE:CLASS".
 
-    A class needs a *runner*: a script that loads it, and answers the lines of JSON for it.
+    A class needs a runner: a script that loads it, and answers the lines of JSON for it.
     """
     if trace.model != CLASS_MODEL:
         return [f"COMMAND = sys.argv[1:] or {Program(trace.title).words!r}"]

@@ -1,7 +1,7 @@
 """The sends of a node that have to wait: for a limit, for the algorithm, or for a change of the members.
 
-A task `wait`s in a queue, and the driver calls `retry` whenever the node's state may have changed. A *reply* is a send
-by a task that reads no further delivery until its send has returned:
+A task `wait`s in a queue, and the driver calls `retry` whenever the node's state may have changed. An *inline reply* is
+a send by a task that reads no further delivery until its send has returned:
 
     async for request in node:
         await node.send(answer)      # while this waits, nobody reads

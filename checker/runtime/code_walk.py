@@ -1,7 +1,7 @@
 """Finds the code that belongs to a model: the classes, functions and constants that its methods can reach by name.
 
 A walk starts at the model object, and follows its class, its methods, and the global names in their bytecode, as far as
-these are the model's *own* and no library's. Names do not include modules, because one file may be `__main__` at one
+these are the model's own and no library's. Names do not include modules, because one file may be `__main__` at one
 node and imported at another.
 
 For a model `Mine` whose `send` calls the global function `merge`, which reads `LIMIT = 3`, a walk has `Mine` among its

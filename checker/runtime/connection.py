@@ -1,11 +1,11 @@
 """One TCP connection between two nodes: records with a length, optional authentication, and the handshake.
 
 Each side first writes a *preamble*: `MAGIC`, the wire version, whether it has a secret, and a nonce. Then come
-*records*: four bytes of length and the contents. With a secret, the contents end in an HMAC-SHA256 of the record's
+*wire records*: four bytes of length and the contents. With a secret, the contents end in an HMAC-SHA256 of the record's
 number and its data, under a key that depends on the secret, both nonces and the direction. So records cannot be forged,
 replayed or reordered. They are not encrypted; TLS does that.
 
-The first record of each side is a `Hello`. The others are *frames*, which carry packets and acknowledgements.
+The first record of each side is a `Hello`. The others are frames, which carry packets and acknowledgements.
 
 The nonce begins with `_LIFE_MARK` and the node's life; the rest is drawn for each connection. Releases up to 0.8 draw
 all of it, and so accept any. A side that names its life also takes the records `QUESTION` and `ANSWER` among frames.

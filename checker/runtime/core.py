@@ -103,8 +103,8 @@ class Core:
     With `confirms`, which is the default for a durable node, a delivery counts against the limit until `confirm`.
     `self_addressed` lets messages go to their own sender; by default the model's `self_messages` decides. A new node
     draws a random number, by which its peers notice if it loses its state; `instance` fixes it, for repeatable tests.
-    A new node counts the positions of its deliveries on from `last_position`; a stored one must have reached that.
-    With `records_steps`, the core keeps a record of each step of the model until `take_step_records`.
+    A new node counts the inbox positions of its deliveries on from `last_position`; a stored one must have reached
+    that. With `records_steps`, the core keeps a record of each step of the model until `take_step_records`.
     While `is_overdue` returns True, a call leaves the model's further steps to the next tick.
 
     Raises SetupError, AlgorithmError, StateLost, or StorageError for records that are damaged or of another node.
@@ -352,7 +352,7 @@ class Core:
 
     @property
     def unconfirmed(self) -> range:
-        """The positions of the deliveries that are not confirmed."""
+        """The inbox positions of the deliveries that are not confirmed."""
         return range(self._inbox.confirmed + 1, self._inbox.count + 1)
 
     # Changing the members

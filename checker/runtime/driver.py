@@ -2,7 +2,7 @@
 
 After the core's inputs, the driver *flushes* it: it stores what has changed, and only then writes the frames and hands
 out the deliveries. All inputs of one turn of the event loop share that commit. While the core has work that depends on
-time, such as internal steps of the algorithm, the driver *ticks* it.
+time, such as internal steps of the algorithm, the driver ticks it.
 
 A send or a confirmation must be durable when its call returns, so it is appended to the redo log. A node that starts
 from a backup is *unverified*, and does nothing until it has met all its peers.

@@ -1,6 +1,6 @@
 """One node's run of the model among fixed members. A `Core` begins a new one at each change of the members.
 
-An epoch connects these parts, which know the members by their ranks:
+An epoch connects these parts, which know each member by its member rank:
 
     Link             a reliable FIFO channel with one peer
     Backlog          the packets that the model makes wait

@@ -5,7 +5,7 @@ of `Frame`. Every frame stands alone, so a transport may lose, repeat and reorde
 
 Version 2 is such a frame inside an `Envelope`, which says to which epoch it belongs. Envelopes appear with the first
 request to change the members. Until then a node writes version 1, so that a group can be upgraded one member at a time.
-The envelope has the members' numbers, and the frame inside it their ranks.
+The envelope has the members' numbers, and the frame inside it their member ranks.
 
 Releases up to 0.9 refuse a frame with the field `report`, so it goes only to a peer that has shown that it takes one. A
 node shows that by the long form of the array's header, which means the same to those releases.

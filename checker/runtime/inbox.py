@@ -4,7 +4,7 @@ A node keeps each delivered message until the application says that it has finis
 so that they are delivered again after a crash. They also count against a `limit`, by which a slow application holds
 back the senders.
 
-Deliveries have *positions* from 1. Between them lie the beginnings of epochs.
+Deliveries have *inbox positions* from 1. Between them lie the beginnings of epochs.
 """
 
 from __future__ import annotations

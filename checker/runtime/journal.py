@@ -1,4 +1,4 @@
-"""Collects the changes to a node's durable state, which is a set of records that any key-value store can keep.
+"""Collects the changes to a node's durable state, a set of store records that any key-value store can keep.
 
 | key | record |
 |---|---|

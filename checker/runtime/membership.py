@@ -2,7 +2,7 @@
 
 A node that comes back without its state would use its message numbers again, so it must be refused.
 
-Each node therefore draws a random *instance* number when its state is created. Every frame lists the instances that its
+Each node therefore draws a random *instance number* when its state is created. Every frame lists the instances that its
 sender knows, of all members. So a node with a new number is refused even by a peer that knew it only through others.
 """
 

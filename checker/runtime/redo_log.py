@@ -1,4 +1,4 @@
-"""The entries by which a node makes a send or a confirmation durable at once, without a commit of all its records.
+"""The entries by which a node makes a send or a confirmation durable at once, without committing its store records.
 
 A restart gives the entries to the restored core again. The core had no other input between the last commit and the
 sends, and none of their packets has left, so each message gets the number and the dependencies that it had before.
@@ -17,7 +17,7 @@ from .node_record import report_damage
 
 
 class RedoEncoder:
-    """Makes entries: `[payload, destinations, event or nil]` for a send, and the position for a confirmation."""
+    """Makes entries: `[payload, destinations, event or nil]` for a send, and the inbox position for a confirmation."""
 
     def __init__(self) -> None:
         self._pack = msgpack.Packer(buf_size=1024).pack
@@ -31,7 +31,7 @@ class RedoEncoder:
         return entry
 
     def encode_confirmation(self, position: int) -> bytes:
-        """Return the entry that confirms the deliveries up to this position."""
+        """Return the entry that confirms the deliveries up to this inbox position."""
         entry: bytes = self._pack(position)
         return entry
 

@@ -1,7 +1,7 @@
 """Who the members of a group are, and how the application's numbers relate to the model's.
 
 In each epoch the model starts afresh, with processes 1 to n and messages from 1, while the application keeps its
-numbers. So the members 1, 2 and 5 have the ranks 1, 2 and 3.
+numbers. So the members 1, 2 and 5 have the member ranks 1, 2 and 3.
 """
 
 from __future__ import annotations

@@ -2,11 +2,10 @@
 
 The checker covers every order of steps, so the choice cannot break safety. It must only be fair, and not wasteful.
 
-A packet is offered to the model on arrival, and waits in the *backlog* if it is refused. A *direct* model has only
-sends and receipts. Any other may buffer messages, whose payloads then stay in `contents`, and may have *internal*
-steps, which it takes by itself. Those that deliver a message or pass it on for the first time are *urgent*, and taken
-at once. The others, such as heartbeats, may be possible for ever, and are *paced*: only a few are taken at each tick of
-the clock.
+A packet is offered to the model on arrival, and waits in the *backlog* if it is refused. A model that is not direct may
+buffer messages, whose payloads then stay in `contents`, and may have *internal* steps, which it takes by itself. Those
+that deliver a message or pass it on for the first time are *urgent*, and taken at once. The others, such as heartbeats,
+may be possible for ever, and are *paced*: only a few are taken at each tick of the clock.
 """
 
 from __future__ import annotations

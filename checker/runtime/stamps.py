@@ -2,9 +2,9 @@
 
 A member that has run a release up to 0.9 in this epoch has not tracked its causal past. A stamp whose past includes
 such a time is *partial*. Once a member has seen that all others are upgraded, it publishes its number of sends as its
-*baseline*. All that a partial stamp leaves out was sent before that, so the baselines of all members complete it.
+*stamp baseline*. All that a partial stamp leaves out was sent before that, so the baselines of all members complete it.
 
-Lists are indexed by rank.
+Lists are indexed by member rank.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Keeps the records of a durable node in an SQLite file, with a redo log and the application's own tables.
+"""Keeps the store records of a durable node in an SQLite file, with a redo log and the application's own tables.
 
 `tables` has the layout, `wal` notices a lost write-ahead log, and `application_sql` restricts the application's SQL.
 """

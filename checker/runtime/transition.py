@@ -7,7 +7,8 @@ survivor accepts no new message, takes no packet of those who leave, and tells a
    they had made by then. If no model has transmitted anything during a round, all that can be delivered is delivered.
 2. It *freezes*: its model takes no more steps. It sends each destination the messages that may not have reached it.
 3. When all survivors are frozen, and it has all their packets, it *hands over* the messages of those who leave.
-4. It is *ready* when the survivors have acknowledged these. So once all are ready, nobody needs more of this epoch.
+4. It is ready for the next epoch when the survivors have acknowledged these. So once all are ready, nobody needs more
+   of this epoch.
 5. It begins the next epoch when all survivors are ready, or when one of them has begun it.
 
 So at each member, all deliveries of one epoch precede those of the next, which keeps causal order across the change.

@@ -4,7 +4,7 @@ Only `precede check` does this: the other jobs need shortest counterexamples, or
 violation ends the check, whichever search has found it, unless a verdict that the user has asked for by name is lost.
 Otherwise the check shows what was found, and goes on.
 
-All decisions go by *work*, in calls of a user's model, and never by a clock. The seed is fixed, so the answer repeats.
+All decisions go by work, in calls of a user's model, and never by a clock. The seed is fixed, so the answer repeats.
 If nothing is violated, the result is that of a check without directed runs.
 """
 

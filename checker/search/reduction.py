@@ -1,9 +1,9 @@
 """Decides when `--engine auto` searches global states with partial-order reduction, and completes that search.
 
 The reduced search keeps the verdicts, but its counterexamples may be longer, and it cannot show a fair cycle. So
-`search_states` puts it between two *full* searches, which have no reduction. The first finishes a small problem, and
+`search_states` puts it between two *full searches*, which have no reduction. The first finishes a small problem, and
 finds short counterexamples. The last looks for shorter counterexamples than the reduced search has found, and for the
-fair cycles that it has not ruled out. The marks of only one of these searches count.
+fair cycles that it has not ruled out. The coverage marks of only one of these searches count.
 """
 
 from __future__ import annotations

@@ -43,7 +43,7 @@ COMPONENT_METRICS = {
 
 @dataclass(frozen=True)
 class Outcome:
-    """The raw results of a run, for each copy c and signal g. A wait is *false* once nothing justifies it."""
+    """The raw results of a run, for each copy c and signal g. `simulation` defines a false wait."""
 
     delivered: NDArray[np.float64]  # [c]: the time of delivery, or `NEVER`
     buffered: NDArray[np.bool_]  # [c]: whether it had to wait

@@ -1,8 +1,8 @@
 """Records a simulated run: the sizes of its packets, how long copies wait, and which deliveries are wrong.
 
 `Simulation` reports each event to a `RunRecorder`, which never influences the run. Its `PastTracker` follows the true
-order of messages beside the model. A delivery is *too early* if a message that must precede it is still missing, and a
-wait is *false* once none is.
+order of messages beside the model. A delivery is too early if a message that must precede it is still missing, and a
+wait is false once none is.
 
 `p` is a process (from 1). `m` is a message and `c` a copy, both as indices into the `Schedule`.
 """

@@ -3,9 +3,10 @@
 A child gets a process group of its own, so a terminal's Ctrl-C does not reach it, and it is killed with all that it has
 started: `java` may be a script that starts Java.
 
-A precede that is killed with SIGKILL cannot clean up. So each child has a *guard*: a shell that waits for the end of a
-pipe from this process, and then kills the group. Linux's PR_SET_PDEATHSIG would not do: it reaches no grandchild, and
-fires as soon as the thread that started the child ends. A system without `/bin/sh`, such as Windows, has no guards.
+A precede that is killed with SIGKILL cannot clean up. So each child has a *guard process*: a shell that waits for the
+end of a pipe from this process, and then kills the group. Linux's PR_SET_PDEATHSIG would not do: it reaches no
+grandchild, and fires as soon as the thread that started the child ends. A system without `/bin/sh`, such as Windows,
+has no guards.
 """
 
 from __future__ import annotations

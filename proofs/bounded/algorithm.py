@@ -6,7 +6,8 @@ Example: the key ("D", 1, 3) in a state of `ks` holds the formula for "the messa
 3". A method does not know which process acts or which message arrives; the solver chooses that. So it computes, from
 the formulas before the step and those of the `Event`, the formulas after it for all choices at once.
 
-A `Bit` is a Python bool or a Z3 formula, and `Bits` maps keys to them. A message's *origin* is the step that sends it.
+A `Bit` is a Python bool or a Z3 formula, and `Bits` maps keys to them. A message is named by its origin (see
+`bounded`).
 """
 
 from __future__ import annotations
@@ -73,7 +74,7 @@ class StepResult:
 class Algorithm:
     """Base class of the encodings. `settings` holds the parameters of the algorithm.
 
-    `readings` maps each ambiguous step of the paper to the letter of the chosen interpretation, its *reading*.
+    `readings` maps each ambiguous step of the paper to the letter of the chosen interpretation, its reading.
     """
 
     readings: Mapping[str, str]

@@ -2,7 +2,7 @@
 
 It is computed from the steps alone, whatever the algorithm stores. A past is a set of named `Bit`s. Example: step 1
 sends a message, and P2 receives it in step 2. The past of P2 then has ("sent", 1) and ("got", 1, 2): message 1 is
-delivered at P2. A message is named by its *origin*, the number of the step that sends it.
+delivered at P2. A message is named by its origin (see `bounded`).
 
 The dependencies of semantic order are kept separately.
 """

@@ -1,6 +1,6 @@
 """Boolean encoding of the algorithm of Jang et al. (`models/jang.py`) for bounded model checking.
 
-A process stores a set CI of *tuples* (message, D), where D lists the destinations that the message must still reach. A
+A process stores a set CI of tuples (message, D), where D lists the destinations that the message must still reach. A
 copy carries the sender's tuples as CI_m, and in DC the messages that it waits for. DLV records a process's deliveries.
 S1 to S5 (send) and R1 to R9 (receipt) are the paper's steps. Some readings allow several tuples per message.
 

@@ -5,7 +5,7 @@ the algorithm's runs, and `History` their true causal pasts.
 
 Except for Delivery, one local step shows a violation. In a shortest violating run every other step lies in its past,
 since a step that nothing depends on could be omitted. Each encoding restricts the search to such runs, which makes it
-faster. A message is named by its *origin*, the number of the step that sends it.
+faster. A message is named by its origin (see `bounded`).
 """
 
 from __future__ import annotations

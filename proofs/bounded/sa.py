@@ -3,7 +3,7 @@
 A process keeps a matrix M, where M[a, b] counts the messages from a that b must deliver first, and attaches it to each
 message (as Mm). DELIV[a] counts its deliveries from a. The idea of SA is to keep M sparse. Any message to b carries
 column b and waits for it, so its sender can replace that column by one entry, "wait for this message". When M has more
-than K non-zero entries, a process sends an *extra message*, a control message (signal), just for this purpose. A step
+than K non-zero entries, a process sends an extra message, a control message (signal), just for this purpose. A step
 sends at most one to each process, since that leaves only one entry in its column.
 
 Counters are unary, and `or_zero(n, keep)` clears the counter n unless `keep` holds. Labels such as d1 are the model's

@@ -6,7 +6,7 @@ hides a violation or lengthens the shortest counterexample.
 
 Example: in the run "P1 sends to P2; P2 receives it", step 1 has at[1], sends and dests[2] true, and step 2 has at[2]
 and receives[1]. The solver chooses only these variables. States and packet contents are formulas over them, which the
-`Algorithm` computes step by step. A message or signal is named by its *origin*, the number of the step that sends it.
+`Algorithm` computes step by step. A message or signal is named by its origin (see `bounded`).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Prove theorems with Z3: each condition with every seed, and each non-vacuity check once. Results are cached.
 
-A *condition* is one implication for Z3 to decide. It counts only if all random seeds agree, so that no proof rests on a
-lucky search. A *non-vacuity check* asks Z3 to satisfy the hypotheses, since contradictory ones would prove anything.
+A condition (see `theorem`) counts only if all random seeds agree, so that no proof rests on a lucky search. A
+*non-vacuity check* asks Z3 to satisfy the hypotheses, since contradictory ones would prove anything.
 Many theorems rest on the same inductive invariant; the cache lets them share its conditions.
 """
 

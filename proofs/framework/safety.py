@@ -87,7 +87,7 @@ def unsafe_reading(
     conditions: Callable[[], Sequence[Condition]],
     options: tuple[str, ...] = (),
 ) -> Theorem:
-    """Return the refuted claim that an algorithm keeps causal order under a *reading*, such as RST-1b: one
+    """Return the refuted claim that an algorithm keeps causal order under a reading, such as RST-1b: one
     interpretation of an ambiguous step of its paper.
 
     `conditions` builds what Z3 must refute. `precede check` with 3 processes, 3 sends and `options` finds a

@@ -1,7 +1,7 @@
 """Inductions whose non-vacuity checks are limited to a few elements, and the selection of hypotheses by name.
 
 A proof by induction would be vacuous if an action's guard contradicted the invariant. So for each action Z3 must find a
-*witness*: a model of both. With quantifiers that search may not end, but Z3 finds a witness at once when told that
+witness: a model of both. With quantifiers that search may not end, but Z3 finds a witness at once when told that
 there are, say, only three processes and three messages. A model with that limit is also a model without it.
 
 In formulas, p is any process and m any message; i and j are the sender and the receiver of an action.

@@ -1,16 +1,16 @@
-"""Ask Z3 how a run can go on to violate causal order when one process or message, the *holder*, lacks some facts.
+"""Ask Z3 how a run can go on to violate causal order when one process or message, the holder, lacks some facts.
 
 The run so far is a `Cut`, and a *continuation* is a sequence of further sends and receipts. This module encodes the
 steps of `minimal_cut.Observer` as Boolean formulas. Example: P1 has sent a to P2 and P3, and lacks the fact (a, P2). Z3
 finds "P1 sends b to P2; P2 receives b", which overtakes a.
 
-On request Z3 also finds a *twin*: the same run with fewer destinations for some messages (here, a goes to P3 alone).
-The holder's facts are exactly those required in the twin, all that act have the same facts in both runs, and in the
-twin the last delivery is correct. An algorithm that sees only facts must then be wrong in one of the two runs: it
-delivers too early in the first, or waits for nothing in the twin.
+On request Z3 also finds an indistinguishable twin: the same run with fewer destinations for some messages (here, a goes
+to P3 alone). The holder's facts are exactly those required in the twin, all that act have the same facts in both runs,
+and in the twin the last delivery is correct. An algorithm that sees only facts must then be wrong in one of the two
+runs: it delivers too early in the first, or waits for nothing in the twin.
 
-The algorithm in these runs keeps only facts. A *copy* (a message to one destination d) carries its sender's facts, and
-waits for each m with a fact (m, d). A fact is *required* where m is known, but neither its delivery at d nor a later
+The algorithm in these runs keeps only facts. A copy (a message to one destination d) carries its sender's facts, and
+waits for each m with a fact (m, d). A fact is required where m is known, but neither its delivery at d nor a later
 send to d; all but the holder start with just those. The holder is the process `cut.at`, or the copy `cut.copy`.
 
 The encoding is bounded model checking. Each step has one Boolean per possible `Move`: a process receives the message
@@ -72,9 +72,9 @@ class Continuations:
         self.steps = sends + len(cut.in_transit) + sends * (cut.processes - 1)
         self.step_moves: list[dict[Move, Bit]] = []  # per step: which move it makes
         self.violated: list[Bit] = []  # per step: whether it violates causal order
-        self.wants_twin = z3.Bool("twin")  # whether a twin is requested
+        self.wants_twin = z3.Bool("twin")  # whether an indistinguishable twin is requested
         self.twin_dests = {(m, d): z3.Bool(f"to{m}{d}") for m in cut.sent for d in cut.sent[m].dests}
-        """For each (message, destination): whether the twin run addresses it."""
+        """For each (message, destination): whether the indistinguishable twin run addresses it."""
         self._moves = [*self._possible_sends(), *self._possible_receipts()]
         self._unroll()
 
@@ -105,7 +105,7 @@ class Continuations:
         return Continuation(tuple(self._read_moves(model, max_steps)), self._read_twin(model) if twin else None)
 
     def _read_twin(self, model: z3.ModelRef) -> Cut:
-        """Return the twin run from a model: the destinations that each message keeps."""
+        """Return the indistinguishable twin run from a model: the destinations that each message keeps."""
         sends = (
             (m, replace(sending, dests=frozenset(d for d in sending.dests if _is_true(model, self.twin_dests[m, d]))))
             for m, sending in self.cut.sends
@@ -201,7 +201,7 @@ class Continuations:
     def _encode_send(self, now: SymbolicState, then: SymbolicState, sends: dict[Move, Bit]) -> None:
         """Write the effect of the step's send, if any, into the next state `then`."""
         processes, any_send = self.cut.process_ids, disj(sends.values())
-        # A send needs a free placeholder, and a sender that cannot tell the run from its twin.
+        # A send needs a free placeholder, and a sender that cannot tell the run from its indistinguishable twin.
         self.solver.add(implies(any_send, neg(conj(now.is_sent.values()))))
         self.solver.add(*(implies(is_made, self._same_state_in_twin(move.process)) for move, is_made in sends.items()))
         sends_at = {p: disj(is_made for move, is_made in sends.items() if move.process == p) for p in processes}
@@ -255,7 +255,7 @@ class Continuations:
         violates = disj([conj([known[m], now.dests[m, receiver], neg(now.delivered[m, receiver])]) for m in others])
         violates = both(is_made, violates)
         for m in others:
-            if m in self.cut.sent:  # in the twin, the same delivery must be in causal order
+            if m in self.cut.sent:  # in the indistinguishable twin, the same delivery must be in causal order
                 needed = conj([known[m], self.twin_dests[m, receiver], neg(now.delivered[m, receiver])])
                 self.solver.add(implies(both(self.wants_twin, violates), neg(needed)))
         # The effect: x is delivered, and the receiver merges the copy's past and facts (theirs) with its own (ours).
@@ -285,7 +285,7 @@ class Continuations:
             yield implies(self.wants_twin, iff(required.get(fact, False), bit))
 
     def _required_in_twin(self, known: frozenset[MessageId], delivered: frozenset[Fact]) -> FactBits:
-        """Return the facts that this past requires in the twin."""
+        """Return the facts that this past requires in the indistinguishable twin."""
         in_twin = {}
         for m in known:
             for d in self.cut.sent[m].dests:
@@ -297,14 +297,14 @@ class Continuations:
         return in_twin
 
     def _required_on_twin_copy(self, copy: Copy) -> FactBits:
-        """Return `Cut.required_on(copy)` for the twin, as a formula per fact."""
+        """Return `Cut.required_on(copy)` for the indistinguishable twin, as a formula per fact."""
         message, receiver = copy
         sending = self.cut.sent[message]
         required = self._required_in_twin(sending.known, sending.delivered)
         return {(m, d): bit for (m, d), bit in required.items() if d not in sending.dests - {receiver}}
 
     def _same_state_in_twin(self, p: int) -> Bit:
-        """Return the formula: process p has the same facts in the twin, unless it is the holder."""
+        """Return the formula: process p has the same facts in the indistinguishable twin, unless it is the holder."""
         if self.cut.copy is None and p == self.cut.at:
             return True
         in_twin = self._required_in_twin(self.cut.known_at(p), self.cut.delivered_known_at(p))

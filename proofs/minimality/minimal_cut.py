@@ -4,7 +4,7 @@ Kshemkalyani and Singhal *require* a fact (m, d) (their Propagation Constraints)
 d or a later message to d is known too. Example: after P1 sends a and then b to P2, only (b, P2) is required of P1,
 since b itself waits for a.
 
-`minimal_facts` takes facts away from one process or one copy, the *holder*. A `Cut` is the holder's causal past.
+`minimal_facts` takes facts away from one process or one copy, the holder. A `Cut` is the holder's causal past.
 `Observer` runs on from there, to show whether causal order survives. It keeps only facts and the ids of known messages,
 and delivers a copy at d once d has delivered each m with a fact (m, d) on the copy.
 """

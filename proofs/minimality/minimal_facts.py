@@ -5,14 +5,15 @@ overtake it. So that fact is necessary.
 
 The search tests one process state or one message in transit, the *holder*. It starts from the holder's causal past, the
 *cut*, in which all others have the facts that the paper requires. A set of facts is *sufficient* if, given to the
-holder, no *continuation* (further sends and receipts, up to a bound) violates causal order.
+holder, no continuation (further sends and receipts, up to a bound) violates causal order.
 
 1. Take a smallest set that is not yet ruled out, and ask Z3 for a violating continuation. If there is none, stop.
 2. Otherwise replay it in `Observer`, an algorithm that uses only facts, to see which missing facts would block it.
 3. Rule out the sets that have none of these, and repeat. No sufficient set is lost: more facts only block more.
 
-Could a cleverer algorithm do without a fact? Not if there is a *twin*: a run that looks the same to the acting
-processes, but in which the same delivery is correct. In the example, it is the run in which a went to P3 alone.
+Could a cleverer algorithm do without a fact? Not if there is an *indistinguishable twin*: a run that looks the same to
+the acting processes, but in which the same delivery is correct. In the example, it is the run in which a went to P3
+alone.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 An action is a guard and the new value of each relation, in terms of the old state `s`. `S` is an arbitrary state, and
 `HYPOTHESES` are the axioms and the inductive invariant in it. `steps(label, x, y)` is x, or y if a mutation test has
-left that step out; `LABELS` lists the steps. A *ghost* is state that exists only in the proof. Z3 proves each
+left that step out; `LABELS` lists the steps. `framework.counting` says what a ghost is. Z3 proves each
 `Condition(name, hypotheses, goal)`. In `THEOREMS`, `steps` are the labels that a proof needs, but for a refutation the
 length of its run. `Theorem` explains the other fields, and `catalog.NOT_MECHANISED` the arguments `on_paper`.
 CO is causal order. Ids such as KS-6c name readings (see models/papers/).

@@ -1,15 +1,16 @@
 """Proof that the histories engine misses no violation, for any number of processes and steps.
 
-The engine (docs/internals/histories.md) never builds global states. It collects a *closure*: single process states and
-*copies* (packets to one process), each with its causal past. A state may receive any copy that is *compatible* with it,
+The engine (docs/internals/histories.md) never builds global states. It collects a closure: single process states and
+copies (packets to one process), each with its causal past. A state may receive any copy that is compatible with it,
 that is, whose past agrees with its own. For example, P1 before its first send is not compatible with a reply to that
 send. The proof is an induction over real runs: each state and copy that occurs is in the closure, and a copy in transit
 is compatible with its receiver's state, so the closure also has the result of the receipt.
 
-Here the sort `Message` stands for an *event*: any step that transmits packets. m, n and x are events, sender(m) is the
-process of m, hb(m, n) says that m happened before n, and before(m, n) that both also belong to one process. The
-algorithm is arbitrary (`starts` to `answers`), and so is the network (`blocks`, `lost`, `repeated`). A crash or restart
-is an internal step. The engine first tries *light* pasts, which record less and so only enlarge the closure.
+Here the sort `Message` stands for a *transmitting event*: any step that transmits packets. m, n and x are events,
+sender(m) is the process of m, hb(m, n) says that m happened before n, and before(m, n) that both also belong to one
+process. The algorithm is arbitrary (`starts` to `answers`), and so is the network (`blocks`, `lost`, `repeated`). A
+crash or restart is an internal step. The engine first tries light pasts, which record less and so only enlarge the
+closure.
 """
 
 from __future__ import annotations

@@ -1,17 +1,17 @@
 """Proof that the histories engine reports no false violation if it records full pasts.
 
-The engine collects a *closure*: process states and copies (packets to one process), each with its causal past. A *full*
+The engine collects a closure: process states and copies (packets to one process), each with its causal past. A full
 past also records the past of each event in it. The engine lets a state receive any copy whose past agrees with its own
-(is *compatible*), although it may have found the two in different runs. So we must build one run that has both.
+(is compatible), although it may have found the two in different runs. So we must build one run that has both.
 
 Take such a state `HERE` and copy `C`. First, the closure keeps all pasts `well_formed`. Second, the events of both
 pasts, their `union`, can be replayed one by one, each with exactly its own past. Then the receiver has the past of
 `HERE`, and `C` is in transit. For example, if `HERE` knows only event a and `C` stems from b, the run performs a and b.
 
-The sort `Message` stands for an *event*, a step that transmits packets. In formulas, m, n and x are events, c and e
-copies, and p is a process. sender(m) is the process of m, and hb(m, n) says that m happened before n. of(c) is the
-event that transmitted copy c, to(c) its receiver, and ahead(e, c) says that e entered the same channel before c. Two
-events may be the same send in different runs, so only a single past orders them.
+The sort `Message` stands for a transmitting event, a step that transmits packets. In formulas, m, n and x are events, c
+and e copies, and p is a process. sender(m) is the process of m, and hb(m, n) says that m happened before n. of(c) is
+the event that transmitted copy c, to(c) its receiver, and ahead(e, c) says that e entered the same channel before c.
+Two events may be the same send in different runs, so only a single past orders them.
 """
 
 from __future__ import annotations

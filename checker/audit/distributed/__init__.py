@@ -11,9 +11,9 @@
 
 `spans` turns OpenTelemetry's spans into events first. All steps use only `datasets` and `partitioning`, not Spark.
 
-An event's *rank* is its index in the order of the whole log, and a *range* is a partition of consecutive ranks. A
-*slice* has some consecutive events of each process. The *home* of a message is the slice of its send. Data moves in
-*blocks*: Arrow tables, each addressed to a partition, in a named *stream* such as "rows" (the columns of
-`tables.EVENTS`). A task of `map` gets one block, and one of `reduce` all `Streams` of a partition. `scatter` addresses
-each row of a table. A *report* is a task's small result for the driver.
+An event's *log rank* is its index in the order of the whole log, and `ranges` sorts the events into ranges of
+consecutive ranks. A *slice* has some consecutive events of each process. The *home partition* of a message is the slice
+of its send. Data moves in the blocks of `datasets`, in streams such as "rows" (the columns of `tables.EVENTS`). A task
+of `map` gets one block, and one of `reduce` all `Streams` of a partition. `scatter` addresses each row of a table. A
+*task report* is its small result for the driver.
 """

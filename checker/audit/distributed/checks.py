@@ -1,8 +1,8 @@
 """Divide the messages and their vector clocks among partitions, and run the checks of one process in each.
 
 There are 2 n partitions. The first n share the *frequent* keys, which are too large for one task: partition i gets
-the messages that were sent in slice i (their *home*), and then the `witnesses` that it needs from the others. Without
---key, all messages go there. The other n partitions get whole keys, by their hashes, and need nothing more.
+the messages that were sent in slice i (their home partition), and then the `witnesses` that it needs from the others.
+Without --key, all messages go there. The other n partitions get whole keys, by their hashes, and need nothing more.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from .vector_clocks import compute_clocks
 from .witnesses import Witnesses
 
 MAX_WITNESS_CELLS = 200_000_000
-"""The most events of the witnesses of a partition, times the entries of their clocks."""
+"""The most events of the witness deliveries of a partition, times the entries of their clocks."""
 FREQUENT = "frequent "
 """The prefix of the streams of the first n partitions, so that they can be read without the others."""
 
@@ -97,7 +97,7 @@ class Checker:
         return run_until_agreed(run)
 
     def _divide(self, per_key: bool) -> tuple[_Plan, Dataset]:
-        """Return the rows, their clocks and their witnesses, addressed to the partitions that check them."""
+        """Return the rows, their clocks and their witness deliveries, addressed to the partitions that check them."""
         messages = self.messages
         plan = _Plan(
             facts=messages.facts,

@@ -1,6 +1,6 @@
 """Build the execution of a log without message ids in partitions, from the receipts that `logged_clocks` has found.
 
-A *receipt* is an event whose clock has learnt of an event of another process, its *source*. All receipts from one
+`matching.clock_checks` defines a clock receipt, and `matching.clock_inference` its source. All receipts from one
 source go to the range of that source, where they become a send and its deliveries. These return to the ranges of their
 lines. If instead the texts of all lines name their messages, those ids are used. `matching.clock_inference` has the
 rules.

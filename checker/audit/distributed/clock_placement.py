@@ -1,8 +1,8 @@
-"""Survey the vector clocks of an execution, and choose the partition in which each event is checked, its *home*.
+"""Survey the vector clocks of an execution, and choose each event's home partition, in which it is checked.
 
 Sampled events cut each host's events, in clock order, into *segments*. Segments whose clocks have similar sums share a
-partition. That sum is a logical time, so a receipt usually has the same home as its send, whatever the order of the
-lines. A *host* is a process, and an event's `own` counter is its host's entry in its clock.
+partition. That sum is a logical time, so a clock receipt usually has the same home as its send, whatever the order of
+the lines. `matching.clock_events` defines a host and an event's `own` value.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class Placement(NamedTuple):
         return build_events(restore_columns(table, EVENTS), parse_clocks(table["clock"]), self.owners, self.hosts)
 
     def find_homes(self, host: Array, own: Array) -> Array:
-        """Return the home of the event that each entry {host: own} names, if there is such an event."""
+        """Return the home partition of the event that each entry {host: own} names, if there is such an event."""
         return np.asarray(self.homes[search_index(self.ends, host, own)])
 
     def scatter_to_ranges(self, stream: str, table: pa.Table, by: str = "rank") -> Iterator[Block]:

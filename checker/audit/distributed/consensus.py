@@ -1,7 +1,8 @@
 """Answer the questions of `scope.Scope` for a whole execution, although each task has only a partition of it.
 
-A *question* is a named fact about the whole log, such as "an id is sent twice". Some have an answer for each *label*, a
-tuple such as (service, topic) that means the same in all partitions. A `Labeller` gives the labels of array indices.
+A *log question* is a named fact about the whole log, such as "an id is sent twice". Some have an answer for each
+*question label*, a tuple such as (service, topic) that means the same in all partitions. A `Labeller` gives the labels
+of array indices.
 
 A task answers each question from the *totals* that it was given, or else from its own events. It reports both its
 contributions and the answers that it used. The driver adds the contributions up, and accepts the results only if every
@@ -99,7 +100,7 @@ class PartitionScope(Scope):
         return np.array(answer, bool)
 
     def find_mixed(self, question: str, group: Array, is_rare: Array, label: Labeller) -> Array:
-        """Return a mask of the rare entries whose group is *mixed*: some partition has an entry of it that is not rare.
+        """Mask the rare entries in a *mixed group*: one with an entry that is not rare in some partition.
 
         Only the labels of their groups reach the driver, so the caller marks as *rare* the kind of which there are few.
         """

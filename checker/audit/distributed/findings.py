@@ -1,8 +1,9 @@
 """Describe the findings of each partition, and merge them into the fields of the execution's document.
 
-Each task runs `check_partition`. Its report to the driver has counts and a few examples. Its long lists, "violations"
-and the keys of each kind of finding, are streams instead, which shrink on their way. On the driver, `Findings` adds up
-the counts, and cuts each list to its first entries in the order of the log, that is by their *rank*.
+Each task runs `check_partition`. Its report to the driver has counts and a few examples. Its long lists,
+"violations" and the keys of each kind of finding, are streams instead, which shrink on their way. On the driver,
+`Findings` adds up the counts, and cuts each list to its first entries in the order of the log, that is by their log
+rank.
 """
 
 from __future__ import annotations

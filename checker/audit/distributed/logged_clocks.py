@@ -1,10 +1,10 @@
 """Check logged vector clocks in partitions, with the rules of `matching.clock_checks`. Times play no part.
 
-An entry {host: n} of a clock *names* the n-th event of that host. The *news* of an event are the entries that have
-grown since the previous event of its host. Each is checked against the clock of the event that it names.
+`matching.clock_events` says which event an entry of a clock names, and which entries are an event's news. Each of the
+news is checked against the clock of the event that it names.
 
-1. Each range sends its events to their homes (see `clock_placement`), and the last event of a segment also to the next
-   segment. For each entry that names an event with another home, it sends a *request* there.
+1. Each range sends its events to their home partitions (see `clock_placement`), and the last event of a segment also to
+   the next segment. For each entry that names an event with another home, it sends a request there.
 2. Each home answers its requests, and checks the events whose news all name events that belong there.
 3. The other events, usually few, are checked once the answers have arrived.
 

@@ -1,7 +1,7 @@
 """Bring all events with one message id into one task, and match them there with the rules of one process.
 
 That settles ambiguous ids, retries, which attempt of a message counts, and who its consumer is. From here on, processes
-are numbers, and a message is the rank of its first event. The results are:
+are numbers, and a message is the log rank of its first event. The results are:
 
 - "rows": the events of each message that has a send, for `checks`. `key_hash` is that of the message's key in lower
   case, or -1, and `position` the event's index in its process. A batch `is_tied`, and shares one `tied_position`.
@@ -136,7 +136,8 @@ def _scatter_by_id(positions: Positions, partitions: int, block: Block) -> Itera
 def _find_frequent_keys(sample: list[dict[str, int]], sample_weight: int, size: int, rules: OrderRules) -> Array:
     """Return `Messages.frequent_keys`. Each row of the sample stands for `sample_weight` rows.
 
-    Raises PartitionsTooLarge if their rows crowd into one home, as when a slice has many sends with many deliveries.
+    Raises PartitionsTooLarge if their rows crowd into one home partition, as when a slice has many sends with many
+    deliveries.
     """
     keys = Counter(row["key_hash"] for row in sample)
     frequent = {key for key, count in keys.items() if key >= 0 and 4 * sample_weight * count > size}
@@ -186,7 +187,7 @@ def _match(
 
 
 def _ask_for_checks(handlers: Handlers, chosen: Array) -> None:
-    """Call the rules of the later checks only for the questions that they put to the scope (see `consensus`).
+    """Call the rules of the later checks only for the log questions that they put to the scope (see `consensus`).
 
     Those are best settled here, where each event is in exactly one partition.
     """

@@ -5,8 +5,8 @@ overrides one step for one of them:
 
 1. The messages that link its sends are missing. So causal order comes from precomputed vector clocks, and whatever else
    needs the whole log is read from columns that `messages` has filled.
-2. Besides its *own* messages, it may hold *witnesses*: copies of other partitions' messages with which its own must be
-   compared (see `witnesses`). Their findings belong to those partitions, and are left out here.
+2. Besides its own messages, it may hold witness deliveries: copies of other partitions' messages with which its own
+   must be compared (see `witnesses`). Their findings belong to those partitions, and are left out here.
 3. Some decisions need the findings of all partitions, which are exchanged through `scope` (see `consensus`).
 """
 
@@ -61,7 +61,7 @@ class PartitionHandlers(Handlers):
     the columns of those clocks. `totals` are the answers of all partitions from the previous round.
     """
 
-    home: int | None  # the slice whose sends are the partition's own; None if it has no witnesses
+    home: int | None  # the slice whose sends are the partition's own; None if it has no witness deliveries
     is_concurrent: bool  # whether any process may serve two requests at once
     rank: Array  # of each event in the whole log; -1 for the rows of the directory
     homes: Array  # of each event: the slice of its message's send
@@ -70,7 +70,7 @@ class PartitionHandlers(Handlers):
     orders: dict[str, ClockOrder]  # `SEQUENTIAL`, and once they are needed, those of `concurrency`
     order_name: str  # the one that is `causality`
     weights: dict[str, Array]  # by order: for how many deliveries each event stands; see `Witnesses.weigh`
-    all_pairs: int = 0  # with witnesses: the partition's share of `count_all_pairs`, which the driver assigns
+    all_pairs: int = 0  # with witness deliveries: the partition's share of `count_all_pairs`, which the driver assigns
 
     def __init__(
         self,
@@ -126,7 +126,7 @@ class PartitionHandlers(Handlers):
     # 2. Findings and counts for the own messages only
 
     def select_own(self, events: Array) -> Array:
-        """Return the events that belong to no witness."""
+        """Return the events that belong to no witness delivery."""
         return np.asarray(events[self.is_own[events]])
 
     def build_pairs(self, events: Array, latest: Array) -> Pairs:

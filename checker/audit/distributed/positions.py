@@ -1,4 +1,4 @@
-"""Give each event its position within its process, and the *slice* in which causality is followed through it.
+"""Give each event its position within its process, and the slice in which causality is followed through it.
 
 A slice has some consecutive events of each process. Any such division gives the same result, but `vector_clocks` is
 quickest if few messages lead from one slice into another. So if the ranges of the log are not periods of time, as with

@@ -1,10 +1,10 @@
 """Answer prefix queries (count, last, maximum) on sorted lists that are too long for one task.
 
-Each list is a *chain* of *entries*, which have a `category` and some values. A *query* names a place in a chain. For
-each category, its answer has the last entry up to that place, that entry's *ordinal* (how many there are), and for each
-value an entry where it is greatest. If a category has the values 5, 9, 2, 11, a query behind the third gets the entry
-"2" with the ordinal 3, and the entry "9". Entries and queries have a `home`, the partition that they come from.
-`witnesses` says what they stand for.
+Each list is a *sorted chain* of *chain entries*, which have a `category` and some values. A *prefix query* names a
+place in a chain. For each category, its answer has the last entry up to that place, that entry's *ordinal* (how many
+there are), and for each value an entry where it is greatest. If a category has the values 5, 9, 2, 11, a query behind
+the third gets the entry "2" with the ordinal 3, and the entry "9". Entries and queries have a `home`, the partition
+that they come from. `witnesses` says what they stand for.
 
 Entries and queries are sorted together into ranges. Only one chain goes on from a range into the next, so the driver
 passes on no more than the answer to a query at the end of each range.
@@ -63,8 +63,8 @@ def offer_rows(partition: int, stream: str, table: pa.Table, size: int) -> Itera
 def search_prefixes(offered: Dataset, size: int) -> Dataset:
     """Answer the queries in the cached results of `offer_rows`, and return two cached streams.
 
-    "requests" go to the home of each entry in an answer, with its `message` and the `asker`. "ordinals" go to the home
-    of the query, with the `rank`, `tag` and `ordinal` of each last entry that has a tag.
+    "requests" go to the home partition of each entry in an answer, with its `message` and the `asker`. "ordinals" go to
+    the home of the query, with the `rank`, `tag` and `ordinal` of each last entry that has a tag.
     """
     sample = offered.collect_table("sample") or pa.table({name: np.zeros(0, np.int64) for name in PLACE})
     count = partitioning.count_partitions(sample.num_rows, min(size, partitioning.SAMPLES_PER_PARTITION))
@@ -185,14 +185,14 @@ def _answer(number: int, streams: Streams) -> Iterator[Block]:
 
 class _Queries(NamedTuple):
     chain: Array
-    asker: Array  # its home
+    asker: Array  # its home partition
     end: Array  # how many entries come before it
 
 
 def _locate_queries(entries: pa.Table, queries: pa.Table) -> _Queries:
     """Locate the sorted queries among the sorted entries.
 
-    A query is left out if its home has all entries between its previous query and this one.
+    A query is left out if its home partition has all entries between its previous query and this one.
     """
     end = np.searchsorted(_encode(entries), _encode(queries), "right")
     order = np.argsort(queries["home"].to_numpy(), kind="stable")

@@ -1,8 +1,8 @@
 """Gather the steps of each slice, and compare each step with the one before it at its process.
 
-A *step* is a send, receipt or delivery in the short form of `messages`. The `TESTS` apply to such neighbours. Within a
-slice, its task runs them. It also passes on its first and last step of each process, the *borders*, and a task for that
-process applies the same tests to these.
+A *message step* is a send, receipt or delivery in the short form of `messages`. The `TESTS` apply to such neighbours.
+Within a slice, its task runs them. It also passes on its first and last step of each process, the *borders*, and a task
+for that process applies the same tests to these.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Decide from the slices whether an execution could have run with synchronous messages (see `order.crowns`).
 
-It could unless it has a *crown*: a cycle of messages, each of which is sent before the next one is delivered.
-A crown within one slice is one of the execution, and nearly every long log has such a crown. If no slice has one, each
-message becomes a rendezvous: before it is sent, each of its receivers tells the sender that it is ready. The execution
-has a crown exactly if that creates a causal cycle, which `vector_clocks` detects.
+It could unless it has a crown. A crown within one slice is one of the execution, and nearly every long log has such a
+crown. If no slice has one, each message becomes a rendezvous: before it is sent, each of its receivers tells the sender
+that it is ready. The execution has a crown exactly if that creates a causal cycle, which `vector_clocks` detects.
 """
 
 from __future__ import annotations

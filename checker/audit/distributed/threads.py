@@ -1,9 +1,9 @@
 """Compute the vector clocks of spans with no order between concurrent requests (see `handlers.concurrency`).
 
-A process may serve several *requests* at once. Each gets a *thread*, which counts as a process of its own. The start of
-a request, each of its events, and its end are *steps*, sorted by `tick` (the time) and then by `turn` (a tie-breaker).
-An event is *settled* once it is over. The "possible" order keeps all the order that requests may have, and the
-"certain" one only what they must have. An added process, the *hub*, tells the threads of settled events.
+That module defines requests, threads, the hub and settled events. The start of a request, each of its events, and its
+end are thread steps, sorted by `tick` (the time) and then by `turn` (a tie-breaker). The "possible" order keeps all the
+order that requests may have, and the "certain" one only what they must have. The hub tells the threads of settled
+events.
 
 The slices of spans are periods of time, and each step goes to the slice in which it is due. A slice gives threads to
 the requests that lie within it. The few that *cross* from one slice into another get theirs from the driver.

@@ -1,8 +1,8 @@
 """Give each send its vector clock, although each task sees only one slice: some consecutive events of each process.
 
-In each *round*, every slice runs vector clocks through its events, from what it has been told so far. It then tells
-the clock of each message to the other slices that deliver it. And a running maximum over the slices tells each of them
-how the clock of each process stands at its start. The clocks are exact once a round tells nothing new.
+In each *exchange round*, every slice runs vector clocks through its events, from what it has been told so far. It then
+tells the clock of each message to the other slices that deliver it. And a running maximum over the slices tells each of
+them how the clock of each process stands at its start. The clocks are exact once a round tells nothing new.
 
 So the slices need not be consistent cuts, and no timestamp is trusted. A round follows a process to its end, and one
 more message. A shortest causal chain visits each process once, so the rounds are bounded by the number of processes,
@@ -13,7 +13,7 @@ The streams, with their columns. `prepare_flow` makes the first four, and each r
 - "senders": each `sender` of a slice.
 - "flow": its events in causal order, as in `SliceFlow`, with the `index` of their message in "messages".
 - "messages": each `message` of a slice, and its `key_hash`.
-- "requests", to the home of a `message`: another `slice` that delivers it.
+- "requests", to the home partition of a `message`: another `slice` that delivers it.
 - "carried", in answer: the `id` of the message, its `clock`, and the `latest` time.
 - "final", gathered by process: the same for the process `id` at the end of a `slice`, which `_accumulate` turns into
 - "initial": the same at the start of the slice that receives it.
@@ -81,7 +81,7 @@ class SliceFlow(NamedTuple):
 
 
 class Clocks(NamedTuple):
-    """The stream "clocks", addressed to the homes, with an entry of each `clock` for each of the `senders`.
+    """The stream "clocks", addressed to the home partitions, with an entry of each `clock` for each of the `senders`.
 
     Its other columns are `message`, `key_hash`, `sender`, `number`, and `latest` for the time.
     """

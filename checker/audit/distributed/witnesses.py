@@ -1,14 +1,15 @@
 """Find the messages that a partition needs from others, if the deliveries that must be in order fill more than one.
 
-That is so for a frequent key, and without --key. Those messages are divided by their homes, the slices of their sends.
-Each check compares a delivery with only one of all that come before it in some list, its *witness*. Example: if the
-clock of m shows 40 sends of q, then m is early exactly if the one of those 40 that is handled last comes after it. With
-its witnesses added, a partition gives each of its own deliveries the finding of the whole log.
+That is so for a frequent key, and without --key. Those messages are divided by their home partitions, the slices of
+their sends. Each check compares a delivery with only one of all that come before it in some list, its
+*witness delivery*. Example: if the clock of m shows 40 sends of q, then m is early exactly if the one of those 40 that
+is handled last comes after it. With its witnesses added, a partition gives each of its own deliveries the finding of
+the whole log.
 
-The lists are the *chains* of `prefix_search`, which finds for a *query* the greatest *entry* of each category in a
-prefix. A *category* holds deliveries that every check treats alike, so an ordering group is a union of categories. For
-the number of ordered pairs, the last witness of a prefix gets a *weight*: how many deliveries of its category it stands
-for. Chains and categories are named by hashes of 63 bits.
+The lists are the sorted chains of `prefix_search`, which finds for a prefix query the greatest chain entry of each
+category in a prefix. A *category* holds deliveries that every check treats alike, so an ordering group is a union of
+categories. For the number of ordered pairs, the last witness of a prefix gets a *witness weight*: how many deliveries
+of its category it stands for. Chains and categories are named by hashes of 63 bits.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ def _hash(*columns: Any) -> Array:
 
 
 class Witnesses:
-    """The entries and queries of a partition, for a check `per_key` or of each process.
+    """The entries and prefix queries of a partition, for a check `per_key` or of each process.
 
     `events` are the deliveries that are compared, each with its `message` and `category`. `failures` are the others.
     """
@@ -80,7 +81,7 @@ class Witnesses:
         return list(zip(groups.tolist(), sizes.tolist(), strict=True))
 
     def list_rows(self) -> Rows:
-        """Yield the entries and the queries."""
+        """Yield the entries and the prefix queries."""
         missing = list(self._list_missing())
         for tag, order in enumerate(self.handlers.orders.values()):
             yield from self._list_predecessors(tag, order, missing)
@@ -153,7 +154,7 @@ class Witnesses:
         yield "queries", self._ask_for_predecessors(tag, order)
 
     def _ask_for_predecessors(self, tag: int, order: ClockOrder) -> pa.Table:
-        """Return a query for each key and sender, at each point that the clock of a delivered message names."""
+        """Return a prefix query for each key and sender, at each point that the clock of a delivered message names."""
         # A failed delivery is not compared, but `evidence` must see whether it hides a pair.
         message = np.append(self.message, self.handlers.execution.message[self.failures])
         keys, key_index = np.unique(self.lower_key[message], return_inverse=True)

@@ -93,7 +93,7 @@ class Monitor:
     """Monitors one *execution*, a run of a system. `observe` takes each event, and `finish` ends the log.
 
     It remembers the last `window` messages, and lets as many events wait for their sends. `verb` is the word for a
-    delivery in its findings. A *receipt* is the arrival of a message, which may be logged apart from its delivery.
+    delivery in its findings. A receipt is the arrival of a message, which may be logged apart from its delivery.
     """
 
     def __init__(self, window: int, verb: str = "delivered") -> None:

@@ -4,8 +4,8 @@ This serves the logs that the incremental `monitor` cannot check. The window hol
 When it is full, its older half is dropped.
 
 The newest lines can mislead: a delivery without a send may only be waiting for the line of that send. So the problems
-in a line are counted only once enough later lines have come. Such a line is *settled*. A violation is reported at once,
-and *withdrawn* if it is gone when its line is settled.
+in a line are counted only once enough later lines have come. Such a line is a *settled line*. A violation is reported
+at once, and *withdrawn* if it is gone when its line is settled.
 """
 
 from __future__ import annotations

@@ -13,9 +13,9 @@ and one *hub*, which count as processes of their own:
   learns of it, through an added delivery.
 - A request that starts first gets an added message from the hub, and so follows all that has settled.
 
-A *step* is any of these things that happen at a process. `list_steps` says when each is due, and `run_steps` turns the
-sorted steps into the new flow. Spark calls the two for each range of time (`distributed.threads`). Times are exact
-integers, *ticks*.
+A *thread step* is any of these things that happen at a process. `list_steps` says when each is due, and `run_steps`
+turns the sorted steps into the new flow. Spark calls the two for each range of time (`distributed.threads`). Times are
+exact integers, ticks (see `audit.tables`).
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ KINDS_OF_STEPS = 4
 STARTS, HAPPENS, SETTLES, ENDS = range(KINDS_OF_STEPS)
 """The kinds of steps: a request starts, an event happens, the event settles, and the request ends."""
 BEFORE_EVENTS, WITH_EVENTS, AFTER_EVENTS = (phase << 60 for phase in range(3))
-"""When within its tick a step is due. The *turn* of a step is this phase, plus its event's rank and its kind."""
+"""When within its tick a step is due. A step's *turn* is this phase, plus its event's rank and its kind."""
 Order = Literal["possible", "certain"]
 """How much order concurrent requests keep: all that they may have, or only what they must have. See `split_threads`."""
 

@@ -89,8 +89,8 @@ def find_consumers(
     """Return the consumer number of each event, and the name of each consumer.
 
     `execution` and `table` have the same events, as arrays and as `EVENTS` rows. `attempts` lists the delivery events,
-    and `succeeded` is a mask of that list. `topic` and `key` have an entry for each message. A *group* is a
-    consumer group that the log names, as in Kafka.
+    and `succeeded` is a mask of that list. `topic` and `key` have an entry for each message. A group is a consumer
+    group that the log names, as in Kafka.
     """
     process, message = execution.process[attempts], execution.message[attempts]
     processes, topic, key = execution.processes.to_pylist(), topic.select(message), key.select(message)

@@ -23,7 +23,7 @@ from .consumers import NumberedNames, find_consumers
 from .ordered_pairs import CausalFlow, CausalOrder, OrderingGroups, Weights, combine
 
 HAS_EARLY = "a delivery is early"
-"""The question (see `scope`) that decides whether concurrent requests must be told apart."""
+"""The log question (see `scope`) that decides whether concurrent requests must be told apart."""
 
 
 class OrderRules(NamedTuple):
@@ -103,7 +103,7 @@ class Handlers:
     role: Array  # SEND, DELIVER or neither; every attempt carries causality, also one that does not count
     failed: Array
     is_call: Array
-    position: Array  # its index within its process; the members of a batch share one
+    position: Array  # its index within its process; the members of an unordered batch share one
     start: Array  # when its handler ran, in the log's unit
     end: Array
     consumer: Array  # an index into `consumers`
@@ -332,7 +332,7 @@ class Handlers:
         return paired.message_of[copies], paired.to[copies]
 
     def record_omissions(self, check: OrderCheck, events: Array, group: Array) -> None:
-        """Count what is not compared: pairs within a batch, and those of `count_unpaired`."""
+        """Count what is not compared: pairs within an unordered batch, and those of `count_unpaired`."""
         if self.has_batches:
             batches = self.build_groups(events, combine(group, self.position[events]), are_batches=True)
             check.not_compared["batches"] = batches.count_pairs()

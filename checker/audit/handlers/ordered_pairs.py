@@ -55,7 +55,7 @@ class CausalFlow(NamedTuple):
     message: Array
     is_send: Array
     sender: Array  # [m]
-    number: Array  # [m]: grows with each send of its sender, from 1; equal within a batch
+    number: Array  # [m]: grows with each send of its sender, from 1; equal within an unordered batch
 
     def find_known(self, sender: int) -> Array:
         """See `CausalOrder`."""
@@ -100,7 +100,7 @@ def has_several_values(group: Array, values: Array) -> Array:
 
 
 class _Runs(NamedTuple):
-    """The *runs*, sorted by sender. A run is the range of the sorted entries that have one group and one sender."""
+    """The runs, sorted by sender. A run is the range of the sorted entries that have one group and one sender."""
 
     begin: Int64s
     end: Int64s

@@ -1,8 +1,7 @@
 """Check each event's vector clock against the previous one of its host, and against those of the events it newly knows.
 
 The rules need nothing else, except the list of hosts. So they apply alike to a whole execution and to a part of it, and
-the `Inference`s of the parts add up. A *host* is a process, an event's `own` value is its host's entry in its clock,
-and its *news* are the other entries that have grown (see `clock_events`).
+the `Inference`s of the parts add up. `clock_events` defines a host, and an event's `own` value and its news.
 """
 
 from __future__ import annotations
@@ -157,7 +156,7 @@ def _suggest_spelling(name: str, others: Iterable[str]) -> str:
 def check_events(
     inference: Inference, events: ClockEvents, steps: Steps, news: News, is_checked: Array, hosts: Hosts
 ) -> News:
-    """Check the events in the mask `is_checked`. Return their *receipts*: the news that came straight from an event.
+    """Check the events in the mask `is_checked`. Return the *clock receipts*: news that came straight from an event.
 
     `events` is in clock order, and includes each checked event's predecessor and the events that its news name.
     """

@@ -1,6 +1,6 @@
 """Events with vector clocks as arrays, and the kernels that compare their clocks.
 
-A *host* is a process. An event's *own* value is its host's entry in its clock, and its *rank* is its row in the whole
+A *host* is a process. An event's *own value* is its host's entry in its clock, and its log rank is its row in the whole
 execution. *Clock order* sorts events by host, own value and rank. An event's *news* are the entries of other hosts that
 grew since the previous event of its host. The entry {q: k} *names* the first event of q with the own value k.
 """
@@ -44,7 +44,7 @@ class ClockEvent(NamedTuple):
 
 
 class ClockIndex(NamedTuple):
-    """The *keys* (host, own, rank) of some events, sorted. Those of host h are `start[h]` to before `start[h + 1]`."""
+    """The sorted keys (host, own, rank) of some events. Those of host h are `start[h]` to before `start[h + 1]`."""
 
     start: Int64s
     own: Int64s

@@ -1,7 +1,7 @@
 """Infer the messages of a log without message ids from its vector clocks or event texts, and detect faulty clocks.
 
 If the clock of p goes from {p: 1} to {p: 2, q: 5}, then p received a message from event 5 of q, the *source* of that
-receipt. If several entries grow, an event that another of them already knew is no source.
+clock receipt. If several entries grow, an event that another of them already knew is no source.
 
 Clocks cannot show the following, which the audit reports rather than guesses: a message that brought nothing new (this
 includes every overtaken message, so clocks alone never show a violation of causal order); which of several sends since

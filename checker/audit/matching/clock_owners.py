@@ -1,4 +1,4 @@
-"""Find the process (*host*) that owns each entry of array clocks such as [1, 0, 2].
+"""Find the process (host) that owns each entry of array clocks such as [1, 0, 2].
 
 The choice needs only a `Growth` for each host, and those of consecutive parts of a log can be joined.
 """

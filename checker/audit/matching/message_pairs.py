@@ -18,7 +18,7 @@ from ..execution import Array, Execution
 from ..tables import DELIVER, OTHER, RECEIVE, SEND
 
 SENT_TWICE, NEVER_SENT, DELIVERED_TWICE, NOT_ADDRESSED, RECEIVED_TWICE = range(1, 6)
-"""The *faults*: why an event cannot be paired, and is ignored."""
+"""The *pairing faults*: why an event cannot be paired, and is ignored."""
 ARRIVAL = RECEIVE
 """The role of a receive event if the same process also logs a deliver event for the message."""
 

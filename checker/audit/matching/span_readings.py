@@ -7,8 +7,8 @@ give another answer, the audit is incomplete.
 
 The readers leave the alternatives in columns of `tables.EVENTS`, which are null where a span is clear:
 
-- `earliest_time` and `earliest_tick`: when the delivery happened if the span is a handler. A *tick* is the rank of a
-  time, and `settled` is the tick at which an event is over.
+- `earliest_time` and `earliest_tick`: when the delivery happened if the span is a handler. `settled` is the tick (see
+  `audit.tables`) at which an event is over.
 - `latest_end`: until when the handler may have run.
 - `is_presumed`: the handler counts as `failed` only because its message came again.
 """

@@ -8,6 +8,6 @@ rest, and need no folder in common:
 - `executions` gives each small execution to one task, and has `audit.distributed` divide each large one;
 - for --sequence, `sequence_columns` or `sequence_records` select the records, and `sequence_windows` checks them.
 
-`job` opens the session, and runs these steps. `datasets` moves the events between tasks as *blocks*: Arrow tables, each
-addressed to a partition, in a named *stream* such as "rows".
+`job` opens the session, and runs these steps. `datasets` moves the events between tasks as the blocks of
+`distributed.datasets`.
 """

@@ -1,7 +1,7 @@
 """Tell each split (part) of a text log with vector clocks what it must know about the others.
 
 In such a log, an event's clock and its text are on neighbouring lines, which a cut may separate. So a first job
-*outlines* each split, and the driver derives the *surroundings* of each from all outlines: whether texts are above or
+outlines each split, and the driver derives the *surroundings* of each from all outlines: whether texts are above or
 below their clocks, the hosts, and the run of each event.
 """
 

@@ -1,8 +1,8 @@
 """Read the fields of Parquet, DataFrames, NDJSON and CSV as Spark columns, for `sequence_columns`.
 
 precede's own readers understand more variants than Spark's functions do, such as a record inside a string, and the
-audit must give the same result with either. So each row also says whether it is *plain*: both would get the same values
-from it. If one row is not, the caller falls back on precede's readers.
+audit must give the same result with either. So each row also says whether it is a *plain row*: both would get the same
+values from it. If one row is not, the caller falls back on precede's readers.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Have Spark's executors parse logs. A `Parser` says what to make of lines and rows, and this module gets them there.
 
 - Logs at a URL, and a user's DataFrame, go through Spark's own readers, which have the cluster's credentials.
-- Other files are cut into *splits*, each an `extent` of bytes or row groups, which an executor reads with Python.
+- Other files are cut into splits, each an `extent` of bytes or row groups, which an executor reads with Python.
 - Standard input is parsed by the driver, which alone has a copy of it.
 """
 

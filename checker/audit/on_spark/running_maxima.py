@@ -1,6 +1,6 @@
 """Compute running maxima within groups on Spark, in tasks of bounded size, however large one group is.
 
-A plain window gives each group to one task. Here a sample finds the large groups, and cuts each into *slices* of
+A plain window gives each group to one task. Here a sample finds the large groups, and cuts each into *group slices* of
 consecutive rows. The window runs within each slice, and the maximum of all earlier slices is added afterwards (a prefix
 scan). Any cuts give the same result, so the sample decides only how even the tasks are.
 

@@ -2,13 +2,13 @@
 
 Rules in Python decide which lines count, and which of them belong together. To apply them to every row, as
 `sequence_records` does, takes several times as long. But only the key, the position, the time and the content differ
-from row to row. The other, *shared* fields, such as the consumer, the partition and the verb, take few values. So one
+from row to row. The other, shared fields, such as the consumer, the partition and the verb, take few values. So one
 aggregate lists their *combinations*, the driver applies the rules to one row of each, and a broadcast join gives every
 row the answer for its combination.
 
 Example: a billion rows of two consumers and eight partitions have 16 combinations, and Python sees 16 rows.
 
-This works only if all rows are *plain*: Spark's functions and precede's readers get the same values from them.
+This works only if there are only plain rows (see `field_columns`).
 """
 
 from __future__ import annotations

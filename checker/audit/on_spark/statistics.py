@@ -3,8 +3,9 @@
 The driver must not fetch all events. So the task that parses a block also reports its statistics, with the sizes of its
 executions, and the driver adds them up.
 
-Where --sequence reads a log without Python, Spark counts *groups*: the events of a log that agree in all columns at
-which `ReadStats` looks. The statistics of a single event, multiplied by the size of its group, are those of the group.
+Where --sequence reads a log without Python, Spark counts *event groups*: the events of a log that agree in all columns
+at which `ReadStats` looks. The statistics of a single event, multiplied by the size of its group, are those of the
+group.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Explain a violation of causal or FIFO order by its simplest example: the pair of messages with the shortest chain.
 
 A *chain* is a sequence of messages, each sent after its sender delivered the previous one. Example: p sends a to r and
-b to q, q delivers b and sends c to r, and r delivers c first. Then c is *early*, a is *late* (overtaken), and the chain
-(b) shows that a precedes c.
+b to q, q delivers b and sends c to r, and r delivers c first. Then c is *early*, a is the *late message* (overtaken),
+and the chain (b) shows that a precedes c.
 """
 
 # mypy: disable-error-code="no-any-return"

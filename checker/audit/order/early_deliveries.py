@@ -1,13 +1,13 @@
 """Find the deliveries that came too early for causal or FIFO order, and the delivery that each should have waited for.
 
-The *position* of a copy to d is the index of its delivery among the events of d, which the log tells in advance.
-Example: p sends a and then b to d, and d delivers b at position 3 and a at position 5. When p sends b, its past has a
-copy with position 5 > 3, so b is early and should have waited for position 5.
+The *delivery position* of a copy to d is the index of its delivery among the events of d, which the log tells in
+advance. Example: p sends a and then b to d, and d delivers b at position 3 and a at position 5. When p sends b, its
+past has a copy with position 5 > 3, so b is early and should have waited for position 5.
 
 So causal pasts need not be stored. Each process keeps a vector with, for each d, the largest position of a copy to d in
 its past. Messages carry the vector, and deliveries merge it, as with vector clocks.
 
-Kernels cannot allocate, so the vectors in transit live in a pool of *cells*.
+Kernels cannot allocate, so the vectors in transit live in the cells of a pool.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ at each destination.
   too. A violation that only one interpretation has is withdrawn.
 - Classify the execution, and find the simplest example of a violation.
 
-Whatever leaves the answer open is reported as a *problem*, with a code from `PROBLEM_CODES`.
+Whatever leaves the answer open is reported as a problem, with a code from `PROBLEM_CODES`.
 """
 
 from __future__ import annotations
@@ -257,7 +257,7 @@ def _check_again(analysis: Analysis, table: pa.Table, rules: OrderRules) -> Anal
 def _compare_span_readings(analysis: Analysis, table: pa.Table, rules: OrderRules) -> None:
     """Report the findings that depend on how a span is interpreted, as problems and not as violations.
 
-    The check has assumed that receive spans only wait for a message (*polls*), and that handlers end at once.
+    The check has assumed that receive spans only wait for a message (polls), and that handlers end at once.
     `read_as_handlers` and `read_at_worst` return the events under the opposite assumptions, or None if nothing changes.
     """
 

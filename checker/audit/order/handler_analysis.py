@@ -1,7 +1,7 @@
 """Run `handlers.checks` on a log with keys, retries or handlers that take time, and report what they leave open.
 
-A message may be delivered in several *attempts*, of which one is *chosen* to count. A pair of deliveries that the log
-does not decide becomes a *problem*, which makes the audit incomplete.
+A message may be delivered in several attempts, of which one is *chosen* to count. A pair of deliveries that the log
+does not decide becomes a problem, which makes the audit incomplete.
 """
 
 from __future__ import annotations
@@ -120,7 +120,7 @@ def _report_repeated_successes(analysis: Analysis, handlers: Handlers, chosen: A
 def keep_only(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
     """Turn the attempts that are not `chosen` into local events, and pair the events again.
 
-    Then report the events that could not be paired (*faults*), except those that are merely repeated attempts.
+    Then report the events that could not be paired (pairing faults), except those that are merely repeated attempts.
     """
     execution, fault = handlers.execution, handlers.paired.fault.copy()
     fault[handlers.attempts] = 0

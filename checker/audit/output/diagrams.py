@@ -1,7 +1,7 @@
 """Draw space-time diagrams of the violations that an audit has found.
 
 A log is too long to draw. So each violation becomes a `Scene`, the few messages that show it. Their events, with a few
-nearby ones, become a `Trace` with the log's names, and `render` draws that. An event's *rank* is its index in
+nearby ones, become a `Trace` with the log's names, and `render` draws that. An event's *causal rank* is its index in
 `order.events`, an order that respects causality.
 """
 

@@ -1,4 +1,4 @@
-"""The Python types of the document on one execution. `support.formats.audit` describes each of its fields."""
+"""The Python types of the audit document on one execution. `support.formats.audit` describes each of its fields."""
 
 from __future__ import annotations
 

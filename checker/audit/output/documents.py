@@ -124,8 +124,8 @@ class DocumentBuilder:
     def _describe_check(self) -> dict[str, Any]:
         """Return the fields on what was compared, and the findings by consumer and topic and by key (--key).
 
-        A finding is an early delivery, a *race* (two handlers of one key overlap), or *undecided* (the log does not
-        show which of two deliveries came first). An *ordered pair* is two deliveries that had to be in order.
+        A finding is an early delivery, a race (two handlers of one key overlap), or undecided (the log does not
+        show which of two deliveries came first). An ordered pair is two deliveries that had to be in order.
         """
         # `handlers` knows the consumer, topic and key of each delivery.
         handlers = self.analysis.handlers

@@ -1,4 +1,4 @@
-"""Read the documents that earlier releases stored with --out, so that the rest of the audit knows only today's."""
+"""Read the audit documents that earlier releases stored with --out, so that the audit knows only today's."""
 
 from __future__ import annotations
 

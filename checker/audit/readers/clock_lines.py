@@ -38,7 +38,7 @@ SAMPLE_SIZE = 300
 BEFORE, AFTER, IN_PREFIX = range(3)
 """The parts of a line: before its clock, after it, and the name of the container in its prefix."""
 TEXT_BELOW, TEXT_ABOVE, TEXT_IN_LINE = 1, -1, 0
-"""The *side* on which an event has its text: the offset from the line of its clock."""
+"""The side on which an event has its text: the offset from the line of its clock."""
 
 
 class HostPosition(NamedTuple):

@@ -1,8 +1,9 @@
-"""The meanings that the fields of a log can have, their usual names, and the layout that maps one to the other.
+"""The meanings that the fields of a log can have, their usual names, and the field layout that maps one to the other.
 
 Beside those of `FIELD_NAMES`, an audit with --sequence has these meanings:
 
-- `sequence` is the position, `epoch` what it counts within, and `subposition` what orders the records that share one;
+- `sequence` is the position, `epoch` what it counts within, and `subposition` what orders the log records that share
+  one;
 - `leading` has the more significant parts of a position that the user composed of several fields;
 - `status` marks a failed attempt, and `possible_status` one that may have failed;
 - `disposition` is any other field, since it may say what became of a message;

@@ -1,8 +1,8 @@
 """Notice the fields that first appear after the sampled lines of a log, for --sequence.
 
 A field such as `error_code` may first occur in line 50,000, and then show that a repeated offset is the retry of a
-failed attempt. So `LateFields` reads on, collects the records with something new, infers a layout from these, and adds
-to the old one the fields that tell of failures or tell messages apart.
+failed attempt. So `LateFields` reads on, collects the log records with something new, infers a field layout from these,
+and adds to the old one the fields that tell of failures or tell messages apart.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Choose the fields that tell whether two records with one position are the same message, for --sequence.
+"""Choose the fields that tell whether two log records with one position are the same message, for --sequence.
 
 If version 2 occurs twice, it may be one message that came again, or two different ones. A message id settles that.
 Without one, the *content* does: the fields of the message's payload. The consumer's own fields, such as the attempt or

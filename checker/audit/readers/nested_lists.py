@@ -2,9 +2,9 @@
 
 There are two sorts of lists, which may lie within each other:
 
-- A *batch* is a list of objects, such as the messages of one poll, or the changes of one transaction. Each item becomes
-  a record, on the line of the object around it.
-- A *row* spells out named values, as `[{"name": "id", "value": 7}]`, or as two lists, `"columnnames": ["id"]` and
+- A *batch list* is a list of objects, such as the messages of one poll, or the changes of one transaction. Each item
+  becomes a log record, on the line of the object around it.
+- A *value row* spells out named values, as `[{"name": "id", "value": 7}]`, or as two lists, `"columnnames": ["id"]` and
   `"columnvalues": [7]`. The wanted value becomes a field.
 
 Lists are opened only for a field that no sampled record has outside them, so the `items` of an order stay a part of it.

@@ -1,8 +1,9 @@
 """Convert parsed records of any log format into the `EVENTS` table. Lines that are not events get rows too.
 
-Example: with the layout process = node, kind = op, message = id, the record `{"node": "a", "op": "send", "id": 7}`
-becomes a row with the process "a", the kind SEND and the message "7". With --sequence, the position takes the place of
-the message id. `normalise_table` does the work on whole Arrow columns, for speed.
+Example: with the field layout process = node, kind = op, message = id, the record
+`{"node": "a", "op": "send", "id": 7}` becomes a row with the process "a", the kind SEND and the message "7". With
+--sequence, the position takes the place of the message id. `normalise_table` does the work on whole Arrow columns, for
+speed.
 
 Kinds are compared as numbers. Below OTHER (a local event) are the lines that are no events: IGNORED, or BROKEN if they
 look like one. Above it are SEND, DELIVER, RECEIVE, and UNCLEAR for an event with a message id but no known verb.

@@ -1,7 +1,7 @@
 """Parse events that are written as sentences: "[process] verb message", followed by phrases such as "to P2".
 
 Other styles, such as syslog's or the passive voice, are first rewritten to this form. Example: "P1 sends m1 to P2"
-becomes the record {"process": "P1", "kind": "sends", "message": "m1", "destinations": "P2"}.
+becomes the log record {"process": "P1", "kind": "sends", "message": "m1", "destinations": "P2"}.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ What a position counts within depends on its sort. A Kafka offset counts within 
 database's log sequence number (LSN), counts within that log. A *version* counts for each key.
 
 Most tests look at the last part of a name, in lower case and without punctuation. A name in parentheses is a
-pseudo-field that the readers add. Several functions return a list with one name or none, as a layout stores it.
+pseudo-field that the readers add. Several functions return a list with one name or none, as a field layout stores it.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 r"""Read text logs with a regular expression that has named groups (--parser), as the ShiViz visualiser does.
 
-For example, `(?<host>\w+) (?<kind>\w+) (?<message>\w+)` turns the line "a send m1" into the record {"process": "a",
+For example, `(?<host>\w+) (?<kind>\w+) (?<message>\w+)` turns the line "a send m1" into the log record {"process": "a",
 "kind": "send", "message": "m1"}. A log may hold several executions, between lines that match a *delimiter*. Expressions
 are translated from JavaScript's syntax to Python's. Those of ShiViz's public example logs are built in.
 """

@@ -1,7 +1,7 @@
 """Write the drafts of ordinary traces by columns, about ten times as fast as `spans.SpanEvents` and with its results.
 
 A trace is *ordinary* if none of the special rules applies: each send has one message, each handler names its sends by
-links or as its parent, and all other spans are local work or calls. `find_special_spans` errs on the safe side.
+span links or as its parent, and all other spans are local work or calls. `find_special_spans` errs on the safe side.
 """
 
 from __future__ import annotations

@@ -109,7 +109,7 @@ def _choose_schema(text: str) -> pa.Schema:
 
 
 class _AttributeLists:
-    """The attributes of some *holders*: resources, spans or links. An *entry* is one attribute of one holder."""
+    """The attributes of some resources, spans or links (`holders`), with an entry for each attribute of each."""
 
     def __init__(self, lists: pa.Array) -> None:
         self.count = len(lists)

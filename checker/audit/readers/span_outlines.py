@@ -1,4 +1,4 @@
-"""The structure of a table of spans: which are duplicates, and to which spans their parent ids and links lead.
+"""The structure of a table of spans: which are duplicates, and to which spans their parent ids and span links lead.
 
 This is `span_graph` on columns. It works on *outlines*, narrow rows that have hashes in place of ids and names, so
 that tasks can exchange them cheaply. Each span has an *address*, a number that rises in the order of start, file and
@@ -179,7 +179,7 @@ def _look_up(outlines: pa.Table, trace: Array, id: Array) -> tuple[Array, Array]
 
 
 def _choose_first(chosen: Array, reference: Array, span: Array) -> None:
-    """Set `chosen[r]` to the first span that is paired with the reference r."""
+    """Set `chosen[r]` to the first span that is paired with the span reference r."""
     rows, first = np.unique(reference, return_index=True)
     chosen[rows] = span[first]
 

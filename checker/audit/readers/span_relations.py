@@ -3,9 +3,9 @@
 `span_messages` decides what they really have to do with each other. This module lists all pairs that those rules might
 relate, and few others, so that unrelated spans can be interpreted apart. A new rule there needs its pairs here.
 
-The input is the result of `span_outlines.resolve_references`. A *reference* is a link or the parent by which a consumer
-span may find a message. A span is *adopted* if it may stand for a send that has no span. It is *active* if its messages
-are to be found; the others are there only to be referred to.
+The input is the result of `span_outlines.resolve_references`. A *span reference* is a link or the parent by which a
+consumer span may find a message. A span is *adopted* if it may stand for a send that has no span. It is *active* if its
+messages are to be found; the others are there only to be referred to.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """The second step of reading OpenTelemetry's traces: interpret their spans as drafts of sends, deliveries and calls.
 
-A send span sends at its start. A handler delivers at its start too, and a poll at its end. An *attempt* is a consumer
-span with one of its messages; its `copy` is that message or a retry of it. A span whose parent is in another process is
-a *call*: it carries causality there and back, but need not be in order. A draft's `rank` orders events with equal
-times, and its `role` says what `span_assembly` must still decide.
+A send span sends at its start. A handler delivers at its start too, and a poll at its end. A *span attempt* is a
+consumer span with one of its messages; its `copy` is that message or a retry of it. A span whose parent is in another
+process is a remote call: it carries causality there and back, but need not be in order. A draft's `rank` orders events
+with equal times, and its `role` says what `span_assembly` must still decide.
 
 These are the general rules. `span_ordinary` is a faster way to the same drafts for the simplest traces, and
 `distributed.spans.dependencies` lists how far the rules look from a span. A new rule must be reflected in both.
@@ -94,7 +94,7 @@ class SpanEvents:
     def _build_row(self, span: Span, time: int, kind: int, rank: Rank, **columns: Any) -> Record:
         """Return the draft of an event of `span`, at `time` in nanoseconds.
 
-        Its *request* is the outermost span around it in its process, and it is *settled* once it is over. With these,
+        Its request is the outermost span around it in its process, and it is settled once it is over. With these,
         `handlers.concurrency` later decides which events of a process ran at the same time.
         """
         graph, process = self.graph, self.graph.process[span]

@@ -1,8 +1,8 @@
 """Recognise the verbs with which logs say that a message is sent, received or delivered.
 
-A word's *kind* is SEND, RECEIVE (the message arrives), DELIVER (the application gets it), or OTHER for an event that
-does none of these. A compound such as "MessageSent" has the kind of its one verb, unless a part negates it, as in
-"send_failed". The user adds words with --send, --receive, --deliver and --other.
+The *event kind* of a word is SEND, RECEIVE (the message arrives), DELIVER (the application gets it), or OTHER for an
+event that does none of these. A compound such as "MessageSent" has the kind of its one verb, unless a part negates it,
+as in "send_failed". The user adds words with --send, --receive, --deliver and --other.
 """
 
 from __future__ import annotations

@@ -92,7 +92,7 @@ def _find_relays(logs: list[Path], logged: list[StepFile]) -> Iterator[StepFile]
     relays = [steps for steps in find_relay_steps(logs) if (steps.algorithm, steps.processes) == run]
     for process in set(range(1, logged[0].processes + 1)) - {steps.process for steps in logged}:
         own = [steps for steps in relays if steps.process == process]
-        # A change of the members starts a new *epoch* in a file. Without events, nothing tells which one is meant.
+        # A change of the members starts a new epoch in a file. Without events, nothing tells which one is meant.
         if len(own) == 1 and all(steps.start == 1 for steps in (*own, *logged)):
             yield own[0]
 

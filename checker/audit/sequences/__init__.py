@@ -1,9 +1,9 @@
 """`precede audit --sequence FIELD`: check a consumer's log alone, by an offset, version or log position in its records.
 
 The log needs no sends: the numbers in that field, the *positions*, must rise. The records that are compared are those
-of the messages that a consumer took. An *ordering group* is a set of them whose positions must rise, such as those of
-one consumer, one *stream* (a partition of a topic, say) and one key. The *details* of a record are the fields that may
-belong to the message or to the consumer.
+of the messages that a consumer took. An ordering group is a set of them whose positions must rise, such as those of
+one consumer, one *source stream* (a partition of a topic, say) and one key. `readers.message_fields` says which fields
+of a record are details.
 
 - `rules` defines the check, `positions` parses the numbers, and `records` selects the records that are compared.
 - `query` is the check of a whole log, in the table operations of `rows`. `check` runs it in one process, and

@@ -1,6 +1,6 @@
 """Run the check of --sequence (`query`) in one process, with the table operations of `rows` on NumPy's arrays.
 
-Positions may have several parts or any length, so they are replaced by their *ranks*, their indices in sorted order.
+Positions may have several parts or any length, so they are replaced by their ranks, their indices in sorted order.
 """
 
 from __future__ import annotations

@@ -3,7 +3,8 @@
 Gaps are sought in the widest groups, and a group may consist of several narrowest ones. Each of these has an `Extent`.
 A reading joins some of them, and may drop the others.
 
-- A gap is in every reading that has an extent around it. Between 1, 2 and 5, 6 there is none if they are two streams.
+- A gap is in every reading that has an extent around it. Between 1, 2 and 5, 6 there is none if they are two source
+  streams.
 - No reading has a gap if no extent has one, and every two touch. Two workers that have 1, 3 and 2, 4 each have one.
 """
 

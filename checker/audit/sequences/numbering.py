@@ -1,6 +1,6 @@
 """Tell from the fields of a log what its positions count: the messages of a whole stream, of each key, or bytes.
 
-A stream of NATS numbers its messages through all their *subjects*, as a partition of Kafka does through all keys. But a
+A stream of NATS numbers its messages through all their subjects, as a partition of Kafka does through all keys. But a
 plain `seq` beside a `subject` may as well count for each subject. Only names decide, and not the values, so that
 --follow knows at the first line what an audit of the whole log knows.
 """

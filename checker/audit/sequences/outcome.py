@@ -1,7 +1,6 @@
 """Turn the counts of an audit with --sequence into its verdict and its headline.
 
-A *regression* is a position below an earlier one, a *repeat* is a message that comes again, a *gap* is a missing
-position, and a *tie* is a different message with a known position (see `rules`).
+`rules` defines regressions, repeats, gaps and ties.
 
 A log seldom says everything: whether its lines or its times give the order, whether `status=failed` is about the
 handler or the data, and which fields belong to the message. So the check may have run up to four times, once for each
@@ -119,7 +118,7 @@ class SequenceOutcome:
     unfiltered: SequenceCounts | None = None
     """The counts with the records that only seem to be failures, sends or receipts; None if that cannot matter."""
     detailed: SequenceCounts | None = None
-    """The counts if messages also differ by the fields that may be the consumer's own (the *details*); None if that can
+    """The counts if messages also differ by the fields that may be the consumer's own (the details); None if that can
     make no difference."""
     fields: FieldSummary = field(default_factory=FieldSummary)
     may_miss_fields: bool = False  # whether a field that first appears after the sampled lines may have gone unnoticed

@@ -2,8 +2,8 @@
 
 `rules` explains the terms, and `rows` the operations. The query has three steps for each way to form ordering groups:
 
-1. A running maximum finds the *suspects*: the records that are not above the highest earlier position of their group.
-   They are usually few.
+1. A running maximum finds the *suspect records*: those that are not above the highest earlier position of their
+   group. They are usually few.
 2. For each suspect, it looks up the first record with its position, with its message, and with that highest position.
    These give its `Relation`, and the `other` record that shows its finding.
 3. The rules say which relations are findings.
@@ -198,7 +198,7 @@ def _classify(counts: SequenceCounts, related: Sequence[tuple[Comparison, Rows]]
     """Count for each record the finding of the first comparison that has one."""
     if not related:
         return
-    # A *case* is a number for a comparison and a relation. Earlier comparisons have lower numbers.
+    # A *comparison case* is a number for a comparison and a relation. Earlier comparisons have lower numbers.
     parts = []  # for each comparison, its rows with a finding
     kinds = {}  # the kind of finding of each case
     guesses: dict[int, str | None] = {}

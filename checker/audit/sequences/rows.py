@@ -16,8 +16,8 @@ class Rows(Protocol):
     """Some records of a log, in the order in which they are checked. No method changes its table.
 
     Beside the columns of `rules.RECORDS`, there are `position`, which sorts as the positions do; `number`, if they are
-    whole numbers; and `record`, a reference to the record itself. A *group* is the rows that agree in some columns, in
-    which null equals null.
+    whole numbers; and `record`, a reference to the record itself. A group, as in SQL, is the rows that agree in some
+    columns, in which null equals null.
     """
 
     def __getitem__(self, name: str) -> Values:

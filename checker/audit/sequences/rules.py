@@ -72,7 +72,7 @@ RECORDS = pa.schema(
 
 
 class Relation(IntEnum):
-    """How a record stands to the earlier records of its ordering group. *Late*: one of them has a higher position."""
+    """How a record stands to the earlier records of its ordering group. Late: one of them has a higher position."""
 
     FIRST = 0
     HIGHEST = 1
@@ -120,7 +120,7 @@ class SequenceRules(NamedTuple):
     """Whether no --order is given, and the records have times that may tell when the consumer took them."""
     lacks_dates: bool = False  # whether the times are only times of day
     compares_details: bool = False
-    """Whether messages also differ by their *details*: the fields that may be the consumer's own, such as `amount`."""
+    """Whether messages also differ by their details: the fields that may be the consumer's own, such as `amount`."""
     has_row_order: bool = True
     """Whether the lines order the records with equal times. The rows of a Spark DataFrame do not."""
     numbering: Numbering = "usual"

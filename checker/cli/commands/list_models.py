@@ -1,6 +1,6 @@
 """`precede list`: an overview of the built-in algorithms, or all that is known about the named ones.
 
-`_describe_model` collects what is known of a model as a JSON object, an *entry*, from which the text is formatted too.
+`_describe_model` collects what is known of a model as a JSON object, an entry, from which the text is formatted too.
 """
 
 from __future__ import annotations

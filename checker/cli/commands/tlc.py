@@ -2,7 +2,7 @@
 
 `tlc` checks any specification, or compares TLC's result for a model with precede's own. `tlc_drop_in` (--drop-in)
 has TLC's own output and exit code. `tlc_which` (--which) says which TLC is used, and `tlc_install` (--install)
-downloads a current one. `tlc_all` (--all) repeats the runs in the *manifest*, tla/manifest.toml, which lists what TLC
+downloads a current one. `tlc_all` (--all) repeats the runs in the manifest, tla/manifest.toml, which lists what TLC
 must find for the bundled specifications. They take different options, so `TlcCommand` chooses one before parsing.
 """
 

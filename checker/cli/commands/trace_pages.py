@@ -1,7 +1,7 @@
 """The subcommands of `precede trace` that write pages for the browser: `html`, `gallery` and `examples`.
 
-A page is made from *documents*, the viewer's JSON data, one for each run. The subcommands import the viewer late, so
-that the command line starts quickly.
+A page is made from viewer documents, the viewer's JSON data, one for each run. The subcommands import the viewer late,
+so that the command line starts quickly.
 """
 
 from __future__ import annotations

@@ -1,4 +1,5 @@
 """What the commands share: options such as --json, shell completion, and the printing of a job's result.
 
-A *target* is the value of --json or --trace: a file name, "-" for standard output, or None if the option was not given.
+An *output target* is the value of --json or --trace: a file name, "-" for standard output, or None if the option was
+not given.
 """

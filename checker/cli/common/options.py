@@ -119,7 +119,7 @@ def require_other_file(json_target: str | None, option: str, target: str | Path 
 
 
 def write_json(json_target: str | None, value: Any) -> None:
-    """Write `value` to the target of --json, if that option was given."""
+    """Write `value` to the output target of --json, if that option was given."""
     if json_target is not None:
         write_output(json_target, json.dumps(value, indent=2) + "\n")
 

@@ -1,7 +1,7 @@
 """Reads the trace file that a subcommand of `precede trace` names.
 
 A file holds a `Trace`, the run of a model, a program or replicas; or a `TlaTrace`, the run of any TLA+ specification.
-The latter has only variables, so the *hints* --messages, --sender and --receiver can say which of them hold messages.
+The latter has only variables, so the hints --messages, --sender and --receiver can say which of them hold messages.
 """
 
 from __future__ import annotations

@@ -5,7 +5,8 @@ user's method for one of these could give a false proof.
 
 Names prove nothing: `make_dataclass` gives a user's class the `__module__` "types", `functools.wraps` copies names, and
 a method can be assigned to another class. So a definition is recognised by identity. A generated method has no
-identity, so it is compared with the one that its library generates for a new class with the same fields, a *twin*.
+identity, so it is compared with the one that its library generates for a new class with the same fields, a
+*twin class*.
 
 `owner` is always the class that has the method in its own namespace.
 """

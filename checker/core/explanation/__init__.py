@@ -11,6 +11,6 @@
   `last_writers` those to a state, and `chain` follows them back.
 - The step that loses a dependency: `experiments` finds it, and `lost_dependency` describes it.
 
-A model that buffers a message keeps it in an *entry*: a packet, or a tuple or struct with one message, such as (sender,
-stamp, message).
+A model that buffers a message keeps it in a buffer entry: a packet, or a tuple or struct with one message, such as
+(sender, stamp, message).
 """

@@ -1,7 +1,7 @@
 """Remembers which line last assigned each part of each value, throughout one run.
 
-A `Link` is one assignment, and its `inputs` are the links of what its expression read. The *origins* of a value are the
-links that it comes from directly. A container is known by its address, so aliases need no analysis.
+A `Link` is one assignment, and its `inputs` are the links of what its expression read. The origins of a value
+are the links that it comes from directly. A container is known by its address, so aliases need no analysis.
 """
 
 from __future__ import annotations

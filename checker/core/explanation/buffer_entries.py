@@ -1,4 +1,4 @@
-"""Guesses whether a value of a user's model is an *entry*: the form in which it keeps one message in a buffer.
+"""Guesses whether a value of a user's model is a *buffer entry*: the form in which it keeps one message in a buffer.
 
 That is a message, a packet, or a tuple, struct or dict with one of these, such as (sender, stamp, message).
 """

@@ -1,4 +1,4 @@
-"""Finds the *chain* of a decision: the lines that gave the deciding tests their values. It follows one rule.
+"""Finds the *writer chain* of a decision: the lines that gave the deciding tests their values. It follows one rule.
 
 - For each part of the state that a test read, the chain has the line that last wrote it, and the callers of that line.
 - For the header of the message, and any other that was read, it has the lines of the transmitting call that computed

@@ -302,7 +302,7 @@ class DataFlow:
         return not is_atom(value) or (is_in_method and list(probe.parameters)[1:2] == [name])
 
     def _is_new(self, evaluation: Evaluation) -> bool:
-        """Return whether an expression has made its value, perhaps by a constructor with probes."""
+        """Return whether an expression has made its value, perhaps by a constructor with expression probes."""
         variables = self._variables[evaluation.callee].values() if evaluation.callee else []
         is_constructed = any(value is evaluation.value for value, _ in list(variables)[:1])
         is_of_state = self._writers[evaluation.probe.log].has(evaluation.value)
@@ -377,7 +377,7 @@ class DataFlow:
         for operand in filter(self._old_texts.__contains__, operands):
             is_same = self._old_texts[operand] == format_object(operand.value)
             is_mutator = operand is operands[0] and method in MUTATORS and not call.callee
-            # If code with probes has assigned something meanwhile, the change is its own.
+            # If code with expression probes has assigned something meanwhile, the change is its own.
             if is_mutator or not (is_same or self._has_assigned_since(operand)):
                 inputs = self.read(other for other in operands if other is not operand)
                 gives = _describe_whole(operand) + UNCHANGED * is_same

@@ -1,9 +1,8 @@
 """Picks out the tests in a user's model that made a message wait or let it through.
 
 Each `find_*` function takes the `Log` of one call of the model, which has an `Evaluation` for each executed expression.
-A buffer holds a message in an *entry*, such as (sender, stamp, message). The *subject* of a test is the message from
-whose entry its operands came, as in `entry.stamp[k] > clock[k]`. All of this is heuristic: it affects only the
-explanation, never a verdict.
+`buffer_entries` says what a buffer entry is. The subject of a test is the message from whose entry its operands came,
+as in `entry.stamp[k] > clock[k]`. All of this is heuristic: it affects only the explanation, never a verdict.
 """
 
 from __future__ import annotations
@@ -39,7 +38,8 @@ def find_refusal(log: Log) -> list[Evaluation]:
 def find_passing_over(log: Log, message: MessageId) -> list[Evaluation]:
     """Return the test by which the call last left a message in its buffer; an empty list if it never looked at it.
 
-    A test of the entry's contents is preferred, then a failed lookup in the buffer, then any test about the message.
+    A test of the buffer entry's contents is preferred, then a failed lookup in the buffer, then any test about the
+    message.
     """
     tests = _tests_of(log, message)
     of_contents = [test for test in tests if not _uses_whole_entry(test)]
@@ -135,7 +135,7 @@ def find_controlling_tests(log: Log, reached: Evaluation) -> list[Evaluation]:
 
 
 def _uses_whole_entry(test: Evaluation) -> bool:
-    """Return whether a test uses the entry as a whole, as `entry not in ready` does, and not its contents.
+    """Return whether a test uses the buffer entry as a whole, as `entry not in ready` does, and not its contents.
 
     Such a test only manages the buffer, and says little about why a message may be delivered.
     """
@@ -159,7 +159,7 @@ def _selects_entry(test: Evaluation, message: MessageId) -> bool:
     if result is not None and result.entry == message and test in (*list_guards(result), *list_passed_tests(result)):
         return True
 
-    # Otherwise it must guard a later use of the entry as a whole or of its key, such as `ready.append(entry)`.
+    # Otherwise it must guard a later use of the buffer entry as a whole or of its key, such as `ready.append(entry)`.
     def is_key(one: Evaluation) -> bool:
         is_collected = one.site.role == "element" or (one.parent and called_name(one.parent) == "append")
         is_from_buffer = one.subject is not None and one.subject.message == message and one.subject.is_item

@@ -3,7 +3,7 @@
 `probes` rewrites each expression `e` to `probe.leave(probe.enter(i), e)`, where `i` is the index of its `Site`. Each
 call of a function gets its own `Probe`, which adds an `Evaluation` to the common `Log` for each such expression.
 
-A model often loops over a buffer of *entries*, such as (sender, stamp, message). To tell the tests of one message
+A model often loops over a buffer of entries, such as (sender, stamp, message). To tell the tests of one message
 from those of another, each evaluation has a *subject*: the message from whose entry its value was computed, as in
 `entry.stamp[k] > clock[k]`.
 """
@@ -70,7 +70,7 @@ class Evaluation:
     truth: bool | None = None
     """Its Boolean value; None if it has raised, or if asking for that could run the user's code."""
     entry: MessageId | None = None
-    """The message, if the value is one, or is an entry of one."""
+    """The message, if the value is one, or is a buffer entry of one."""
     held_messages: frozenset[MessageId | None] = frozenset()
     """For a dict: the messages whose entries it held at that time, directly or in a collection."""
     subject: Subject | None = None
@@ -325,7 +325,7 @@ class Probe:
         """Return the message that a value is about. An entry names its own; other values inherit their operands'."""
         inherited, value = _inherited_subject(evaluation), evaluation.value
         if evaluation.entry is None:
-            # A collection that holds the entry is a buffer, and is about no single message.
+            # A collection that holds the buffer entry is a buffer, and is about no single message.
             is_buffer = inherited is not None and inherited.message in map(find_entry, list_items(value))
             return None if is_buffer else inherited
         # A `Message` that was read from an entry may be another one, for which the entry waits: the subject stays.

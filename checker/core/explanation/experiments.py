@@ -1,11 +1,11 @@
 """Finds by experiment the step at which a run that violates causal order lost the dependency.
 
-`twins` defines the terms. The bug is usually not at the receiver, but further up the path. Experiments on copies of
-the run look for it, and none reads the model's source:
+`twins` defines the terms. The bug is usually not at the receiver, but further up the dependency path. Experiments on
+copies of the run look for it, and none reads the model's source:
 
 - The step after which a process no longer protects the overtaken message is named.
-- If a process never protected it, the run is compared with its twins. The first point that is the same in a twin cannot
-  hold the dependency.
+- If a process never protected it, the run is compared with its twin runs. The first point that is the same in a twin
+  cannot hold the dependency.
 - Some algorithms put no dependency on their packets, and rely on the order of a channel or on signals. For these, the
   run is repeated with a copy of the overtaken message that nobody forwarded, or without a signal.
 """
@@ -39,7 +39,7 @@ _HEADER = "The header that {process} transmits in step {step}"
 
 
 class Finding(NamedTuple):
-    """The point that lacks the dependency. `kind` is as in `LostDependency`.
+    """The path point that lacks the dependency. `kind` is as in `LostDependency`.
 
     `observation` says what the experiment showed, and no more. Its placeholders are the point's {step} and {process},
     the {receiver}, and the messages {early} and {first}. The old values of `fields` would have kept the dependency.
@@ -61,12 +61,12 @@ def find_loss(real: FaultyRun) -> Finding | None:
         return None
     if finding := _find_missing_copy(real, path[-1]) or _find_reordering(real, path) or _follow_signal(real, path):
         return finding
-    unprotected = len(path)  # from this point on, nothing protects the overtaken message
+    unprotected = len(path)  # from this path point on, nothing protects the overtaken message
     for index in reversed(range(len(path))):
         if path[index].packet is not None:  # only a state can send the extra message of this experiment
             continue
         is_protected = protects(real, path[index])
-        if is_protected is None:  # the experiment shows nothing here, which leaves only the twins
+        if is_protected is None:  # the experiment shows nothing here, which leaves only the twin runs
             break
         if is_protected and unprotected == index + 1:  # the very next state has lost the protection
             return _confirm_forgetting(real, path[unprotected])
@@ -137,7 +137,8 @@ def _passes_held_message(real: FaultyRun, point: Point) -> bool:
 def _follow_signal(real: FaultyRun, path: Sequence[Point]) -> Finding | None:
     """Examine the last signal from the overtaken message's sender without which the early one is not delivered.
 
-    If it shows the dependency, as a token may, the path goes on from its receipt. If not, it has left too early.
+    If it shows the dependency, as a token may, the dependency path goes on from its receipt. If not, it has left too
+    early.
     """
     signals = [(n, real.point_of(transit)) for n, transit in real.receipts.items() if transit.message is None]
     if not signals:
@@ -161,7 +162,7 @@ def _follow_signal(real: FaultyRun, path: Sequence[Point]) -> Finding | None:
 
 
 def _confirm_forgetting(real: FaultyRun, point: Point) -> Finding | None:
-    """Blame a point, with the fields of its state that bring the protection back if one gets its previous value.
+    """Blame a path point, with the fields of its state that bring the protection back if one gets its previous value.
 
     A process that cannot send now may have handed the dependency on, as with a token, and is not blamed.
     """
@@ -197,21 +198,21 @@ def _compare_with_twins(real: FaultyRun, path: Sequence[Point], without_record: 
         return _blame_counter(real, path, twins[-1]) if twins else None
     index, twin = min(found, key=lambda pair: pair[0])
     if index and path[index].packet is None and _may_await_signal(real, path, index):
-        index, twin = found[0]  # only the twin without a record can still tell, and it is the first if it is there
+        index, twin = found[0]  # only the twin run without a record can still tell, and it is the first if it is there
         if twin is not without_record:
             return None
     return _blame_point(real, path, index, twin, lacks_record=twin is without_record)
 
 
 def _blame_point(real: FaultyRun, path: Sequence[Point], index: int, twin: Twin, lacks_record: bool) -> Finding | None:
-    """Classify `path[index]`, the first point that is the same in `twin`. `lacks_record` describes that twin."""
+    """Classify `path[index]`, the first point that is the same in `twin`. `lacks_record` describes that twin run."""
     point = path[index]
     follows_state = index > 0 and path[index - 1].packet is None
     copies = [transit.copy for transit in real.steps[point.step - 1].transmitted]
     if point.step == real.sends[real.overtaken] and (real.overtaken, real.receiver) not in copies:
         return None  # it goes through a relay, which may be the one to keep the record
     if holds_message(encode(real.value_of(point)), real.overtaken) and "{first}" in twin.change:
-        return None  # the message in it has other destinations in the twin, which `show` does not tell
+        return None  # the message in it has other destinations in the twin run, which `show` does not tell
     if point.packet is None:
         is_unchanged = len({show(real.runs[n].states[point.process]) for n in (point.step - 1, point.step)}) == 1
         if is_unchanged:
@@ -256,7 +257,7 @@ def _find_hasty_packet(real: FaultyRun, path: Sequence[Point], twin: Twin) -> Fi
 
 
 def _blame_counter(real: FaultyRun, path: Sequence[Point], twin: Twin) -> Finding | None:
-    """Return the first send if it has left a counter at 0, although the header differs from the twin's.
+    """Return the first send if it has left a counter at 0, although the header differs from the twin run's.
 
     Replace each 0 in the differing parts by 1. If the receiver still delivers, nothing is concluded. If not,
     the sender is blamed if sending the overtaken message again does not change its state.

@@ -116,7 +116,7 @@ class LineProbe(Probe):
             self._begin_line(line)
 
     def skip_line(self) -> None:
-        """Record that the expressions of the present line have no probes."""
+        """Record that the expressions of the present line have no expression probes."""
         with self.log.pause():
             self.log.add_unrecorded(f"the use of `yield` ({self.frame.latest.file}:{self.frame.latest.line})")
 

@@ -72,7 +72,7 @@ def _offer(model: Model, state: State, packet: Packet) -> tuple[Condition, ...] 
 
 
 def _receive(model: Model, state: State, packet: Packet) -> tuple[Log, list[list[Any]]]:
-    """Call `receive` with probes. Return the log, and what each of its steps delivers."""
+    """Call `receive` with expression probes. Return the log, and what each of its steps delivers."""
     flow = DataFlow()
     log = Log(flow, 0, packet.to)
     outcomes = ProbedModel(model, flow.assignments).call("receive", (state, packet), log, lambda _: False)
@@ -136,7 +136,7 @@ def _list_enclosing_statements(test: Evaluation) -> list[tuple[str, int, str]]:
     """Return the statements that led to a test, from the model's method to the test's own loop."""
     places: list[tuple[str, int, str]] = []
     if test.site.loops and isinstance(loop := test.site.loops[-1], ast.For | ast.While):
-        # The loop's own node has probes in it by now, so its text comes from the sites in its first line.
+        # The loop's own node has expression probes in it by now, so its text comes from the sites in its first line.
         heads = (site for site in test.probe.sites if site.is_statement and site.node.lineno >= loop.lineno)
         keyword = f"for {ast.unparse(loop.target)} in" if isinstance(loop, ast.For) else "while"
         places.append((test.site.file, loop.lineno, f"{keyword} {next(heads).text}"[:MAX_TEXT_LENGTH]))

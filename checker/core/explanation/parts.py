@@ -1,4 +1,4 @@
-"""Takes a model's values apart: a *part* is a field of a struct, or an item of a dict or sequence, under its *key*."""
+"""Takes a model's values apart: a *part* is a field of a struct, or an item of a dict or sequence, under its key."""
 
 from __future__ import annotations
 

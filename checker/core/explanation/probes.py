@@ -1,4 +1,4 @@
-"""Compiles a copy of a model's function in which every expression reports its value to a recorder, the *probe*.
+"""Compiles a copy of a model's function in which every expression reports its value to an *expression probe*.
 
     if stamp[k] > clock[k]:    becomes    if __probe__.leave(__probe__.enter(7), stamp[k] > clock[k]):
 

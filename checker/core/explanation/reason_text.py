@@ -30,7 +30,7 @@ from .assignments import UNCHANGED
 MAX_FIELD_LENGTH = 400
 MAX_CHANGES = 3
 MAX_SECTION_LINES = 10
-"""Of a longer section of the chain, the terminal shows only the latest lines."""
+"""Of a longer section of the writer chain, the terminal shows only the latest lines."""
 NO_SOURCE_OF_PROGRAM = "precede does not see the source of a program, so it cannot name the test."
 NO_SOURCE_OF_MODEL = "This trace does not record a test of it."
 
@@ -47,8 +47,8 @@ class Explanation(NamedTuple):
 
     `sentence` introduces the `conditions`, which ran in or after step `tested`. The `chain` and the `remarks` follow.
     `buffer` has the fields of the final state that hold the message, and `state` the others, each as (name, value);
-    both are empty for a delivery. `step` is that of a `LostDependency`. Only a trace before 0.10, which has no chain,
-    gives the `values` and `lines` of that step.
+    both are empty for a delivery. `step` is that of a `LostDependency`. Only a trace before 0.10, which has no writer
+    chain, gives the `values` and `lines` of that step.
     """
 
     message: MessageId
@@ -127,7 +127,7 @@ def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose
 
 
 def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -> list[Explanation]:
-    """Give the receiver's tests, the chain that led to them, and what the experiments showed."""
+    """Give the receiver's tests, the writer chain that led to them, and what the experiments showed."""
     message, process = delivery
     loss = trace.lost_dependency
     if loss and loss.kind == "ignored":  # only in an older trace; it said nothing about the cause

@@ -121,7 +121,7 @@ class _ReasonFinder:
         return reason._replace(since=self._delivered_since(call, test), is_retested=is_retested)
 
     def _build_reason(self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation]) -> Reason:
-        """Describe the tests, and add their chain."""
+        """Describe the tests, and add their writer chain."""
         own_id = self._id_in_model(message)
         arrivals = (earlier for earlier in self.run.calls_at(call.log.process) if _message_of(earlier) == own_id)
         arrival = call if call.refused else next(arrivals, call)

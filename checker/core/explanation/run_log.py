@@ -1,4 +1,4 @@
-"""Repeats the calls of the model in one run with probes, so that `data_flow` can follow values from step to step.
+"""Repeats the calls of the model in one run with expression probes, so that `data_flow` can follow their values.
 
 Each call gets what the earlier repetitions returned, and counts only if its result equals that of the real run.
 """

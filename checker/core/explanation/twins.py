@@ -2,11 +2,11 @@
 
 The terms of both modules:
 
-- The *receiver* delivers the *early* message before the *overtaken* one, which causally precedes it.
-- The *path* is the causal path that should have carried this dependency. Each *point* of it is a state or a packet,
-  and the last is the early message's packet.
-- A *twin* is a counterfactual run: the same steps with one change, after which there is no such dependency.
-- The *record* of the dependency is whatever a state keeps of it.
+- The *receiver* delivers the early message before the *overtaken* one, which causally precedes it.
+- The *dependency path* is the causal path that should have carried this dependency. Each *path point* of it is a state
+  or a packet, and the last is the early message's packet.
+- A *twin run* is a counterfactual run: the same steps with one change, after which there is no such dependency.
+- The *dependency record* is whatever a state keeps of the dependency.
 - A process *protects* the overtaken message if a further message from it to the receiver has to wait for that one.
 
 Steps count from 1. `runs[n]` is the global state after `n` steps, and a twin is such a list too. Values are compared as

@@ -1,8 +1,9 @@
 """Loads a model: a built-in one by name, or a user's class from a Python file. Mistakes get one line with advice.
 
-A model's module is *instrumented*: it is compiled with extra code by which each labelled statement sets a *mark*, one
-byte of the global `__marks__`. So a result can name the steps that never ran. A *setting* is the value of a parameter,
-such as "K=5". A *reading* is one interpretation of an ambiguous step in a paper: "J-3a" is the letter a of the id J-3.
+A model's module is *instrumented*: it is compiled with extra code by which each labelled statement sets a coverage
+mark, one byte of the global `__marks__`. So a result can name the steps that never ran. A *setting* is the value of a
+parameter, such as "K=5". A *reading* is one interpretation of an ambiguous step in a paper: "J-3a" is the letter a of
+the id J-3.
 """
 
 from __future__ import annotations

@@ -73,7 +73,7 @@ class _StepCode(NamedCode):
 
 
 class StepTracer:
-    """Records which inherited steps a call of the model runs, in its *marks*: one byte for each step, 1 if it ran.
+    """Records which inherited steps a call of the model runs, in its coverage marks: a byte for each, 1 if it ran.
 
     The caller appends these to the `offset` marks of the model's own file, and keeps `mark_counts`, the number of calls
     for each string of marks. It asks `is_needed` before each call, since tracing is slow.
@@ -103,7 +103,7 @@ class StepTracer:
         return bool(self._pending)
 
     def call(self, function: Any, *arguments: Any) -> tuple[Any, bytes]:
-        """Return the result of a call, and its marks."""
+        """Return the result of a call, and its coverage marks."""
         self._marks = bytearray(len(self._steps))
         before = sys.gettrace()
         sys.settrace(self._enter)

@@ -1,7 +1,7 @@
 """Instruments a model for label coverage: which labelled statements ran, waited, or changed their variable.
 
-A *label* is a trailing comment with the number of a step in the algorithm's paper. A *mark* is a byte in `__marks__`.
-Line numbers stay. The statement `SENT = incremented(SENT, i, Dests)  # s2` becomes, in outline:
+A *label* is a trailing comment with the number of a step in the algorithm's paper. A *coverage mark* is a byte in
+`__marks__`. Line numbers stay. The statement `SENT = incremented(SENT, i, Dests)  # s2` becomes, in outline:
 
     __marks__[0] = 1                       # it has run
     __old0__ = SENT

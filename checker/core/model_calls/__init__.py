@@ -10,8 +10,9 @@ of two ways:
 - A *single call* runs the model once. After the first calls, this is the usual way for a built-in model, and for a
   user's model whose code shows that a repetition would find nothing (`code_analysis`).
 
-For coverage, each labelled statement of the model sets a *mark*, one byte. Calls are counted by them. A *hook* is an
-optional method, such as `recover`. A *probe* is code inserted into a single call, which notes whether it uses an order.
+For coverage, each labelled statement of the model sets a coverage mark, one byte. Calls are counted by them.
+`model_hooks` finds the optional methods, or hooks. An order probe (see `code_analysis`) notes whether a single call
+uses an order.
 """
 
 from __future__ import annotations
@@ -86,7 +87,7 @@ class ModelCalls(RepeatedCalls):
         self._marks = loaded.labels.marks if loaded.labels else bytearray()
         """The array in which the model's labelled statements set their marks. It is cleared before each call."""
         self._no_marks = bytes(len(self._marks))
-        self._mark_counts: dict[bytes, int] = {}  # the number of calls for each combination of marks
+        self._mark_counts: dict[bytes, int] = {}  # the number of calls for each combination of coverage marks
         self._tracer = StepTracer(loaded.inherited_steps, len(self._marks)) if loaded.inherited_steps else None
         """Supplies further marks, for labelled statements that the model inherits from another file."""
         self._call_count = 0
@@ -262,7 +263,7 @@ class ModelCalls(RepeatedCalls):
 
     @property
     def marks(self) -> dict[bytes, int]:
-        """The number of calls so far for each combination of marks."""
+        """The number of calls so far for each combination of coverage marks."""
         return self._mark_counts
 
     @property
@@ -325,7 +326,7 @@ class ModelCalls(RepeatedCalls):
         if self.program:  # its replies are checked when they are parsed
             return cast(Validated, getattr(self.program, method)(*arguments))
         self._call_count = number = self._call_count + 1
-        with user_code_lock:  # models of one module share its marks
+        with user_code_lock:  # models of one module share its coverage marks
             if number <= self._checked_until or not number % FULL_CHECK_INTERVAL:
                 return cast(Validated, self._check_in_full(method, validate, arguments))
             # A single call. It runs millions of times, so it is written out here: call, validate, count the marks.
@@ -367,7 +368,7 @@ class ModelCalls(RepeatedCalls):
     def _test_observed_orders(
         self, single: SingleCaller, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...], result: Any
     ) -> Any:
-        """Repeat a single call if its probes have seen an order or an address. Return the result to use."""
+        """Repeat a single call if its order probes have seen an order or an address. Return the result to use."""
         uses_set_order, uses_addresses = single.may_depend_on_sets(), single.may_depend_on_addresses()
         must_test_dicts = bool(self._fills_dict_from_set) and single.may_depend_on_dicts()
         if uses_set_order and any(self._find_traits(value).has_sets for value in arguments):
@@ -393,11 +394,11 @@ class ModelCalls(RepeatedCalls):
         frozen_arguments = [freeze(value, []) for value in arguments] if may_change else None  # []: ignore aliases
         random_states = self._hidden_state.read_generators() if self._hidden_state else []
         self._marks[:] = self._no_marks
-        # Make the call itself, and count its marks.
+        # Make the call itself, and count its coverage marks.
         if self._tracer and self._tracer.is_needed(self._mark_counts):
             result, inherited = self._tracer.call(self._evaluate, method, arguments)
         else:
-            result, inherited = self._evaluate(method, arguments), b""  # no marks of inherited steps
+            result, inherited = self._evaluate(method, arguments), b""  # no coverage marks of inherited steps
         result = validate(result, *arguments)
         marks = bytes(self._marks)
         all_marks = marks + inherited

@@ -157,8 +157,8 @@ SEND_PROGRESS = PropertyRecord(
 )
 
 LOCAL_RECORDS = (CAUSAL_ORDER, DELIVERY, INTEGRITY, NO_NEEDLESS_DELAY, MINIMALITY, FIFO_ORDER)
-"""Those that the kernels of every search check. The others are *global*: only the state engine and single runs check
-them, from their meanings. A new record is not listed here."""
+"""Those that the kernels of every search check. The others are *global properties*: only the state engine and single
+runs check them, from their meanings. A new record is not listed here."""
 
 
 def index_records(*records: PropertyRecord) -> dict[str, PropertyRecord]:

@@ -1,7 +1,7 @@
 """Evaluates properties after each step of a `Run`, on only the parts that the step changed.
 
 Replay and the random searches use it. A user's property has a `kind`, which says whether it is evaluated on each state
-of a process, each packet, each step or each global state. A *signal* is a packet without a message.
+of a process, each packet, each step or each global state.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Chooses a short name for a signal in a printed or drawn trace, such as "ack" or "permit".
 
-A signal has no message to name it after. So its *kind* is guessed from its content, as `values` encodes it: `{"type":
-"ack"}`, `Ack(number=1)` and `("ack", 1)` all state one. A batch is named by its messages.
+A signal has no message to name it after. So the *signal kind* is guessed from its content, as `values` encodes it:
+`{"type": "ack"}`, `Ack(number=1)` and `("ack", 1)` all state one. A batch is named by its messages.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Compares two states of a trace, and lists their differences, such as ("clock[2]", "0 -> 1").
 
 The states are JSON data, as `values` encodes them: a set is {"set": [...]}, a mapping {"map": [[key, value], ...]}, and
-a *struct* an object with field names.
+a struct an object with field names.
 """
 
 from __future__ import annotations

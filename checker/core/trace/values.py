@@ -7,7 +7,7 @@ beyond 2^53 becomes {"int": "0x..."}, so that any JSON reader keeps it exact. Mu
 classes that would look alike in one trace, become {"class": name, ...fields} or {"class": name, "value": ...}.
 
 For example, the named tuple `State(clock=(1, 0), log=frozenset({3}))` becomes {"clock": [1, 0], "log": {"set": [3]}}.
-An object with field names is a struct, and one such as {"set": ...} or {"map": ...} is *tagged*.
+An object with field names is a struct, and one such as {"set": ...} or {"map": ...} is a *tagged value*.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Render the course as HTML files: an index, and for each lesson one page with its run and those of its switches.
 
 A lesson's lines, such as "Ann sends invite to Bob", become a scenario, and then a trace. In its "break it yourself"
-part the reader disables a *switch*, a labelled step of the algorithm, and sees the shortest counterexample.
+part the reader disables a *step switch*, a labelled step of the algorithm, and sees the shortest counterexample.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Request handlers of the interactive stepper: replay the user's choices, and return the run as JSON or as a file.
 
-The server keeps no state. Each request carries a *path*, the list of all choices so far, and a choice is the zero-based
-index of an enabled step.
+The server keeps no state. Each request carries a *choice path*, the list of all choices so far, and a choice is the
+zero-based index of an enabled step.
 """
 
 from __future__ import annotations

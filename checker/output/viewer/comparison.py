@@ -1,7 +1,7 @@
 """Show two runs side by side in the viewer: one schedule under two algorithms, and where they first differ.
 
-The parameter `called` is a document's display name, `ahead` the number of nearby states to precompute, and `size` its
-limit in bytes. A *joint* trace, written by `precede compare`, runs two algorithms in lockstep.
+The parameter `called` is a viewer document's display name, `ahead` the number of nearby states to precompute, and
+`size` its limit in bytes. A joint trace, written by `precede compare`, runs two algorithms in lockstep.
 """
 
 from __future__ import annotations

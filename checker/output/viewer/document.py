@@ -1,7 +1,7 @@
 """Build the JSON document that holds everything the viewer shows about one run. app/run.js reads it.
 
-To keep the page small, each JSON value (*entry*) is stored once, in a `Pool`, which becomes the field "values". Other
-fields refer to entries by index. Steps and packets are numbered from 1, as in a trace. The main fields are:
+To keep the page small, each JSON value (pool entry) is stored once, in a `Pool`, which becomes the field "values".
+Other fields refer to entries by index. Steps and packets are numbered from 1, as in a trace. The main fields are:
 
     called, title, about   the run's name, its algorithm, and the lines of its heading
     processes, names       the number of processes, and the names of processes and messages
@@ -67,9 +67,9 @@ class StepFields(StateFields):
     """A step, and the state after it."""
 
     move: int
-    """The entry of the step."""
+    """The pool entry of the step."""
     pending: int
-    """The entry of the refused packets and the buffered messages."""
+    """The pool entry of the refused packets and the buffered messages."""
     taken: int | None
     """The number of the packet that the step receives, duplicates or loses."""
 

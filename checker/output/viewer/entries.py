@@ -1,8 +1,8 @@
-"""Encode steps and waits as the compact JSON *entries* that the viewer (app/run.js) reads.
+"""Encode steps and waits as the compact JSON pool entries that the viewer (app/run.js) reads.
 
-The `Pool` stores each entry once, and entries refer to each other by their index in it. A *move* is the entry of a
-step. It does not depend on earlier steps, so the recorded run and its branches share it. A *wait* is a packet that its
-receiver refuses for now. `Recorder` fills the pool from a running model.
+The `Pool` stores each entry once, and entries refer to each other by their index in it. A *move entry* is the entry of
+a step. It does not depend on earlier steps, so the recorded run and its branches share it. `Recorder` fills the pool
+from a running model.
 """
 
 from __future__ import annotations

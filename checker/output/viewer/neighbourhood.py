@@ -45,7 +45,7 @@ NEVER, LATER, UNKNOWN = 0, 1, 2
 
 
 class _Edge(NamedTuple):
-    """A step: its entry, the node that it leads to, and the violations that the step itself commits."""
+    """A step: its pool entry, the node that it leads to, and the violations that the step itself commits."""
 
     move: int
     target: int

@@ -42,12 +42,12 @@ ModelSource = str | Program | LoadedModel | None
 
 @dataclass
 class Replay:
-    """The details that replaying the model adds to a trace. A *fact* says that a message must still reach a process.
+    """The details that replaying the model adds to a trace.
 
     `states`, `truths` and `enabled` have an entry for the initial state, and one after each step.
     """
 
-    recorder: Recorder  # writes the entries into the `Pool`, the page's table of JSON values
+    recorder: Recorder  # writes the pool entries into the `Pool`, the page's table of JSON values
     properties: tuple[str, ...]  # those that the page shows
     claim: UserProperty | None  # the violated property, if it is a paper's claim
     moves: list[int] = field(default_factory=list)  # for each step: the index of its entry in the pool
@@ -69,7 +69,7 @@ class ReplayFailure:
 
 
 def replay_trace(trace: Trace, model: ModelSource = None, pool: Pool | None = None) -> Replay | ReplayFailure:
-    """Replay the trace and add the entries of its steps to `pool`.
+    """Replay the trace and add the pool entries of its steps to `pool`.
 
     A trace file never causes code to be loaded: the user must name their own model in `model`.
     """

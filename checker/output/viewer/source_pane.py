@@ -1,7 +1,7 @@
 """The data of the page's source pane (app/source.js), which knows nothing of the language that it shows.
 
-A pane has files, *sections* and *marks*. A section lists the lines that ran in one call or action of a step, and has
-the moments of the call, if they are known. A mark is a line that the explanation of a violation quotes.
+A pane has files, *sections* and *line marks*. A section lists the lines that ran in one call or action of a step, and
+has the moments of the call, if they are known. A mark is a line that the explanation of a violation quotes.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The labelled statements (such as d1) of a model, for the viewer: their text, and which of them each call executed.
 
-The text comes from the Python source and from models/pseudocode.md. The model's *marks*, an array of bytes, say whether
-each statement ran, changed its variable, or waited.
+The text comes from the Python source and from models/pseudocode.md. The model's coverage marks, an array of bytes, say
+whether each statement ran, changed its variable, or waited.
 """
 
 from __future__ import annotations
@@ -121,7 +121,7 @@ class TracedCalls(ModelCalls):
         by_label: dict[str, ExecutedLabel] = {}
         statements = self.loaded.labels.statements if self.loaded.labels is not None else ()
         for statement in sorted(statements, key=lambda statement: statement.line):
-            # A statement's `fired`, `changed` and `waited` are the positions of its marks.
+            # A statement's `fired`, `changed` and `waited` are the positions of its coverage marks.
             if marks and marks[statement.fired]:
                 old = by_label.get(statement.label, ExecutedLabel(statement.label))
                 changed = old.changed if statement.changed is None else bool(marks[statement.changed] or old.changed)

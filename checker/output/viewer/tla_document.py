@@ -4,8 +4,8 @@ Each step lists its "changes" as text, [path, removed, added], and under "change
 indices into "values". There a set is {"set": [members]}. A function or record that is worth unfolding is an object with
 an entry for each index or field. Any other value is its TLA+ text.
 
-The *messages* of the run are guessed from its states, for a diagram; there may be none. A *copy* is one message to one
-receiver, and is drawn as an arrow. Processes and steps are numbered from 1.
+The messages of the run are guessed from its states, for a diagram; there may be none. Each copy of a message is drawn
+as an arrow. Processes and steps are numbered from 1.
 """
 
 from __future__ import annotations

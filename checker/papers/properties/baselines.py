@@ -9,8 +9,8 @@ must be (2, 0).
 - C-BSS, Birman, Schiper and Stephenson: V has a vector clock per group. The variant `bss-changed` sends only those that
   have changed, and the receiver rebuilds the others in `state.known`.
 - C-BJ, Birman and Joseph: a process keeps earlier messages in BUF, and sends them along.
-- C-B-5 and C-PS, Psync: G, the *view* or *context graph*, has the known messages, each with its direct predecessors. A
-  *leaf* is a message that no other follows.
+- C-B-5 and C-PS, Psync: G, the view or *context graph*, has the known messages, each with its direct predecessors. A
+  leaf is a message that no other follows.
 
 C-B-4 and C-B-5 are published claims; the other invariants are our own.
 """

@@ -1,7 +1,7 @@
 """The definitions of Gambhire and Kshemkalyani (HiPC 2000), computed from causal pasts, independently of the model.
 
 The claims in `gk` compare the algorithm with these. In that paper, an event declares the earlier event on which it
-*depends*, and *false causality* (`->w`) is happens-before without dependence. EC is the causal past of an event, and MC
+depends, and *false causality* (`->w`) is happens-before without dependence. EC is the causal past of an event, and MC
 a prefix of it that has all its dependencies. The vectors ECV and MCV count the events of each process in the two.
 
 Example: process 1 sends twice. Then ECV is {1: 2}. MCV is {1: 2} if the second send depends on the first, else {}.

@@ -1,10 +1,10 @@
 """Predicates that measure the false causality left by the algorithm of Gambhire and Kshemkalyani (GK).
 
-*False causality* orders messages that do not depend on each other. GK reduces it: of the causal past EC of a send, only
+False causality orders messages that do not depend on each other. GK reduces it: of the causal past EC of a send, only
 a prefix MC must be delivered first. But MC may hold more than the send depends on. Example: P1 sends a, b and c to P2,
 and c depends only on a. Then c still waits for b, which is a *false wait*.
 
-The paper leaves the measure open, so we have three *readings*: pairs of events (GK-20a), false waits (GK-20b), and a
+The paper leaves the measure open, so we have three readings: pairs of events (GK-20a), false waits (GK-20b), and a
 comparison with the algorithm of Raynal, Schiper and Toueg (RST), which waits for all of EC (GK-20c). Some claims are
 expected to fail; the counterexample then shows how much false causality remains.
 

@@ -1,7 +1,7 @@
 """Claims of Jang, Park, Cho and Yoon (IEEE FTDCS 1997), as predicates that the checker evaluates in every state.
 
 A process stores a set CI of tuples (k, t, D): message t of sender k must still reach each d in D. Each such pair of a
-message and d is a *fact*. A copy carries tuples as CI_m, and in DC_m the messages that it waits for. DLV[k] is the last
+message and d is a fact. A copy carries tuples as CI_m, and in DC_m the messages that it waits for. DLV[k] is the last
 message delivered from k. Example: process 1 sends its first message to process 3, and stores (1, 1, {3}). This fact is
 required. It becomes redundant once process 1 learns of the delivery, or sends to process 3 again, which *replaces* it.
 

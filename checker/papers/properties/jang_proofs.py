@@ -1,8 +1,8 @@
 """The individual steps of the proofs of Jang et al., as properties.
 
 Theorem 1 (causal order) says that a message m_x is delivered before a causally later message m_y. Its proof is an
-induction on the length of the *chain* from m_x to m_y, in which each message is delivered to the sender of the next
-before that one is sent. Theorem 2 (liveness) says that a message m_x to process i does not wait for ever. DC, the
+induction on the length of the causal chain from m_x to m_y, in which each message is delivered to the sender of the
+next before that one is sent. Theorem 2 (liveness) says that a message m_x to process i does not wait for ever. DC, the
 delivery constraints of a copy, names the messages that it waits for. DLV_i[k] is the number of the last message from k
 that i has delivered.
 

@@ -1,7 +1,7 @@
 """Checks which step of the algorithm of Jang et al. removes which type of redundant information (their Section 4.3).
 
 A process stores a set CI of tuples (k, t, D), and a packet carries such a set, CI_m. For each d in D, a tuple states
-the *fact* that message t of sender k must still reach d.
+the fact that message t of sender k must still reach d.
 
 A fact is required (type 1), delivered here (2) or elsewhere (3), or replaced by a later message to d from this process
 (4) or from another (5). The paper's step S2 removes the destinations of a new message from the older tuples;

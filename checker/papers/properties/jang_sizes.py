@@ -6,7 +6,7 @@ A copy carries CI_m, a set of tuples (sender, timestamp, destinations D) about e
 The paper calls the items of control information *dependents*, and says that one of its own takes more bytes than one in
 the algorithm of Prakash, Raynal and Singhal (PRS), or of Raynal, Schiper and Toueg (RST). It does not say what it
 counts, so the predicates here test that statement on every packet: for all tuples in three encodings, and for the
-non-empty tuples alone. J-20a to J-20c name our interpretations (*readings*) of "dependent".
+non-empty tuples alone. J-20a to J-20c name our interpretations (readings) of "dependent".
 """
 
 from __future__ import annotations

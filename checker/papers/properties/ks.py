@@ -1,8 +1,8 @@
 """The claims of Kshemkalyani and Singhal (KS, Distributed Computing 11(2), 1998), as predicates.
 
 A process stores entries ((sender, clock), destinations) in LOG; a copy carries entries in O_M. The entry ((1, 2), {3})
-holds one *fact*: "process 3 must still get message 2 of process 1". The fact is *required* until that delivery is
-known, or a later send to process 3, which *covers* it. The paper calls these two events the *fixed points* of the fact.
+holds one fact: "process 3 must still get message 2 of process 1". The fact is required until that delivery is
+known, or a later send to process 3, which covers it. The paper calls these two events the fixed points of the fact.
 
 TS(i) is the newest clock among the entries of sender i, and nd_i the number of destinations that they name. In the
 code, `m` is a message's (sender, clock), `D` its destinations, and `len(state.SR)` the number of processes.

@@ -1,14 +1,14 @@
 """The necessary and the sufficient conditions of Kshemkalyani and Singhal (Section 3.3) for propagating a fact.
 
-A *fact* (M, d) says that process d must still get message M. Example: process 1 has sent M to process 3. It must pass
+A fact (M, d) says that process d must still get message M. Example: process 1 has sent M to process 3. It must pass
 that fact on (it is *demanded*) until (1) it knows that process 3 has delivered M, or (2) it knows of a later send to
-process 3, which *covers* it. From then on the fact is *forbidden*.
+process 3, which covers it. From then on the fact is *forbidden*.
 
 The paper prints sufficient condition 1 without its negation, as if a fact were demanded once M is delivered. Claims
 that end in "-printed" take that literally (our reading KS-11a); the others negate it (KS-11b).
 
 The predicates compute these sets from the true causal `past`, and compare them with the facts that the algorithm stores
-in LOG or sends on a *copy*, the packet to one destination.
+in LOG or sends on a copy, the packet to one destination.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Claims about whole log entries of Kshemkalyani and Singhal (KS), as predicates that the checker evaluates.
 
-A process stores entries in LOG, and a packet carries them in O_M. The entry ((1, 2), {3}) has the *header* (1, 2) and
-one *fact*: process 3 must still get message 2 of process 1. `past.required()` gives the facts that causal order needs.
-At first each sender has an *initial* entry with the number 0, which belongs to no message.
+A process stores entries in LOG, and a packet carries them in O_M. The entry ((1, 2), {3}) has the header (1, 2)
+and one fact: process 3 must still get message 2 of process 1. `past.required()` gives the facts that causal order
+needs. At first each sender has an *initial* entry with the number 0, which belongs to no message.
 
 The claims settle two ambiguous passages, whose interpretations have ids such as KS-17b:
 

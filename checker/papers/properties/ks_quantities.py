@@ -1,6 +1,6 @@
 """Computes the quantities that the claims of Kshemkalyani and Singhal refer to, from sets of log entries.
 
-An entry ((s, t), D) states a *fact* for each d in D: process d must still get message t of sender s.
+An entry ((s, t), D) states a fact for each d in D: process d must still get message t of sender s.
 Example: the entries ((1, 1), {2}) and ((1, 2), {3}) hold two facts. The newest clock of sender 1, the paper's TS, is 2,
 and its entries name two destinations, the paper's nd_1.
 """

@@ -1,7 +1,7 @@
 """Claims that deliveries also respect wider happens-before relations than the usual one, as predicates for the checker.
 
 Usually a message enters its receiver's causal past when it is delivered. It could enter already when it *arrives* and
-has to wait (C-X-1a). Or the control messages of Sanchez and Alvarez, called *extra messages*, could count like any
+has to wait (C-X-1a). Or the control messages of Sanchez and Alvarez, called extra messages, could count like any
 other (C-SA-12b). The checker's causal pasts record neither, so instrumented models keep the additional history, and set
 `overtaken` in their state when a delivery violates the wider order. "MODEL@arrivals" is any model in such a wrapper.
 

@@ -1,8 +1,8 @@
 """The claims of Sanchez and Alvarez (SA, DISC 2000), as predicates. Most say that no step loses a constraint.
 
-A cell M[a][b] = x of a process's matrix is a *constraint*: b must first deliver x messages of a. DELIV counts those
-deliveries. When M has more than K non-zero entries, the process sends a column away in an *extra* (control) message;
-the others are *user* messages.
+A cell M[a][b] = x of a process's matrix is a constraint: b must first deliver x messages of a. DELIV counts those
+deliveries. When M has more than K non-zero entries, the process sends a column away in an extra (control) message;
+the others are user messages.
 
 A send to b moves column b onto the message, and leaves only the constraint that b deliver that message. Nothing is
 lost, since b does so only once the carried column is satisfied. So a matrix *demands* of b its column b and the columns

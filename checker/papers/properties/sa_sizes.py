@@ -1,8 +1,8 @@
 """Compares three encodings of the sparse matrix of Sanchez and Alvarez, which they call "codable in linear space".
 
 In that algorithm every packet carries an n x n matrix of message counts (`packet.control`), in which control messages
-keep the number of non-zero cells, the *entries*, within a threshold K. The paper names no encoding, so SA-19a to SA-19c
-are our readings of it. The checker evaluates the predicates on every packet; `model.threshold(sender, n)` is K.
+keep the number of non-zero cells, the *matrix entries*, within a threshold K. The paper names no encoding, so SA-19a to
+SA-19c are our readings of it. The checker evaluates the predicates on every packet; `model.threshold(sender, n)` is K.
 """
 
 from __future__ import annotations

@@ -98,7 +98,7 @@ class GuessTest:
 
     @property
     def _may_use_bulk(self) -> bool:
-        """Whether an instance may hold back its replies until it has answered all that it has read (*bulk mode*).
+        """Whether an instance may hold back its replies until it has answered all that it has read (bulk mode).
 
         That is faster, but cannot tell which step has read the clock or drawn a random number. So the program must
         have done neither so far.

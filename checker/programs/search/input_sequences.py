@@ -1,8 +1,9 @@
 """Finds all sequences of inputs that one process of a program gets in some run, as a deterministic automaton.
 
 A search with partial-order reduction that skips no receipt of this process has a path for each such sequence. An edge
-of its graph is *own* if it is a step of this process. All other edges are hidden by the subset construction, like the
-empty moves of an automaton: if the paths are "Q sends, P gets x" and "R sends, P gets y", P's inputs are x or y.
+of its graph is an *own edge* if it is a step of this process. All other edges are hidden by the subset construction,
+like the empty moves of an automaton: if the paths are "Q sends, P gets x" and "R sends, P gets y", P's inputs are x or
+y.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -28,7 +29,7 @@ from ..reply_cache import MAX_IDLE_INPUTS, node_of
 
 STATE_BITS = 32
 STATE_MASK = (1 << STATE_BITS) - 1
-"""The *label* of an edge has its target in these bits. Above them, an own edge has the number of its node plus 1."""
+"""The label of an edge has its target in these bits. Above them, an own edge has the number of its node plus 1."""
 
 
 class EndlessInputs(Exception):

@@ -6,8 +6,8 @@ and `python` write these, from the templates in ../wrappers. `calls` plans the s
 `verification` selects the shortest version that shows the bug. A program that is no class gets a driver script.
 
 An operation may take an argument `pick`, a function that makes its choices, such as the position of an insertion.
-`trace.compared` has the two replicas whose views violate Convergence, and is otherwise empty. A *probe* is a version of
-a test that prints the values of its last assertion, to confirm that it fails with those of the trace.
+`trace.compared` has the two replicas whose views violate Convergence, and is otherwise empty. A *probe script* is a
+version of a test that prints the values of its last assertion, to confirm that it fails with those of the trace.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 One operation of a wrapper may make dozens of calls. A plan holds only its first choices, and the others come from a
 seed, so `shrinking` cannot remove a call from the middle. Here all choices are written out, as the replica reports them
-in its *picks*, and stretches of them are deleted, as Hypothesis does (MacIver and Donaldson, ECOOP 2020). The replica
+in its picks, and stretches of them are deleted, as Hypothesis does (MacIver and Donaldson, ECOOP 2020). The replica
 checks each shorter run itself. Deleting calls from the script instead could leave one that fails in any release.
 """
 

@@ -2,7 +2,7 @@
 
 Violations are told apart by their *cause*: the general features that their shrunk runs need, such as undo. That alone
 splits one bug that shows under two properties, and joins two bugs of one operation. So wrong views are also compared by
-their *symptom* (`name_symptom`), and errors by their text. These are guesses, so each violation keeps its own trace.
+their symptom (`name_symptom`), and errors by their text. These are guesses, so each violation keeps its own trace.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ class Packet(NamedTuple):
 
 
 class Extension(NamedTuple):
-    """Steps of one replica after a cut: those of the extension with index `parent`, and one more.
+    """Steps of one replica after an operation cut: those of the extension with index `parent`, and one more.
 
     That step gives the replica the input with index `input`: a packet, or after all packets the reload; None is a loss.
     A duplicate appears in `moves` as a second receipt, and counts as two `steps`.

@@ -47,7 +47,7 @@ FAULT_OF_MOVE = {"reload": Faults(reloads=1), "duplicate": Faults(duplicates=1),
 """What each kind of `Move` that is a fault uses up."""
 ONE_JUMP = Faults(jumps=1)
 JUMP_MILLISECONDS = 7_200_000
-"""The length of every jump in an exhaustive search: two hours, which outlasts most timeouts."""
+"""The length of every clock jump in an exhaustive search: two hours, which outlasts most timeouts."""
 
 
 def list_jumps(spare: Faults) -> tuple[int, ...]:

@@ -2,7 +2,8 @@
 
 Shrinking to the end takes far longer than finding a failure. So the *triage* first sorts out those that repeat an
 earlier one. The others are shrunk *roughly*, and the rest of the shrinking waits until the search is nearly over.
-*Work* is counted in inputs to the replicas, and "with groups" means that the class declares groups of operations.
+*Replica work* is counted in inputs to the replicas, and "with groups" means that the class declares groups of
+operations.
 
 A library often has several bugs, and the easiest would hide the others. So the search goes on after a violation, until
 nothing new has come for a while. It then prefers runs that lack one of the violation's features.

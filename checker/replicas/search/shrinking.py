@@ -1,9 +1,9 @@
 """Shrinks the plan of a failing random run, so that a user can see the bug in a few steps.
 
-Each *pass* is a generator that proposes changed plans: with fewer operations, steps or replicas, or simpler values,
-choices and jumps. One that fails in the same way and is smaller (`_measure`) replaces `best` at once, so a pass reads
-`best` anew after each `yield`. The passes repeat until none succeeds, so the result is minimal only with respect to
-these changes.
+Each *shrink pass* is a generator that proposes changed plans: with fewer operations, steps or replicas, or simpler
+values, choices and clock jumps. One that fails in the same way and is smaller (`_measure`) replaces `best` at once, so
+a pass reads `best` anew after each `yield`. The passes repeat until none succeeds, so the result is minimal only with
+respect to these changes.
 
 That takes thousands of runs, and most failures repeat a bug that is known already. `isolate_features` and
 `find_earlier_damage` show that with a few.
@@ -156,7 +156,7 @@ class Shrinker:
         return Plan(self.best.plan.processes, tuple(map(change, self.best.plan.steps)))
 
     def _remove_features(self) -> Iterator[Plan]:
-        """Propose plans without all jumps, all choices, all unusual values, or all operations of one name."""
+        """Propose plans without all clock jumps, all choices, all unusual values, or all operations of one name."""
         yield self._change(lambda step: step._replace(jump=0))
         yield self._change(lambda step: step._replace(choices=()))
         yield self._change(Step.with_plain_value)

@@ -254,7 +254,7 @@ class SyncSearch:
                 self._findings.add(invariant.name, depth, (history.me,), moves.copy, tuple(steps))
 
     def _check_state(self, state: State, depth: int) -> None:
-        """Check the properties of a new state. Views are compared only if it is *settled*: no packets, no refusals."""
+        """Check the properties of a new state. Compare views only in a *settled state*: no packets, no refusals."""
         views = tuple([history.reply.view for history in state.histories])
         is_settled = not any(state.channels) and not any(history.has_refused for history in state.histories)
         if not any(state.channels):

@@ -1,8 +1,9 @@
 """Explores replicas whose operations broadcast updates, without enumerating interleavings.
 
 A receipt sends nothing, so it matters to other replicas only if an operation follows it. Every reachable state is thus
-a *cut*, in which each replica has just made its last operation, followed by an *extension* of each replica: receipts,
-reloads and faults. The extensions of different replicas are independent, so their numbers add and do not multiply.
+an *operation cut*, in which each replica has just made its last operation, followed by an extension of each replica:
+receipts, reloads and faults. The extensions of different replicas are independent, so their numbers add and do not
+multiply.
 
 For example, after P's operation a and Q's operation b, P may receive b or not, and R may receive a and b in any order.
 The search lists these extensions for each replica alone. Convergence then compares the views of any two that have the

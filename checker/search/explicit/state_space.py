@@ -5,7 +5,7 @@ receives packet 5". Many local states differ only in their pasts, so a step is c
 caches the model's answer for their common model state, and then a `build_*` method adds the causal past.
 
 `begin_*` and `finish_*` split a `call_*` method in two, so that worker processes can make the calls meanwhile.
-Some missing pairs are *queries*: calls of the model that a check or the coverage needs, and that yield no step.
+Some missing pairs are model queries: calls of the model that a check or the coverage needs, and that yield no step.
 """
 
 from __future__ import annotations
@@ -146,7 +146,7 @@ class StateSpace(Storage):
     def track_delivery_order(self) -> None:
         """Make the order of each process's deliveries part of its state.
 
-        A *semantic* model, which declares for each message on which earlier event it depends, has it there already.
+        A semantic model, which declares for each message on which earlier event it depends, has it there already.
         """
         self.tracks_delivery_order = True
         if not self.calls.model.semantic:
@@ -215,12 +215,12 @@ class StateSpace(Storage):
         return new_missing_steps(self.processes, rows, self.max_missing_pairs(successors))
 
     def max_missing_pairs(self, successors: int) -> int:
-        """Return an upper bound on the number of receipts and queries that can be missing for one state."""
+        """Return an upper bound on the number of receipts and model queries that can be missing for one state."""
         recoveries = self.processes if self.system.reports_recoveries else 0
         return self.max_packets + recoveries + (successors if self.system.channel == RENDEZVOUS else 0)
 
     def compute_missing(self, missing: MissingSteps, interrupted: Interrupted) -> bool:
-        """Compute all that is `missing`, and remove its duplicates and queries; return False if interrupted."""
+        """Compute all that is `missing`, and remove its duplicates and model queries; return False if interrupted."""
         self.known_steps = reserve_map(self.known_steps, int(missing.pair_count[0]))
         deduplicate_missing(missing, self.known_steps, self.locals)
         if self.system.checks_queued or self.system.reports_recoveries:

@@ -9,14 +9,14 @@ and is *exact* if everything in it also occurs in a run. It uses the tables and 
   that it went only to R, they cannot.
 - *Light* pasts keep fewer details of a send than *full* ones, and replace all sends that agree in these by one
   *representative* (`explicit.steps.abstraction_levels`).
-- The closure grows in *rounds*, each of which processes what the one before has found. A packet is *late* if its
-  representative is from an earlier round, so that older local states may already know of it.
+- The closure grows in *closure rounds*, each of which processes what the one before has found. A packet is a
+  *late packet* if its representative is from an earlier round, so that older local states may already know of it.
 - In place of a frontier, a local state that knows as many sends as the bound allows has SATURATED; or, if symmetry
   reduction does not need it, DROPPED, or CHECK_ONLY if it serves only to test the model's symmetry.
 - Where causal pasts do not show which packets are in transit, a `TransmissionClosure` tracks every *transmission*, a
   step that sends any packet. The *knowledge* of a process is then its frontier of transmissions, the packets that it
-  has received, and its faults. A *node* is a local state with its knowledge, and a *parcel* is a packet with its
-  transmission. In the kernels, `net` has these tables, `known` is a knowledge, and `event` a transmission.
+  has received, and its faults. A *knowledge node* is a local state with its knowledge, and a *parcel* is a packet with
+  its transmission. In the kernels, `net` has these tables, `known` is a knowledge, and `event` a transmission.
 """
 
 from .applicability import explain_unsupported

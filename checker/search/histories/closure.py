@@ -2,7 +2,7 @@
 
 Each local state makes all its sends, and receives every compatible packet, which `index` and `pairing` find. That
 yields new local states and packets, until nothing is new. Independent steps of P and Q are thus computed once each, not
-in both orders. The tables only grow, so what is new in a round is a range of numbers in each table.
+in both orders. The tables only grow, so what is new in a closure round is a range of numbers in each table.
 """
 
 from __future__ import annotations
@@ -95,7 +95,7 @@ class Closure(BaseClosure):
         # The ranges of the latest round. Packet 0 and event 0 mean "none".
         self._latest = PendingRanges(locals=Span(0, 0), packets=Span(1, 1), events=Span(1, 1))
         self._late_packets = 0
-        """How many of the packets indexed last are *late*: older local states may already know of their messages."""
+        """How many of the packets indexed last are late: older local states may already know of their messages."""
         space.sends.level[0] = level
         space.initial_state()
         if monitor.active:
@@ -291,7 +291,7 @@ class Closure(BaseClosure):
         """Yield all compatible pairs with a new member, in batches that fit the buffer.
 
         They come in three groups: new local states with all packets; new packets with the older local states that do
-        not know of their messages; and *late* packets with the older local states that do (see `pairing`).
+        not know of their messages; and late packets with the older local states that do (see `pairing`).
         """
         locals_, packets = new.locals, new.packets
         space = self.space

@@ -1,6 +1,6 @@
 """Kernels that decide whether two causal pasts can occur in one global state.
 
-The sends of one process in a causal past form a *chain*, from the newest back to the first. Two pasts *agree* on a
+The sends of one process in a causal past form a *send chain*, from the newest back to the first. Two pasts *agree* on a
 process if one chain is a prefix of the other. `previous` links each send event to the one before it, and `numbers`
 gives its position in the chain, from 1.
 """

@@ -1,14 +1,14 @@
 """Confirms by real runs, with the explicit-state engine, what a closure has found, since it may have steps of no run.
 
-Violations (`confirm_violation`). A violating step of the closure is a *candidate*. Its *script* lists, for each
-process, the destinations of the sends in the step's causal past. Say that the closure lets process 3 deliver 2.1 too
-early. The script is "1 sends to {2, 3}, 2 sends to {3}". It becomes a `Scenario`, which restricts a search to the few
-runs with exactly these sends, and only a run found there is reported. `shorten_counterexamples` then looks for a
-shorter run with other sends.
+Violations (`confirm_violation`). A violating step of the closure is a *candidate violation*. Its *send script* lists,
+for each process, the destinations of the sends in the step's causal past. Say that the closure lets process 3 deliver
+2.1 too early. The script is "1 sends to {2, 3}, 2 sends to {3}". It becomes a `Scenario`, which restricts a search to
+the few runs with exactly these sends, and only a run found there is reported. `shorten_counterexamples` then looks for
+a shorter run with other sends.
 
-Labels (`confirm_labels`). The *coverage* of a model call is a byte string, in which a *mark* is set if a labelled
-statement ran, changed a variable or waited; `calls.marks` counts the calls with each coverage. Random runs confirm most
-marks. For each remaining one, a call that left it is picked, and its script explored.
+Labels (`confirm_labels`). The *coverage* of a model call is a byte string, in which a coverage mark is set if a
+labelled statement ran, changed a variable or waited; `calls.marks` counts the calls with each coverage. Random runs
+confirm most marks. For each remaining one, a call that left it is picked, and its script explored.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ from .tables import SendScript
 Property = str | UserProperty
 
 MAX_SCRIPTS = 24
-"""The most scripts to explore for one property bit, or for the marks that random runs missed."""
+"""The most scripts to explore for one property bit, or for the coverage marks that random runs missed."""
 SCRIPTS_BEFORE_DOUBT = 2
 """A real violation is mostly confirmed by one of the first scripts."""
 MAX_TIE_STATES = 1_000_000
@@ -64,7 +64,7 @@ def confirm_violation(
 ) -> tuple[Counterexample | None, int]:
     """Return a real run that violates the `bit` of the property `item`, or None; and the number of scripts explored.
 
-    The candidates are tried in the order of their *cost*, the number of events in their causal pasts, which estimates
+    The candidates are tried in the order of their cost, the number of events in their causal pasts, which estimates
     the length of their runs. Among candidates of equal cost, the shortest run within `MAX_TIE_STATES` wins. If the
     first scripts fail, `is_refuted(bit)` may show in another way that no run is a violation, which ends the search.
     """
@@ -161,7 +161,7 @@ def _script_to_scenario(script: SendScript, whole: Scenario | None) -> Scenario 
 
 
 def confirm_labels(closure: BaseClosure, watch: LimitMonitor) -> tuple[tuple[LabelCount, ...], list[str]]:
-    """Return the counts of the closure's labels without the marks that no real run was found to leave.
+    """Return the counts of the closure's labels without the coverage marks that no real run was found to leave.
 
     The second item names the labels whose counts have changed by that.
     """
@@ -198,7 +198,7 @@ def take_random_run(calls: ModelCalls, rng: Random, scenario: Scenario | None = 
 
 
 def _search_marks(space: StateSpace, marks: set[int], watch: LimitMonitor) -> None:
-    """Search global states until their calls have left all these marks, or `MAX_MARK_STATES` are visited."""
+    """Search global states until their calls have left all these coverage marks, or `MAX_MARK_STATES` are visited."""
     calls = space.calls
     search = BreadthFirstSearch.over(StateSpace(calls, space.bounds, space.scenario, judge_facts=False), watch)
     with closing(search.levels()) as levels:
@@ -227,7 +227,7 @@ def _explore_marking_scripts(closure: Closure, marks: set[int], watch: LimitMoni
 
 
 def _iter_marking_calls(closure: Closure, wanted: Callable[[], set[int]]) -> Iterator[tuple[int, int]]:
-    """Repeat the closure's calls of the model, and yield those that leave a mark which is still `wanted()`.
+    """Repeat the closure's calls of the model, and yield those that leave a coverage mark which is still `wanted()`.
 
     A receipt is given as (local state, packet), and a send as (local state after it, 0).
     """

@@ -1,7 +1,7 @@
 """Kernels that search for ways in which a message stays undelivered.
 
-A *deadlock* is one node for each process such that all can coexist, none has an internal step, none can receive a
-parcel that the others have transmitted, and a message is undelivered at a process that has not crashed.
+A *deadlock* is one knowledge node for each process such that all can coexist, none has an internal step, none can
+receive a parcel that the others have transmitted, and a message is undelivered at a process that has not crashed.
 
 `has_deadlock` tries to assemble one. Say that Q waits for an acknowledgement before it delivers P's message. The search
 starts from that node of Q, adds a node of P that knows of the message, and then one node for each other process. It
@@ -29,7 +29,7 @@ from .transmission_tables import TransmissionTables
 
 
 class DeadlockSearch(NamedTuple):
-    """The arrays of the search for a deadlock. It chooses one node for each process, at the *levels* 0 to n - 1."""
+    """The arrays of the search for a deadlock. It chooses one node for each process, at the levels 0 to n - 1."""
 
     quiescent: Bytes  # for each node: set by `mark_quiescent`
     chosen: Int64s  # for each level: its node

@@ -84,7 +84,7 @@ class Attempt:
     failure: ModelError | PropertyError | None = None
     """The error of the model or of a property that has ended the closure."""
     searched: dict[int, int] = field(default_factory=dict)
-    """For each property bit that the closure violates: the number of scripts explored to confirm that."""
+    """For each property bit that the closure violates: the number of send scripts explored to confirm that."""
     counterexamples: dict[int, Counterexample] = field(default_factory=dict)
     """The real runs found, by property bit."""
 

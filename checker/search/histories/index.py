@@ -235,7 +235,7 @@ def index_events(index: Index, pasts: Pasts, sends: Sends, begin: int, end: int)
 def index_packets(index: Index, space: SpaceTables, begin: int, end: int, first_event: int) -> int:
     """Index the packets `begin` to `end - 1` by send event and by the sender's frontier.
 
-    Returns the number of *late* packets: those whose representative is older than `first_event`, the first event of
+    Returns the number of late packets: those whose representative is older than `first_event`, the first event of
     this round of the search. They are also listed under that representative, by destination.
     """
     frontiers, entries, events = index.frontiers, index.packets, index.events

@@ -6,9 +6,9 @@ Suppose that P has sent m to Q and R. A local state of R can meet the packet of 
 - It does not know of m. Then its frontier must be able to coexist with P's frontier just before the send. `index` has
   linked such frontiers, and lists the packets sent from each (`pair_with_unknown`).
 
-Each round pairs only what is new: `pair_locals` the new local states with all packets, and `pair_packets` the new
-packets with older local states. Those usually cannot know of a new packet's message. With light pasts, or several
-states for one past, they can: the packet is then *late*, and `pair_late` finds these pairs. With symmetry reduction,
+Each closure round pairs only what is new: `pair_locals` the new local states with all packets, and `pair_packets` the
+new packets with older local states. Those usually cannot know of a new packet's message. With light pasts, or several
+states for one past, they can: the packet is then late, and `pair_late` finds these pairs. With symmetry reduction,
 some pairs are *pruned*, since a renaming of them is kept.
 
 On FIFO channels, `count_unknown_ahead` finds the packets ahead (`channel_order`). The packet's past lists the sends,

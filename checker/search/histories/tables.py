@@ -61,7 +61,7 @@ class Frontiers(NamedTuple):
 
 
 END = -1
-"""Follows the last *member* of a frontier: a local state, or a node. 0 is a member too, so lists store numbers + 1."""
+"""Follows the last member of a frontier: a local state, or a node. 0 is a member too, so lists store numbers + 1."""
 
 
 @inlined

@@ -2,7 +2,8 @@
 
 `Closure` tells from causal pasts whether a packet can meet a local state. That fails here: an acknowledgement is in no
 causal past, so a past does not show whether it was sent or received. This closure therefore tracks transmissions. A
-node is offered the parcels that it knows of, and those sent from *linked* frontiers, which can coexist with its own.
+knowledge node is offered the parcels that it knows of, and those sent from *linked* frontiers, which can coexist with
+its own.
 
 For example, Q acknowledges two messages of P with equal packets. These are one packet of the model, but two parcels, so
 a node of P can tell that it has received one and still awaits the other.

@@ -4,8 +4,8 @@ A node of Q can meet a parcel of P in two ways. Either it has heard of the parce
 the parcel (`pair_with_known`). Or it has not heard of it, and its frontier can coexist with the one that P had just
 before transmitting. So each frontier lists its nodes, the parcels sent from it, and the frontiers that can coexist.
 
-Each round indexes what is new (`index_*`). It then pairs the new nodes with all parcels (`pair_nodes`), and the new
-parcels with the older nodes (`pair_parcels`). A parcel is indexed no later than any node that knows of its
+Each closure round indexes what is new (`index_*`). It then pairs the new nodes with all parcels (`pair_nodes`), and the
+new parcels with the older nodes (`pair_parcels`). A parcel is indexed no later than any node that knows of its
 transmission, so the older nodes can meet it only in the second way.
 """
 

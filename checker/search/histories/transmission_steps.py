@@ -1,4 +1,4 @@
-"""Kernels that apply local steps to nodes: they update knowledge, and create nodes and parcels.
+"""Kernels that apply local steps to knowledge nodes: they update knowledge, and create nodes and parcels.
 
 `take_step` is the centre. Say that a node of Q receives a parcel of P, and answers with an acknowledgement. Q learns
 all transmissions that P knew (`learn_receipt`). Its answer is a new transmission with one parcel

@@ -1,8 +1,8 @@
 """Kernels that record the violating steps of single processes, and the step that first led to each local state.
 
-A closure keeps no runs, so a violating step is only a candidate, for which `confirmation` must find a real run. The
-step that first led to a local state is its *origin*. The same pass records it in `entries`, because it helps `index` to
-find the states that can coexist with that one. The local states from `first_new` on are the new ones.
+A closure keeps no runs, so a violating step is only a candidate violation, for which `confirmation` must find a real
+run. The step that first led to a local state is its *origin step*. The same pass records it in `entries`, because it
+helps `index` to find the states that can coexist with that one. The local states from `first_new` on are the new ones.
 
 For each property bit, the steps with the lowest *cost* are kept (`past_sizes.count_past_events`), since their runs
 are probably the shortest.

@@ -4,7 +4,7 @@ As with Murphi's *scalarsets*, process numbers may only be compared for equality
 over in ways whose order does not matter. A model declares no types, so an abstract interpreter infers them. It knows a
 fixed list of constructs, and answers "not established" for all others.
 
-The interpreter runs on *sorts*, abstract values that say how renaming the processes changes the real ones, such as "a
+The interpreter runs on sorts, abstract values that say how renaming the processes changes the real ones, such as "a
 process" or "a set of numbers". Whatever may depend on the numbering of the processes raises NotEstablished.
 A `Struct` has fixed parts, a `Collection` any number of items, and a `Stream` is an iterator. A `Reference` points to a
 mutable object. `Trait`s say what is known of the items: that they are ORDERED (in the same order after any renaming),

@@ -1,6 +1,6 @@
 """The entry point of the symmetry analysis, which shows from a model's source that it treats all processes alike.
 
-It runs the model's methods on *sorts*: abstract values such as PROCESS, NUMBER, or a `Struct` of these. The sorts of
+It runs the model's methods on sorts: abstract values such as PROCESS, NUMBER, or a `Struct` of these. The sorts of
 the states and packets grow with each pass, until they cover all that the model can produce.
 """
 

@@ -1,11 +1,11 @@
-"""Joins the abstract values (*sorts*) of the symmetry analysis, and keeps the cells that stand for mutable objects.
+"""Joins the abstract values (sorts) of the symmetry analysis, and keeps the cells that stand for mutable objects.
 
 The *join* of two sorts covers both, where branches meet: that of the constants 1 and 2 is NUMBER, and that of a process
 and None is a `Nullable` process. A `Reference` is the sort of a mutable object, and points to its cell.
 
-There is one cell for each *site*: an expression that creates an object, with the calls that led to it. Two cells are
-merged as soon as one variable may refer to either (Steensgaard's alias analysis). A cell's content only grows, so a
-pass over the model that changes no cell has seen all that any object can hold.
+There is one cell for each *allocation site*: an expression that creates an object, with the calls that led to it. Two
+cells are merged as soon as one variable may refer to either (Steensgaard's alias analysis). A cell's content only
+grows, so a pass over the model that changes no cell has seen all that any object can hold.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """The layer of the symmetry analysis's abstract interpreter that executes statements.
 
-Variables hold *sorts*, abstract values that say how renaming the processes changes the real ones. Both branches of an
-undecided `if` run, and their variables are joined. A loop runs until its variables no longer change. `Unreachable` is
-raised where control does not go on, as after `return`; NotEstablished, where the numbering of processes may matter.
+Variables hold the abstract values of `sorts`. Both branches of an undecided `if` run, and their variables are joined. A
+loop runs until its variables no longer change. `Unreachable` is raised where control does not go on, as after `return`;
+NotEstablished, where the numbering of processes may matter.
 
-A renaming may reorder a loop, unless it is *ordered*. So from one iteration to the next, such a loop keeps only its
-*accumulators*: variables that it changes by updates that commute, such as `total += x`.
+A renaming may reorder a loop, unless it is ordered. So from one iteration to the next, such a loop keeps only its
+accumulators: variables that it changes by updates that commute, such as `total += x`.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ If a packet arrives at j before an earlier message from k, the algorithm names k
 buffered, and is tested again only after j accepts a packet from k.
 
 A packet is a copy `c`, which arrives when the `Schedule` says, or a signal `g`, whose delay is drawn here. `truth`
-tracks the real order: a wait is *false* once all messages that must precede the copy are delivered.
+tracks the real order: a wait is false once all messages that must precede the copy are delivered.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -80,7 +80,7 @@ class RunOutput(NamedTuple):
 class Queues(NamedTuple):
     """The loop's working state. Copy c is packet c, and signal g is packet g + the number of copies."""
 
-    cell_of: Int32s  # [m]: the cell of a message
+    cell_of: Int32s  # [m]: the pool cell of a message
     copies_left: Int32s  # [cell]: its undelivered copies
     free_cells: Int32s  # a stack of unused cells
     free_count: Int64s  # one element: the height of that stack
@@ -90,7 +90,7 @@ class Queues(NamedTuple):
     after: Int64s  # [packet]: the next in its buffer
     blocked_by: Int16s  # [packet]: its blocker, ANY or STALE
     signals_in_transit: SignalHeap
-    signal_cell: Int32s  # [g]: the cell of a signal
+    signal_cell: Int32s  # [g]: the pool cell of a signal
     on_channel: Int64s  # [i * n + j]: the signals sent from i to j so far
     has_too_many_signals: Bools  # one element: the arrays for signals are full
 
@@ -130,7 +130,7 @@ def run_event_loop(
 def handle_send(
     state: AlgorithmState, schedule: Schedule, truth: GroundTruth, out: RunOutput, queues: Queues, now: float, m: int
 ) -> None:
-    """Allocate a cell for message m, and let the algorithm send it."""
+    """Allocate a pool cell for message m, and let the algorithm send it."""
     i = schedule.sender[m]
     queues.free_count[0] -= 1
     cell = queues.free_cells[queues.free_count[0]]

@@ -3,8 +3,8 @@
 Instead of a matrix of counters, each process keeps a list of the messages that may still be undelivered, and attaches
 it to what it sends. The two algorithms differ in small points, which `is_ks` selects.
 
-An *entry* (s, t, D) says that message t of sender s may still be undelivered at the processes in the bit set D. So a
-copy that carries (1, 4, {2}) waits at 2 for message 4 of process 1. A list is sorted by *key*, which packs s and t.
+A KS entry (s, t, D) says that message t of sender s may still be undelivered at the processes in the bit set D. So a
+copy that carries (1, 4, {2}) waits at 2 for message 4 of process 1. A list is sorted by sort key, which packs s and t.
 Empty entries are dropped, except each sender's newest.
 
 To save memory, a message stores its sender's list only once, in its `cell`. What a copy would carry is derived when

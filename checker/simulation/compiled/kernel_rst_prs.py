@@ -1,7 +1,7 @@
 """Compiled RST (Raynal, Schiper, Toueg) and PRS (Prakash, Raynal, Singhal), for large simulations.
 
 Both deliver in causal order. RST attaches a matrix that counts the known sends from each process to each other. PRS
-attaches only a *causal barrier* for each destination d: the latest messages that d must deliver before the next one.
+attaches only a causal barrier for each destination d: the latest messages that d must deliver before the next one.
 Its description is ambiguous, and a reading such as PRS-2b selects one interpretation (`models/prs.py`).
 
 Matrices are indexed by destination first, so that compared values are adjacent in memory.

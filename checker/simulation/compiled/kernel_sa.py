@@ -25,7 +25,7 @@ from .kernel_interface import ID_BYTES, NUMBER_BYTES, register
 
 
 class SA(NamedTuple):
-    """SA's state, for all processes p. *Column* b of a matrix has the constraints on deliveries at b."""
+    """SA's state, for all processes p. Column b of a matrix has the constraints on deliveries at b."""
 
     M: Int32s  # [p, b, k]: p knows that b must first deliver this many messages of k
     filled: Int64s  # [p, b]: the non-zero entries in column b
@@ -37,7 +37,7 @@ class SA(NamedTuple):
     free_cells: Int32s  # a stack of the unused cells for signals
     free_count: Int64s  # one element: the height of that stack
     emitted_to: Int64s  # [e]: the destination of the e-th signal that the last step sent
-    emitted_cell: Int64s  # [e]: its cell
+    emitted_cell: Int64s  # [e]: its pool cell
     emitted_count: Int64s  # one element
     has_overflowed: Bools  # one element: a signal found no free cell
 
@@ -150,7 +150,7 @@ def sa_emitted(state: SA) -> int:
 
 
 def sa_emission(state: SA, e: int) -> tuple[int, int]:
-    """Return the destination of the last step's e-th signal, and the cell of its column."""
+    """Return the destination of the last step's e-th signal, and the pool cell of its column."""
     return state.emitted_to[e], state.emitted_cell[e]
 
 
@@ -166,7 +166,7 @@ def sa_signal_blocker(state: SA, j: int, cell: int) -> int:
 
 
 def sa_signal_receive(state: SA, j: int, i: int, cell: int) -> None:
-    """Count the signal as a delivery from i, and free its cell (step x3)."""
+    """Count the signal as a delivery from i, and free its pool cell (step x3)."""
     state.emitted_count[0] = 0
     state.DELIV[j, i] += 1
     state.free_cells[state.free_count[0]] = cell

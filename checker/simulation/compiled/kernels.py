@@ -37,7 +37,7 @@ from .signal_heap import SignalHeap
 class CompiledAlgorithm:
     """How to set up a compiled algorithm."""
 
-    init_state: Callable[..., Any]  # takes the schedule, the number of cells, and the algorithm's own parameters
+    init_state: Callable[..., Any]  # takes the schedule, the number of pool cells, and the algorithm's own parameters
     needs_capacity: bool = False  # `capacity` is one of those
     sends_signals: bool = False
     readings: tuple[str, ...] = ()  # the ambiguous steps of which it implements every reading, not only the default
@@ -66,9 +66,9 @@ def simulate(
     """Run the compiled algorithm `name` on a schedule. If an array overflows, double it and restart the run.
 
     `truth` (none, causal or semantic) is the order that decides which waits are false. `detailed` also records each
-    copy's digest and the delivery order. `parameters`: `thresholds` (K per process) for SA, `readings` for PRS. Before
-    each ascending index of `schedule.events` in `pauses`, `on_pause` gets that index and the algorithm's state. An
-    algorithm that sends signals cannot pause.
+    copy's control digest and the delivery order. `parameters`: `thresholds` (K per process) for SA, `readings` for PRS.
+    Before each ascending index of `schedule.events` in `pauses`, `on_pause` gets that index and the algorithm's state.
+    An algorithm that sends signals cannot pause.
     """
     algorithm = KERNELS[name]
     # First guesses with some reserve, since an overflow costs a restart. Buffered messages need cells too.

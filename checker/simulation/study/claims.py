@@ -1,6 +1,6 @@
 """Test whether simulations confirm what Jang et al. claim in their Figures 2 and 3. Start at `CLAIMS`, at the end.
 
-The paper compares the control information of three algorithms (Jang, RST, PRS), in bytes and in *dependents*, its word
+The paper compares the control information of three algorithms (Jang, RST, PRS), in bytes and in dependents, its word
 for entries (the column `units`). Each claim becomes a criterion on 95 % confidence intervals over seeds. For example,
 "Jang has fewer bytes than RST" holds if the interval of the ratio Jang / RST lies below 1 at every load and size. A
 single seed gives no interval, so it decides nothing.

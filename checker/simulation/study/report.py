@@ -1,7 +1,7 @@
 """The results of a study, read from its folder: its tables, the verdicts on the paper's claims, and its figures.
 
-The claims are what Jang et al. say of their figures. They are evaluated for each group of the studies jang and prs. In
-the latter, a group is one *form* of PRS: a choice of readings.
+The claims are what Jang et al. say of their figures. They are evaluated for each point group of the studies jang and
+prs. In the latter, a group is one PRS form: a choice of readings.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class StudyReport(JobResult):
         self.settings, self.rows, self.missing = load_rows(folder, base_only)  # `missing` counts the unfinished points
         self.missing_by_group = count_missing_points(self.settings, self.rows)
         study = self.settings.study
-        # A form of PRS is compared with the base group, so it needs those points too.
+        # A PRS form is compared with the base group, so it needs those points too.
         missing_base = self.missing_by_group.get("base", 0) if study == "prs" else 0
         self.claims = {
             group: evaluate_claims(rows, self.missing_by_group.get(group, 0) + missing_base)

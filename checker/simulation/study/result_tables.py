@@ -2,8 +2,8 @@
 
 `where` selects rows by column, and n is the number of processes. The tables show:
 
-- jang: the size of what RST, PRS and Jang attach to a copy, in bytes and in entries (`units`, or *dependents*);
-- prs: that size for each choice of readings (*form*) of the ambiguous algorithm PRS;
+- jang: the size of what RST, PRS and Jang attach to a copy, in bytes and in entries (`units`, or dependents);
+- prs: that size for each choice of readings (*PRS form*) of the ambiguous algorithm PRS;
 - sa: what it costs SA to keep its matrix within K entries, by sending extra messages;
 - gk: how much less copies wait if only dependent messages are ordered, by the `share` of dependent sends;
 - ks: the size of what KS and others attach, as a fraction of RST's.

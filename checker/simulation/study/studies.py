@@ -6,7 +6,7 @@ Each is named after an algorithm for causal order in `models/`:
   with PRS in its default reading and in the one that subtracts barriers (PRS-2c);
 - prs repeats it for each other reading of the ambiguous steps of PRS;
 - sa measures the extra messages by which Sanchez and Alvarez keep their matrix within a *threshold* of K entries;
-- gk measures how much less messages wait if only those that depend on each other are ordered (*semantic* order);
+- gk measures how much less messages wait if only those that depend on each other are ordered (semantic order);
 - ks measures the sizes of the algorithm of Kshemkalyani and Singhal, with up to 500 processes.
 
 A run's length is counted in the copies that each process receives, and *scale* 1 is the length in Jang's paper.

@@ -2,7 +2,7 @@
 
 An *exploration* is a breadth-first search that commits each level to a folder. It uses the tables and the terms of
 `search.explicit`. Only the driver, this process, calls the model, and numbers the *local objects*: local states,
-packets and local steps. A *fingerprint* here has 128 bits, in two *lanes* called high and low.
+packets and local steps. A *fingerprint* here has 128 bits, in two hash lanes called high and low.
 
 - The search: `exploration` (start here), `search`, `paths`, `level_tasks`, `jobs`.
 - The workers: `worker`, `survey`, `shuffle`, `packed_states`, `replication`, `state_vectors`, `fingerprints`.

@@ -3,11 +3,11 @@
 The numbers of interned objects depend on the order of discovery, whereas a fingerprint depends only on the content. So
 it can name a state in the stored tables and in counterexamples, and it reveals a changed model on resuming.
 
-The two 64-bit halves, or *lanes*, have different seeds. The model's own states and packets (`copies`) are hashed by
-BLAKE2b of their JSON. All other objects are numbered entries in the tables of `explicit.storage.tables`, which refer to
-each other by number: a local state, say, is a model state, a causal past and a list of held messages. The fingerprint
-of an entry mixes those of its parts. A global state sums one hash per process and per packet, so the order in which
-packets are stored does not matter.
+The two 64-bit halves, or *hash lanes*, have different seeds. The model's own states and packets (`copies`) are hashed
+by BLAKE2b of their JSON. All other objects are numbered entries in the tables of `explicit.storage.tables`, which refer
+to each other by number: a local state, say, is a model state, a causal past and a list of held messages. The
+fingerprint of an entry mixes those of its parts. A global state sums one hash per process and per packet, so the order
+in which packets are stored does not matter.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -254,7 +254,7 @@ def hash_next_past(seeds: Words, pasts: Pasts, per_process: int, hashes: History
 def mix_list(hash: Word, lanes: Words, items: int) -> Word:
     """Mix the fingerprint of the list of held messages with the number `abs(items)` into `hash`.
 
-    A list may end in the negated number of a second one, its *tail*. That must not hash like one longer list.
+    A list may end in the negated number of a second one, its tail. That must not hash like one longer list.
     """
     return mix_fingerprint(hash if items >= 0 else mix(hash, TAIL_TAG), lanes, abs(items))
 

@@ -1,9 +1,9 @@
 """Packs state vectors for Spark's shuffle, and finds the distinct ones among those that arrive.
 
-Spark moves the state vectors as opaque blocks of bytes. A block is a sequence of *entries* of 32-bit numbers: a length,
-then a vector without its padding. A negative length marks a state of an earlier level, which is not written again. For
-example, the entries `2, 7, 9, 2, 7, 8, 2, 7, 9, -2, 7, 8` give one new state, (7, 9), reached in two *ways*; (7, 8) was
-visited before. The padding is the zeros after a vector's packets, which begin at index `head`.
+Spark moves the state vectors as opaque blocks of bytes. A block is a sequence of *packed entries* of 32-bit numbers: a
+length, then a vector without its padding. A negative length marks a state of an earlier level, which is not written
+again. For example, the entries `2, 7, 9, 2, 7, 8, 2, 7, 9, -2, 7, 8` give one new state, (7, 9), reached in two *ways*;
+(7, 8) was visited before. The padding is the zeros after a vector's packets, which begin at index `head`.
 """
 
 # mypy: disable-error-code="no-any-return"

@@ -1,7 +1,7 @@
 """The JSON formats of `precede explore`, which stores the states of a model in a folder, and of `precede query`.
 
 `EXPLORATION` is the file that says which problem a folder is about, so that only the same search resumes there. `LEVEL`
-is the file that marks one *level* as finished: the states at one depth of the breadth-first search. `QUERY` is the
+is the file that marks one level as finished: the states at one depth of the breadth-first search. `QUERY` is the
 result of SQL on these tables.
 """
 

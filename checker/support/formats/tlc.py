@@ -5,7 +5,7 @@
 - `WRITTEN_SPEC` is for `precede tlc MODEL --write-spec`, which only writes the specification.
 - `TLA_TRACE` is the file for a run of any specification.
 - `VALIDATION` says whether a specification allows a recorded run of its Python model.
-- `RUNS` is for `precede tlc --all`, which repeats the runs that the *manifest* lists with their expected results.
+- `RUNS` is for `precede tlc --all`, which repeats the runs that the manifest lists with their expected results.
 """
 
 from __future__ import annotations

@@ -12,8 +12,8 @@ them. It adds a TLA+ variable for each field of the model's state, operators for
 - Any other model extends CausalTransport, and each of its methods becomes an operator that returns a set of steps.
 
 The formulas call the running process ME, the message of the step NUMBER of SENDER, and the receiver of a packet TO.
-CONTROL is the control information of a packet. A *shape* is the type of a stored value, a *move* is one step that a
-method may return, and *cells* are the formulas for the next state.
+CONTROL is the control information of a packet. A shape is the type of a stored value, a move is one step that a
+method may return, and *next-state cells* are the formulas for the next state.
 """
 
 from __future__ import annotations
@@ -81,7 +81,7 @@ def translate_source(loaded: LoadedModel, name: str, *, checks_fairness: bool = 
 
 
 def _format_head(loaded: LoadedModel, name: str, bases: str) -> str:
-    """Name the model with its options, such as its interpretation (*reading*) of an ambiguous step."""
+    """Name the model with its options, such as its interpretation (reading) of an ambiguous step."""
     options = [step + letter for step, letter in loaded.readings.items()]
     options += [f"{setting}={value}" for setting, value in loaded.settings.items()]
     model_text = re.sub(r"[^\w =,-]", "", " ".join([type(loaded.model).__name__, *options]), flags=re.ASCII)

@@ -1,6 +1,6 @@
 """Cross-checks precede against TLC: compares their verdicts and counts, and their sets of reachable states.
 
-With symmetry reduction, TLC stores one state of each *orbit*: the states that differ only by a permutation of the
+With symmetry reduction, TLC stores one state of each orbit: the states that differ only by a permutation of the
 processes. Processes are then TLA+ model values (p1, p2, ...), which can be told from numbers, and so be permuted. In
 precede's states they are plain numbers. So those stay unreduced, and must equal all permutations of TLC's states.
 """
@@ -103,7 +103,7 @@ def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]
 
 
 def align_vacuity(result: Result, tlc: TlcResult) -> TlcResult:
-    """Return TLC's result, with `holds` weakened to `incomplete` if precede found the same runs *vacuous*: none of them
+    """Return TLC's result, with `holds` weakened to `incomplete` if precede found the same runs vacuous: none of them
     has a case in which a property could fail. TLC cannot notice that itself."""
     empty = result.complete and result.verdict == Verdict.INCOMPLETE and any(p.empty for p in result.properties)
     if tlc.verdict != Verdict.HOLDS or not empty:

@@ -44,7 +44,7 @@ PROPERTY_OF = {invariant: name for name, invariants in INVARIANTS.items() for in
 """The property that each TLA+ formula checks."""
 
 SEMANTIC_VARIANTS = {"CausalOrder": "SemanticOrder", "ImplementsCausalMulticast": "ImplementsSemanticMulticast"}
-"""The formulas to check instead if the specification defines them. Its order is then *semantic*: it orders only the
+"""The formulas to check instead if the specification defines them. Its order is then semantic: it orders only the
 messages that the application says depend on each other."""
 
 

@@ -3,7 +3,7 @@
 A cross-check must not report agreement on a field that it never saw. `DroppedFields` finds the fields that the mapping
 loses, and `find_unmatched_paths` those that only one of the two resulting sets of states has.
 
-A *path* names a part: a variable, then the fields of nested TLA+ records, as in `network.control.clock`.
+A *field path* names a part: a variable, then the fields of nested TLA+ records, as in `network.control.clock`.
 """
 
 from __future__ import annotations

@@ -13,6 +13,6 @@
 
 The programs of TLA+ work on a `Workspace`, a temporary copy of the user's modules. The analyses read the syntax tree
 through `formulas`, a `CheckedFormulas`. In that tree, built-in operators have names such as "$IfThenElse", and a node's
-*level* says whether it is constant, or reads a state, a step (ACTION) or a whole run (TEMPORAL). A *register* is a
+*TLA+ level* says whether it is constant, or reads a state, a step (ACTION) or a whole run (TEMPORAL). A *register* is a
 global variable of TLC outside the state, which `TLCSet(1, value)` writes and `TLCGet(1)` reads.
 """

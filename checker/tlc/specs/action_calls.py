@@ -181,7 +181,7 @@ class _Reader:
         """Record in `owner` what a part of its body does: choose among other definitions, or assign a variable.
 
         `is_whole` says that no conjunct beside the part changes variables, and `is_disjunct` that it is one of several
-        alternatives. `Level.ACTION` is the level of a formula with primed variables.
+        alternatives. `Level.ACTION` is the TLA+ level of a formula with primed variables.
         """
         if node.tag in WRAPPERS:
             self.visit(node.body, owner, is_whole, is_disjunct)

@@ -1,7 +1,7 @@
 """Gets the variables of a counterexample although the configuration has an ALIAS.
 
 With `ALIAS Shown`, TLC prints the record Shown in place of each state. It may hide variables, or show other values
-under their names. The explanation and the probes need the true states. So:
+under their names. The explanation and the probe searches need the true states. So:
 
 1. Before TLC runs, `extend_alias` gives the alias one more field, `FIELD`, which holds all variables.
 2. `list_true_states` reads that field from TLC's counterexample, which is then explained and probed.

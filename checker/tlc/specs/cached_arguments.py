@@ -44,7 +44,7 @@ def find_stale_argument(formulas: CheckedFormulas) -> Node | None:
 
 
 def _find_among(formulas: CheckedFormulas, nodes: list[Node], cached_level: Level) -> Node | None:
-    """Search the nodes of a predicate or action, in which TLC caches the arguments up to this level."""
+    """Search the nodes of a predicate or action, in which TLC caches the arguments up to this TLA+ level."""
     arguments = {node: _list_lazy_arguments(formulas, node) for node in nodes}
     cached: dict[Node, list[Node]] = {}
     for node in nodes:

@@ -108,7 +108,7 @@ class CheckedFormulas:
         return node
 
     def raise_levels(self, roots: Iterable[Node]) -> None:
-        """Give the nodes below the roots the levels that they have after the overrides, unknown to the parser."""
+        """Give the nodes below the roots the TLA+ levels that they have after the overrides, unknown to the parser."""
         added: dict[Node, Level] = {}
 
         def visit(node: Node) -> Level:

@@ -1,8 +1,8 @@
 r"""Writes the TLA+ with which TLC takes the steps of a counterexample again, for `step_probes`.
 
 A counterexample shows states, but not which definitions took a step, or which messages the step read. To find out, a
-step is tried again from its state with some messages taken away. If it then fails, it needed them. The *candidates* are
-the messages in that state, and one such attempt is a *trial*. A step has these:
+step is tried again from its state with some messages taken away. If it then fails, it needed them. The
+*candidate messages* are the messages in that state, and one such attempt is a *trial*. A step has these:
 
     0       the state as it is: print the calls of each way to take the step
     1       without any of the candidates: if the step is still possible, it needs none
@@ -140,7 +140,7 @@ class ProbeWriter:
     compares_texts: bool = False
 
     def build_search(self, probes: Sequence[StepProbe]) -> Search:
-        """Return the search that answers these probes in order."""
+        """Return the search that answers these step probes in order."""
         search = Search(self.search.workspace.copy(), ConfigFile(self.search.config.text), is_probe=True)
         workspace, config = search.workspace, search.config
         rewrite_nodes(workspace, [(one.body, _write_recording(one)) for one in self.action.definitions.values()])

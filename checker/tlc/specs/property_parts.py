@@ -195,18 +195,18 @@ class PropertyReader:
             yield from self._iter_atoms(Term(operand, term.bindings), is_operand_negated, entered)
 
     def _is_constant(self, term: Term) -> bool:
-        """Return whether a term reads no variable. Unlike its level, this also tells for `[]TRUE`."""
+        """Return whether a term reads no variable. Unlike its TLA+ level, this also tells for `[]TRUE`."""
         return not any(symbol.is_variable or _reads_search(symbol) for symbol in self._iter_symbols(term))
 
     def find_level(self, term: Term) -> Level:
-        """Return the level of a term: that of its text, or the higher one of what is put in for its symbols."""
+        """Return the TLA+ level of a term: that of its text, or the higher one of what is put in for its symbols."""
         levels = [term.node.level]
         for symbol in term.node.iter_dependencies():
             if symbol in term.bindings:
                 levels.append(self.find_level(term.bindings[symbol]))
             elif symbol in self._overrides:
                 levels.append(self._overrides[symbol].level)
-        # ENABLED lowers the level of an action, but nothing lowers that of a temporal formula.
+        # ENABLED lowers the TLA+ level of an action, but nothing lowers that of a temporal formula.
         return Level.TEMPORAL if Level.TEMPORAL in levels else max(levels[0], min(max(levels), Level.STATE))
 
     def _iter_symbols(self, term: Term) -> Iterator[Node]:

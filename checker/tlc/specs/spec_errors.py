@@ -2,7 +2,8 @@
 
 TLC and its parser SANY report a mistake in many lines, and in terms of the temporary copy that they were given. Each
 `explain_` function picks out the first error of one kind, lets the `workspace` map its place back to the user's files,
-and adds a remedy where one is known. A *place* is file:line, or for a line that precede added, the option behind it.
+and adds a remedy where one is known. A location (`place`) is file:line, or for a line that precede added, the option
+behind it.
 """
 
 from __future__ import annotations

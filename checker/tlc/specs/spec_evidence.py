@@ -4,8 +4,8 @@ TLC says "no error" also if it had nothing to evaluate: there is no initial stat
 variable. precede says "holds" only if each formula was evaluated on a case in which it could have failed. So each gets
 a `Count`, and a count of 0 makes the verdict "incomplete".
 
-Where TLC's own numbers do not tell, a *probe* does: a further search with one changed formula. For example, if TLC
-finds no violation even of a liveness property that is always false, then there is no infinite behaviour to check.
+Where TLC's own numbers do not tell, a *probe search* does: a further search with one changed formula. For example, if
+TLC finds no violation even of a liveness property that is always false, then there is no infinite behaviour to check.
 """
 
 from __future__ import annotations

@@ -123,7 +123,7 @@ class Tools:
         """Run TLC for the time that is left. Giving up earlier, after `patience` seconds, does not set `stopped`.
 
         Only the run that `is_first` writes the files that the options and the specification ask for.
-        Raises EnvironmentProblem for a probe that would repeat the specification's commands.
+        Raises EnvironmentProblem for a probe search that would repeat the specification's commands.
         """
         run, workspace, config = self.run, search.workspace, ConfigFile(search.config.text)
         if search.is_probe:

@@ -5,7 +5,7 @@ the states do not show who read it. A step *needs* a message if it is no longer 
 of the state. Where a step could do with any of several, as with a quorum among more replies, the newest that suffice
 are kept.
 
-A *probe* is these questions about one step. TLC answers them in numbered trials, which `probe_module` explains.
+A *step probe* is these questions about one step. TLC answers them in numbered trials, which `probe_module` explains.
 
 Nothing here affects the verdict. If TLC cannot repeat a step, a note says so, and the step has no details. Messages
 that are never removed then get no diagram, in which they would seem to be still in transit.

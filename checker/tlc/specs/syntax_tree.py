@@ -137,7 +137,7 @@ class Node(ElementTree.Element):
 
     @property
     def level(self) -> Level:
-        """The level that SANY gives it, for which every parameter is a constant."""
+        """The TLA+ level that SANY gives it, for which every parameter is a constant."""
         return Level(int(self.findtext("level", "0")))
 
     @property

@@ -8,8 +8,8 @@ TLA+ knows only variables. To draw a run as processes that exchange messages, th
   and `action_names` help them.
 
 A *container* is a set, bag or sequence in the state, such as `msgs`, or one for each index, such as `inbox[p]`. A
-*channel* is a container that holds messages. The *actor* of a step is the process that seems to take it. The user's
-*hints* (--messages, --sender, --receiver) override the guesses. A wrong guess affects only the diagram, never the
-verdict. A container `is_named` if its name is that of a channel, and `is_store` if it is that of a log. A step *needs*
-a message if TLC cannot repeat the step without it; `trace.details` has these answers.
+*channel* is a container that holds messages. `step_actors` finds the actor of each step. The user's *hints*
+(--messages, --sender, --receiver) override the guesses. A wrong guess affects only the diagram, never the
+verdict. A container `is_named` if its name is that of a channel, and `is_store` if it is that of a log. `trace.details`
+says which messages each step needs (see `specs.step_probes`).
 """

@@ -2,9 +2,9 @@
 
 It tries the containers in pairs, and recognises three layouts by what each step adds and takes:
 
-- A *buffer*. A process moves its own messages from `outbox[p]` to `net`, or from `net` to `inbox[p]`. They travel only
-  in `net`, so the buffer is not drawn.
-- A *relay*. A third party moves them, from `toHub` to `fromHub`. It receives all of the one, and sends all of the
+- A *local buffer*. A process moves its own messages from `outbox[p]` to `net`, or from `net` to `inbox[p]`. They travel
+  only in `net`, so the buffer is not drawn.
+- A relay. A third party moves them, from `toHub` to `fromHub`. It receives all of the one, and sends all of the
   other, whatever the fields of the messages say.
 - *Two parties*. One adds to `data` and takes from `acks`, and the other does the reverse. They need no addresses.
 
@@ -67,7 +67,7 @@ class _Move(NamedTuple):
 
 
 class ChannelEnds:
-    """The `ends` that were found, by the path of the container, and the paths of the `buffers`.
+    """The `ends` that were found, by the state path of the container, and the paths of the `buffers`.
 
     `find_actors` says who takes each step, supposing that the given containers are channels.
     """

@@ -79,13 +79,13 @@ class ChannelSearch:
         self.is_named_by_user = bool(wanted)
         usable = [one for one in self.containers if one not in self.too_large]
         self._addresses = {one.path: self._list_addresses(one) for one in usable}
-        """For the path of each container, the processes that the fields of its members name."""
+        """For the state path of each container, the processes that the fields of its members name."""
         self._evident = [one for one in usable if wanted or (one.is_named and not one.is_store)]
         """The containers that the user or their own names declare to be channels."""
         self._actors: dict[frozenset[tuple[str, ...]], Actors] = {}
         """The cache of `_find_actors`."""
         layout = ChannelEnds(trace, usable, self._find_actors)
-        self._ends = layout.ends  # by path, the sender or receiver that all messages of a container share
+        self._ends = layout.ends  # by state path, the sender or receiver that all messages of a container share
         usable = [one for one in usable if one.path not in layout.buffers]
         followed = (self._follow(container) for container in usable if self._may_be_channel(container))
         plausible = [one for one in followed if one and (wanted or self._is_plausible(one))]

@@ -3,8 +3,8 @@
 This is the first stage of drawing a counterexample as messages between processes. `message_channels` then decides which
 containers hold messages. A bag (a multiset) is a function from its members to their counts.
 
-A container's *path* is its variable, followed by fields and `EACH`. The *keys* fill in a path, and so select one value.
-For `node[p].inbox` the path is ("node", EACH, "inbox"), and the keys of one inbox are (p, "inbox").
+A container's *state path* is its variable, followed by fields and `EACH`. The *path keys* fill in a path, and so select
+one value. For `node[p].inbox` the path is ("node", EACH, "inbox"), and the keys of one inbox are (p, "inbox").
 """
 
 from __future__ import annotations

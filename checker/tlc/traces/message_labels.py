@@ -1,7 +1,7 @@
 """Gives a message of a TLA+ run a short label: its kind, then its other short values in brackets.
 
 The label stands on the message's arrow in a diagram: `[type |-> "Vote", term |-> 2, ok |-> TRUE]` becomes Vote(TRUE,2).
-A *variant* is a TLA+ record `[tag |-> ..., value |-> ...]`, as the tools Quint and Apalache write it.
+A *variant record* is `[tag |-> ..., value |-> ...]`, as the tools Quint and Apalache write it.
 """
 
 from __future__ import annotations

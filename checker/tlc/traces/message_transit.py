@@ -1,7 +1,7 @@
 """Follows each message of a TLA+ run from the step that adds it to a channel to the steps that read or remove it.
 
 The result is the arrows of a space-time diagram: a `Copy` for each message and receiver. Many specifications never
-remove a message; then a step *reads* one if TLC has found that the step is impossible without it.
+remove a message; then a step reads one if TLC has found that the step is impossible without it.
 
 A wrong arrow is worse than none. So a receipt that the states do not show is marked as inferred, and a removed message
 is "gone" unless the action's name or the receiver's reaction says what became of it.

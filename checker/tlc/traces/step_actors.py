@@ -3,7 +3,7 @@
 TLA+ has no processes, so this is a guess. The best evidence is the entry that a step changes in a *table*: a variable
 that is a function of processes. A step that changes `state[n1]` is n1's. Next come the arguments of the action, as in
 `Vote(n1)`. A party without entries in tables, as the leader in Paxos, gets a line of its own. It is named after the
-action's argument, or after the *role* with which the action's name begins, such as TM in TMCommit.
+action's argument, or after the role with which the action's name begins, such as TM in TMCommit.
 """
 
 from __future__ import annotations
@@ -55,9 +55,10 @@ class _Changes(NamedTuple):
 class Actors:
     """The evidence on who takes each step of a run. Steps count from 1, and processes are given by their names.
 
-    A *path* leads to a part of the state: a variable, then fields or indices, with EACH for any index. `channels` are
-    the paths of the containers that may hold messages, and `addresses` the processes that those name. `processes` adds
-    the indices of all tables. `by_state` is the best guess, then `by_argument`; `name_outsider` is for other parties.
+    A state path leads to a part of the state: a variable, then fields or indices, with EACH for any index. `channels`
+    are the paths of the containers that may hold messages, and `addresses` the processes that those name. `processes`
+    adds the indices of all tables. `by_state` is the best guess, then `by_argument`; `name_outsider` is for other
+    parties.
     """
 
     def __init__(self, trace: TlaTrace, channels: Collection[tuple[str, ...]], addresses: set[str]) -> None:
@@ -226,7 +227,7 @@ class Actors:
         return "" if has_foreign_process else keys[0]
 
     def _iter_changed_paths(self, path: tuple[str, ...], old: Value, new: Value) -> Iterator[tuple[str, ...]]:
-        """Yield the paths at which two values differ outside the channels, down to the entries of processes."""
+        """Yield the state paths at which two values differ outside the channels, down to the entries of processes."""
         around = [channel for channel in self.channels if _starts_with(channel, path)]
         if old == new or any(len(channel) == len(path) for channel in around):
             return

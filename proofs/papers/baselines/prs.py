@@ -9,7 +9,7 @@ Z3 proves that deliveries are in causal order (safety) and that a message can be
 not known and that no later known message to d follows. A short run shows that it can also keep others, so it is not
 optimal even for broadcasts.
 
-The barrier CB[d] is a set of (sender, number) *pairs* with at most one per sender, so it is modelled as a vector, with
+The barrier CB[d] is a set of (sender, number) pairs with at most one per sender, so it is modelled as a vector, with
 0 for no pair. The algorithm is our reconstruction, and the proofs follow the defaults of models/prs.py.
 """
 

@@ -3,8 +3,8 @@
 Every message is a broadcast that names the latest messages known to its sender, and waits for them. Example: a and b
 are concurrent, and P1 has both. Its next message c names a and b, and the one after that names only c.
 
-A process's *view* is its graph of known messages, in which each has an edge to those that it names. A *leaf* is a
-message of the view that no other names.
+A process's view, in the paper's word, is its graph of known messages, in which each has an edge to those that it names.
+A *leaf* is a message of the view that no other names.
 
 On reliable channels, Z3 proves that deliveries are in causal order (safety), that a copy can be delivered once its
 predecessors are (liveness), and that a copy names at most one message per participant. The idea: the view is the causal

@@ -7,7 +7,7 @@ Z3 proves that deliveries are in causal order (safety), that a message can be de
 (liveness), and that the matrices count exactly the causal past. The last is the inductive invariant (`facts`), from
 which the others follow.
 
-The sources leave open how a receiver counts the message itself. Ids such as RST-1b name the possible *readings*, which
+The sources leave open how a receiver counts the message itself. Ids such as RST-1b name the possible readings, which
 `rcv` takes as arguments; short runs show that three of them violate causal order. The proofs follow the defaults of
 models/rst.py.
 """

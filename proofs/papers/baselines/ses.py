@@ -9,7 +9,7 @@ Z3 proves that deliveries are in causal order (safety) and that a message can be
 for d counts every known message that d has not delivered. A short run shows that multicasts violate causal order
 without step d4, in which a receiver notes the message's other destinations (our reading SES-1b of the sources).
 
-The set V of (destination, vector time) *pairs* is modelled as a relation `has` and a function `V`. The proofs follow
+The set V of (destination, vector time) pairs is modelled as a relation `has` and a function `V`. The proofs follow
 the default readings of models/ses.py.
 """
 

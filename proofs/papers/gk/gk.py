@@ -1,6 +1,6 @@
 """The Gambhire-Kshemkalyani (GK) algorithm for semantic causal order (HiPC 2000, Figure 3) as a Z3 transition system.
 
-A message need only wait for the messages on which its send *depends*, as the application declares. So each process
+A message need only wait for the messages on which its send depends, as the application declares. So each process
 splits its counts of known messages in two: receivers must wait for those in PREV, but not for those in CONC. Example:
 P1 sends a, which CONC counts. If its next send b depends on a, the test E1 is true: CONC moves into PREV, and b waits
 for a wherever both go. The vector clock MCV is meant to mark how far PREV reaches; ECV counts the whole causal past

@@ -1,6 +1,6 @@
 """Proofs about the vector clocks of Gambhire and Kshemkalyani (GK, HiPC 2000), for any channel and delivery order.
 
-In GK a message waits only for the messages on which its send *depends*, as the application declares (written ->s). To
+In GK a message waits only for the messages on which its send depends, as the application declares (written ->s). To
 track that, an event has two vector clocks. ECV is the usual one, and counts its causal past. MCV counts a prefix of
 that past, called MC. Example: P1 sends a and then b, so its component of ECV is 2 at b. If b depends on a, MCV advances
 to 2 as well, and b must wait for a. If b depends on nothing, MCV stays 0.

@@ -1,6 +1,6 @@
 """Proof that `models/gk_ks.py` implements semantic order with the logs of Kshemkalyani and Singhal (KS).
 
-Semantic order delivers a message only after those on which its send *depends*, not after its whole causal past. A log
+Semantic order delivers a message only after those on which its send depends, not after its whole causal past. A log
 lists, for each known message, the destinations that it must still reach. Each process has two: LOG for its causal past,
 and PREV for the part that receivers must wait for. Example: P1 sends a to P2, which enters LOG. If its next send b
 depends on a (the test g1), PREV becomes LOG, and b tells its receiver that a must come first at P2. A message carries
@@ -161,7 +161,7 @@ def receive(s: GKKS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
 def facts_of_log(s: GKKS, name: str, owner: z3.ExprRef, has_log: z3.BoolRef) -> list[tuple[str, z3.BoolRef]]:
     """Return what a log must contain (the Propagation Constraints of KS), whenever `has_log` says that it exists.
 
-    It lists d for each known message to d, unless that message is delivered or *covered*: a known message to d follows
+    It lists d for each known message to d, unless that message is delivered or covered: a known message to d follows
     it in the `enforced` order, and so waits for it.
     """
     knows, D = s.log(name, owner)

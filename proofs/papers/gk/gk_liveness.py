@@ -4,7 +4,7 @@ A process counts the messages of its causal past, per channel, in two matrices: 
 but not for those in CONC. A message carries them as SP and SC, and waits until DELIV has reached SP (the test R1).
 
 SP never counts more than the messages of the causal past. So a message waits only for predecessors: those that SP
-counts, and those of its own sender. It is *due* once these are delivered, and Z3 proves that it can then be delivered.
+counts, and those of its own sender. It is due once these are delivered, and Z3 proves that it can then be delivered.
 A second theorem says when a send moves CONC into PREV (the paper's test E1).
 
 `GK` is an arbitrary state, and GK.known(i) the position of the last event of i that moved CONC into PREV.

@@ -122,7 +122,7 @@ EVERY_STEP = Script(
 
 @dataclass(frozen=True)
 class LayeredInduction(Induction[State]):
-    """An induction that refines another, the *base*: its own actions add to the guards and the state of `base_actions`.
+    """An induction that refines a *base induction*: its own actions add to the guards and the state of `base_actions`.
 
     Its non-vacuity check is a run with every kind of step, which is stronger than one invariant state per action.
     The base is the invariant about events and clocks (`gk_definitions.PASTS`), which holds for any order of deliveries.

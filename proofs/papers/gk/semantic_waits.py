@@ -1,6 +1,6 @@
 """Proof of which messages a copy must wait for under semantic order, in any algorithm.
 
-Semantic order delivers a message only after those on which its send *depends*. The theorem is about the copy of one
+Semantic order delivers a message only after those on which its send depends. The theorem is about the copy of one
 message M to a process j. It is necessary and sufficient that this copy waits for the `required` messages: the latest
 ones to j on which M depends, unless their delivery happened before M's send. Example: P1 sends a, b and M to j, and
 each depends on the one before. Then b is required, and a is not, since b waits for it.

@@ -1,15 +1,14 @@
 """Proofs and refutations of the remarks of Jang et al. on size (Section 6.1), on step R6, and on their relation to KS.
 
-- The paper bounds the tuples of one sender by n - 1. The proof gives each tuple a process to itself, its *place*: a
-  destination in D, or any destination of the message if D is empty. The printed bound is one too small for a process's
-  own tuples, because a send prunes the empty tuples before it adds the new one.
+- The paper bounds the tuples of one sender by n - 1. The proof gives each tuple a process to itself, its reserved
+  place: a destination in D, or any destination of the message if D is empty. The printed bound is one too small for a
+  process's own tuples, because a send prunes the empty tuples before it adds the new one.
 - The paper says that the receive step R6, which intersects the sets D of CI and CI_m, matters only for multicasts. A
   run of two unicasts refutes that.
 - The algorithm holds the same information as that of Kshemkalyani and Singhal (KS), whose LOG is CI, and whose O_M is
   CI_m together with DC.
 
-A *tuple* is a message m with a set D of destinations that it must still reach (see `jang`). `KS` is an arbitrary
-state of KS, with the invariant `KS_KNOWN`.
+`jang` defines a tuple. `KS` is an arbitrary state of KS, with the invariant `KS_KNOWN`.
 """
 
 from __future__ import annotations

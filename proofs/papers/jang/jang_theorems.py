@@ -1,6 +1,6 @@
 """Proofs for the algorithm of Jang et al.: causal order, liveness, minimal information, and its single steps.
 
-A *tuple* is a message m with a set D of destinations that it must still reach (see `jang`).
+`jang` defines a tuple.
 
 All theorems follow from one inductive invariant: CI, CI_m and DC hold exactly the `required` facts, as the Propagation
 Constraints of Kshemkalyani and Singhal define them.

@@ -3,10 +3,10 @@
 The idea: a process hears of another's message only after the coordinator has *served* (multicast) it, and the requests
 of one process are served in order. So the coordinator's order extends happened-before, and FIFO channels keep it.
 
-Every message goes to the coordinator as a *request*. The coordinator multicasts one at a time, as a copy to each
-destination (Kshemkalyani and Singhal 1998, Section 7.1). Z3 proves causal order as part of an inductive invariant, and
-that no request or copy is stuck. A short run shows that the channels must be FIFO. Ids such as KS-29a name our readings
-of the paper, which has just one sentence on this.
+Every message goes to the coordinator as a request. The coordinator multicasts one at a time, as a copy to
+each destination (Kshemkalyani and Singhal 1998, Section 7.1). Z3 proves causal order as part of an inductive invariant,
+and that no request or copy is stuck. A short run shows that the channels must be FIFO. Ids such as KS-29a name our
+readings of the paper, which has just one sentence on this.
 """
 
 from __future__ import annotations

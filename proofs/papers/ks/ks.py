@@ -1,9 +1,9 @@
 """The Kshemkalyani-Singhal (KS) algorithm (Distributed Computing 11(2), 1998, Section 4.3) as a Z3 transition system.
 
-A process keeps a LOG with an *entry* per known message, whose set D lists the destinations that the message must still
-reach. A copy carries such entries too, called O_M, and waits for those that list its destination. Example: P1 sends a
-to P3, so its log has the entry (a, {P3}). Its next message to P3 carries that entry, and waits there for a. The log
-then drops P3 from the entry, because waiting for the new message implies waiting for a.
+A process keeps a LOG with a *KS entry* per known message, whose set D lists the destinations that the message must
+still reach. A copy carries such entries too, called O_M, and waits for those that list its destination. Example: P1
+sends a to P3, so its log has the entry (a, {P3}). Its next message to P3 carries that entry, and waits there for a. The
+log then drops P3 from the entry, because waiting for the new message implies waiting for a.
 
 This module has the two actions and the invariant, for any number of processes; `ks_safety` proves it. Where the paper
 is unclear, we follow the defaults of models/ks.py.

@@ -1,6 +1,6 @@
 """Proof that Kshemkalyani-Singhal (KS) for broadcasts is safe, live and equivalent to Birman-Schiper-Stephenson (BSS).
 
-The idea: if every message goes to everyone, only the newest known message of each sender needs an entry. The log thus
+The idea: if every message goes to everyone, only the newest known message of each sender needs a KS entry. The log thus
 shrinks to a vector clock: LOG(p, a) = 2 says that p knows the first two broadcasts of a.
 
 This is the special case of Section 7.1 of the paper, for any number of processes. A copy carries the sender's LOG under

@@ -6,7 +6,7 @@ The proof is a counting argument about one family of runs, with two fixed proces
 2. Process x sends the message `link` to y, which delivers it.
 3. Process y sends to some d. That message must not overtake any first(p) that goes to d.
 
-So y must know each *fact* "first(p) must still reach d": Theorem 2 (`ks_constraints`) shows that omitting one allows a
+So y must know each fact "first(p) must still reach d": Theorem 2 (`ks_constraints`) shows that omitting one allows a
 violation of causal order (CO). Any set of the (n-2)(n-3) pairs (p, d) can occur, and y learns the set from `link`
 alone, so `link` needs a bit per pair. With n = 4 and the other processes p and q, that is two bits: whether first(p)
 goes to q, and whether first(q) goes to p.

@@ -4,7 +4,7 @@ The paper speaks of n^2, one for each pair of a sender and a destination. Z3 pro
 per pair of different processes, and none about the storing process but for its own messages. The runs of `ks_chains`
 attain that bound on the message `link`, if every process p first broadcasts a message, `first(p)`.
 
-A fact is *required* of p while p knows of m, but neither of its delivery at d nor of a later send to d.
+A fact is required of p while p knows of m, but neither of its delivery at d nor of a later send to d.
 """
 
 from __future__ import annotations

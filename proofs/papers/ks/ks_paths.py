@@ -1,8 +1,8 @@
 """Lemmas 3, 5 and 6, Theorems 3 and 6, and Section 4.2 of Kshemkalyani-Singhal (KS): facts travel just far enough.
 
-A *fact* says "m must still reach d". A process `stores` facts in its LOG, and a copy `carries` them in O_M.
+A fact says "m must still reach d". A process `stores` facts in its LOG, and a copy `carries` them in O_M.
 Example: P1 sends a to P3 and then b to P2, so b tells P2 the fact about a. When P2 sends c to P3, c carries the fact
-and waits for a. P2 can now forget it: c *covers* a. A fact thus stops at its *fixed points*: the delivery of m at d,
+and waits for a. P2 can now forget it: c *covers* a. A fact thus stops at its fixed points: the delivery of m at d,
 and the first covering sends (FP2 in the paper).
 
 The paper states this for paths in the graph of events, where an edge between consecutive events of a process carries
@@ -34,7 +34,7 @@ INVARIANT = tuple((f"KS: {name}", formula) for name, formula in ks.invariant(S))
 
 @dataclass(frozen=True)
 class CoverState:
-    """A state of KS, with one more function that exists only in the proof (a *ghost*)."""
+    """A state of KS, with one more function that exists only in the proof (a ghost)."""
 
     state: ks.KS
     first: z3.FuncDeclRef  # (p, m, d): the first send to d after m that p knows of, if there is one

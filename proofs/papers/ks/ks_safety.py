@@ -1,7 +1,7 @@
 """The main proofs for Kshemkalyani-Singhal (KS): safety, liveness, optimality (Theorems 4, 5, 7) and Lemmas 1, 2, 4, 7.
 
-A process keeps in its LOG, and a copy carries in O_M, an entry for some messages m with the destinations d that m must
-still reach (see `ks`).
+A process keeps in its LOG, and a copy carries in O_M, a KS entry for some messages m with the destinations d that m
+must still reach (see `ks`).
 
 All theorems follow from one inductive invariant, `ks.invariant`. It says that LOG and O_M hold exactly the `required`
 facts (the paper's Propagation Constraints), and that the newest known message of every sender has an entry.

@@ -1,11 +1,11 @@
 """The size bounds of Kshemkalyani and Singhal (KS), Section 6.2: two are proved, and the third is refuted and repaired.
 
-An entry is a message with a set D of destinations that it must still reach (see `ks`). The paper's nd_i is the number
+A KS entry is a message with a set D of destinations that it must still reach (see `ks`). The paper's nd_i is the number
 of destinations in the entries of sender i.
 
 A sender has at most n - 1 entries. Example: a log has three entries of P1, with the destinations {P2}, {P3} and {}. No
 destination is in two of them. The empty one is the newest, and its message has removed its own destinations from the
-older ones. So each entry has a process to itself, its *place*, and P1 is none of them.
+older ones. So each entry has a process to itself, its *reserved place*, and P1 is none of them.
 
 *Complement encoding* sends the complement of D if that is smaller. The paper concludes that nd_i <= n/2, but that bound
 holds only for each entry, not for all entries of a sender together.

@@ -213,7 +213,7 @@ def is_holder(count: z3.ArithRef, h: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -
 
 def facts(s: SA) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant conjuncts about M, DELIV and Mm. An undelivered message m to d is "held" if column d of
-    the matrix counts m or a later message to d, its *holder*: d cannot deliver that one before m."""
+    the matrix counts m or a later message to d, its `holder`: d cannot deliver that one before m."""
     of_p, of_x = s.holder(p, m, d), holder_before(x, m, d)
     # A user message carries all columns, and an extra message only that of its destination.
     has_column = And(s.sent(x), Or(user(x), dest(x, d)))

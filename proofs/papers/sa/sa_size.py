@@ -1,7 +1,7 @@
 """Size bounds for Sanchez-Alvarez (SA), Section 3: the threshold K limits the non-zero entries of every matrix.
 
-If M has more than K non-zero entries (step x1), the process sends its fullest column b to process b in an *extra
-message*, and keeps only the entry "wait for that message" (step x2). Example with n = 4 and K = 5: a matrix has six
+If M has more than K non-zero entries (step x1), the process sends its fullest column b to process b in an extra
+message, and keeps only the entry "wait for that message" (step x2). Example with n = 4 and K = 5: a matrix has six
 non-zero entries, three of them in column 2. An extra message to process 2 replaces these three by one, which leaves
 four.
 

@@ -1,7 +1,7 @@
 """Proofs for Sanchez-Alvarez (see `sa`): Propositions 1 and 5, Lemmas 2 and 3, Theorems 4 (safety) and 6 (liveness).
 
 An entry M[a][b] is the *constraint* that b first delivers that many messages of a; DELIV counts these deliveries. A
-message carries its sender's matrix as Mm. Besides the application's *user* messages, *extra* ones carry one column.
+message carries its sender's matrix as Mm. Besides the application's *user* messages, extra messages carry one column.
 
 The paper argues that no step loses a constraint. Example: a process resets column b when it sends to b. That looks
 weaker, but the new message carries the old column, so whenever b has delivered it, the old constraints hold too. We

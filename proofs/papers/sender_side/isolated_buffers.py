@@ -1,8 +1,8 @@
 """Proof that the isolated-buffers algorithm (Patel and Kshemkalyani) delivers unicasts in causal order.
 
-Messages carry no clocks; senders hold them back instead, in one output buffer per destination. A message is *flagged*
+Messages carry no clocks; senders hold them back instead, in one output buffer per destination. A message is flagged
 if its sender's earlier messages to other processes are not all acknowledged. Once they are, the sender sends a
-*permit*, a control message that lifts the flag. Example: P1 sends a to P3 and then b to P2, flagged because a is not
+permit, a control message that lifts the flag. Example: P1 sends a to P3 and then b to P2, flagged because a is not
 yet acknowledged. P2 delivers b, but its later messages to P3 stay in its buffer. Once P3 acknowledges a, P1 sends P2
 the permit for b, and they may leave.
 

@@ -1,13 +1,13 @@
 """Apply `readers.span_assembly` to ranges of the sorted drafts, with small summaries in place of the other ranges.
 
-A *draft* is a provisional event of one span. Most logs need one pass over the drafts. These rules take more, and only
+`readers.span_assembly` defines drafts. Most logs need one pass over the drafts. These rules take more, and only
 if some draft calls for them:
 
 - A handler's end may depend on the delivery before or after it in its process. Each range gets those as *neighbours*.
 - Handlers with imprecise times form groups one after another, each begun by a *leader*. A range does not know which
   group is open at its start, so it reports its last leader for each possibility, and the driver chains these.
-- Two questions need a shuffle: whether a key has several *buffers* (replicas or topics at which its messages may wait
-  for the application), and which messages a service never takes.
+- Two questions need a shuffle: whether a key has several application buffers (replicas or topics at which its messages
+  may wait for the application), and which messages a service never takes.
 
 The driver holds a few rows for each range and subscription (a process with a topic).
 """

@@ -1,7 +1,7 @@
-"""Give each range copies of the spans that it needs from others: a search in the graph of `dependencies`.
+"""Give each span range copies of the spans that it needs from others: a search in the graph of `dependencies`.
 
-An edge is stored in the range of its source. A *visit* says that some range, the *asker*, needs a node. In each round,
-a range follows its new visits as far as its own edges lead, and passes on those that leave it.
+An edge is stored in the range of its source. A *visit* says that some range, the *asker*, needs a span node. In each
+round, a range follows its new visits as far as its own edges lead, and passes on those that leave it.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from .ranges import ROW_BITS, TaskOverflow, range_of, read_integers, reduce_with
 from .references import Ranges, gather_outlines
 
 LEVEL_BITS = 2
-"""A *node* is one integer: a span's address, and a `Level`, from 0 (only its fields are needed) to 3 (its events)."""
+"""A span node is one integer: an address, and a `Level`, from 0 (only its fields are needed) to 3 (its events)."""
 NODE_BITS = ROW_BITS + LEVEL_BITS
 MAX_ROUNDS = 64
 """The most times that a chain of dependencies may lead from one range to another."""
@@ -108,7 +108,7 @@ def _find_id_edges(partition: int, streams: Streams) -> Iterator[Block]:
 
 
 class _Graph:
-    """The edges of one range, and those from each node to the same span at the next lower level."""
+    """The edges of one range, and those from each span node to the same span at the next lower level."""
 
     def __init__(self, partition: int, source: Array, target: Array, visited: Array) -> None:
         from scipy.sparse import csr_array
@@ -183,6 +183,6 @@ def _send_copies(partition: int, streams: Streams) -> Iterator[Block]:
     yield Block("spans", partition, spans)
     if "seen" in streams:
         for _, asker, seen in scatter("seen", streams["seen"], streams["seen"]["asker"].to_numpy()):
-            # A span is seen at all levels up to the needed one. From `MATCHED` on, it is *active*: its links are read.
+            # A span is seen at all levels up to the needed one. From `MATCHED` on, it is active: its links are read.
             needed, levels = np.unique(_address_of(seen["node"].to_numpy()), return_counts=True)
             yield Block("spans", asker, set_columns(spans.take(locate(address, needed)), is_active=levels > MATCHED))

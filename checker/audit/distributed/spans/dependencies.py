@@ -1,9 +1,9 @@
 """Which other spans the rules of `readers.spans` read for each span, as a directed graph.
 
-A *node* is a span at a `Level`, which says how much of its interpretation must be right. A task needs its own spans at
-the highest level, and a copy of each span that the edges reach from there. The levels fall along the way, so a chain of
-messages or batches is not followed to its end. Of a span's descendants, only those are needed that decide a rule, such
-as the first and the last. An edge too many costs a copy; a missing one would change events.
+A *span node* is a span at a `Level`, which says how much of its interpretation must be right. A task needs its own
+spans at the highest level, and a copy of each span that the edges reach from there. The levels fall along the way, so a
+chain of messages or batches is not followed to its end. Of a span's descendants, only those are needed that decide a
+rule, such as the first and the last. An edge too many costs a copy; a missing one would change events.
 """
 
 from __future__ import annotations

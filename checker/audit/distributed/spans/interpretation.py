@@ -1,7 +1,8 @@
 """Turn the parsed spans of some logs into events: the counterpart of `readers.sources.read_spans`.
 
-A *unit* is a set of files that form one execution. All files are one unit, unless they repeat each other's ids. A unit
-that fits into a range is interpreted in one task, as in one process. A larger one takes the steps of this package.
+A *file unit* is a set of files that form one execution. All files are one unit, unless they repeat each other's ids. A
+unit that fits into a span range is interpreted in one task, as in one process. A larger one takes the steps of this
+package.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The stream "spans" has tables of `readers.span_tables`. In them, `line` is the first line of the part, and `index`
 counts within the part. "sample" has the `ORDER` of some spans, and "broken" the unreadable lines. Each block has rows
-of one file, and comes with a report, from which `summarise_files` learns what the driver must know.
+of one file, and comes with a task report, from which `summarise_files` learns what the driver must know.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""Where a span is among the ranges, and how much a task may hold.
+"""Where a span is among the span ranges, and how much a task may hold.
 
-A span's *address* has the number of its range in the high bits, and its row there in the low ones.
+A span's address (see `readers.span_outlines`) has the number of its range in the high bits, and its row there in the
+low ones.
 """
 
 from __future__ import annotations

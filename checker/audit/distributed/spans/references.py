@@ -1,8 +1,8 @@
 """Sort the spans into ranges, and resolve their parents and links, also where those lie in other ranges.
 
 A range *offers* the ids of its spans, and *wants* those to which they refer. Both meet by hash, once for each range, so
-a span with a million children causes few rows. The range that holds a span then sends its *outline*, a narrow row of
-hashes, to each range that has asked, the *asker*. Its local ancestors follow by address, along the column `outer`.
+a span with a million children causes few rows. The range that holds a span then sends its outline, a narrow row of
+hashes, to each range that has asked, the asker. Its local ancestors follow by address, along the column `outer`.
 """
 
 from __future__ import annotations
@@ -172,7 +172,7 @@ def _resolve_range(partition: int, streams: Streams) -> Iterator[Block]:
         yield raise_flag("creations", partition)
     adopted = address[relations.is_adopted]
     yield from send_distinct("adopted", range_of(adopted), address=adopted)
-    # The *border* has all spans that others may visit, so that the following rounds move few rows.
+    # The *range border* has all spans that others may visit, so that the following rounds move few rows.
     wanted, is_border = locate(address, read_integers(streams, "wanted", "address")), np.zeros(len(address), bool)
     for _, above in list_ancestors(relations.outer, wanted[wanted >= 0]):
         is_border[above] = True

@@ -8,11 +8,11 @@ model then get full checks. So do all calls with PRECEDE_FULL_CHECKS=1, which le
 - `reachable` finds the code and the data that the model can reach, and refuses what may be nondeterministic.
 - `effects` decides what that code may change, and `order_free_loops` which loops hide the order of their items.
 - `probe_insertion` compiles the code again with `order_probes`.
-- `layouts` generates code that copies the model's states, and computes their *forms*, the keys that `freeze` gives.
+- `layouts` generates code that copies the model's states, and computes their forms, the keys that `freeze` gives.
 - `single_calls` uses all of these to make a call.
 
-A *probe* returns its argument, and records in `seen.bits` if that is a set whose order is about to be used. A *loose*
-value is a dict, generator or `LooseList` that was filled from a set, such as `{d: 0 for d in pending}`. It inherits the
-order of the set, which is harmless until that order is used in turn or the value is returned. *Label code* is not the
-model's own: precede has inserted it to count which labelled statements run.
+An *order probe* returns its argument, and records in `seen.bits` if that is a set whose order is about to be used. A
+*loose* value is a dict, generator or `LooseList` that was filled from a set, such as `{d: 0 for d in pending}`. It
+inherits the order of the set, which is harmless until that order is used in turn or the value is returned. *Label code*
+is not the model's own: precede has inserted it to count which labelled statements run.
 """

@@ -1,7 +1,7 @@
 """Describes which objects lie where in a model's values, so that `layouts` can generate code for all of them.
 
 A `Tree` stands for one position in the values, such as the items of a buffer. It has a `Node` for each class that has
-occurred there, and the node has trees for the parts. Any other value is a *leaf*, which must be immutable. So the tree
+occurred there, and the node has trees for the parts. Any other value is a leaf, which must be immutable. So the tree
 of `State(me=1, clock=[0, 2])` has a node for `State`, whose parts are an empty tree and one with a node for `list`.
 
 A tree starts empty, and `extend_tree` adds each value that it does not cover yet. A model has few classes and

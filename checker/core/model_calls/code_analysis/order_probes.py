@@ -28,7 +28,7 @@ was made. OTHER_ORDER: the order of a dict, a generator or another value that ma
 
 
 class Observations:
-    """What the probes have recorded in the running call."""
+    """What the order probes have recorded in the running call."""
 
     __slots__ = ("bits", "bits_if_left_early")
 
@@ -134,14 +134,14 @@ def if_set(value: Any) -> Any:
 
 
 def called(function: Any) -> Any:
-    """Record a call of a function that is known only now. Those of the model have probes of their own."""
+    """Record a call of a function that is known only now. Those of the model have order probes of their own."""
     if not hides_order(function):
         seen.bits |= SET_ORDER | ADDRESS if getattr(function, "__name__", "") in TEXT_CALLS else SET_ORDER
     return function
 
 
 def hides_order(function: Any) -> bool:
-    """Return whether calling `function` needs no probes around the arguments."""
+    """Return whether calling `function` needs no order probes around the arguments."""
     if type(function) is FunctionType and id(function.__globals__) in _own_namespaces:
         return True
     if isinstance(function, MethodType | GenericAlias):

@@ -3,7 +3,7 @@
     for d in pending: out.append(d)    becomes    for d in ordered(pending): out.append(d)
     sorted(pending, key=rank)          becomes    sort(pending, key=ordered(rank))    # records only a tie
 
-Every iteration gets a probe: `for`, comprehensions, unpacking, `*`, and the arguments of library functions. The
+Every iteration gets an order probe: `for`, comprehensions, unpacking, `*`, and the arguments of library functions. The
 exceptions are those that provably hide the order: a comprehension without effects that builds a set or feeds `any`,
 `all` or `sum`, and a loop that `is_order_free` accepts. Leaving one of these early can still hide an exception,
 and is recorded.
@@ -96,7 +96,7 @@ def _call(function: Any, *arguments: ast.expr) -> ast.expr:
 
 
 def _use_order(node: ast.expr) -> ast.expr:
-    """Return `node` inside the probe `ordered`. A variable that holds a tuple skips the call."""
+    """Return `node` inside the order probe `ordered`. A variable that holds a tuple skips the call."""
     if isinstance(node, ast.Attribute) and node.attr == "dests":
         return _call(probes.ordered_dests, node.value)
     if isinstance(node, ast.Name):
@@ -106,7 +106,7 @@ def _use_order(node: ast.expr) -> ast.expr:
 
 
 _Probe = Callable[..., Any] | None
-"""A function of `order_probes`, or None where no probe is needed."""
+"""A function of `order_probes`, or None where no order probe is needed."""
 _Edit = list[Callable[[Any], Any]]
 """The functions that turn a node, whose children are edited already, into its replacement."""
 
@@ -163,7 +163,7 @@ class _ProbePlanner:
             self._plan(node)
 
     def _plan(self, node: ast.AST) -> None:
-        """Plan the probes for one node, if it iterates over a value, formats one, or compares identities."""
+        """Plan the order probes for one node, if it iterates over a value, formats one, or compares identities."""
         scope = self._scope
         match node:
             case ast.Call():
@@ -201,7 +201,7 @@ class _ProbePlanner:
                 raise NotAnalysable(ast.unparse(node))
 
     def _plan_order_free_loop(self, loop: ast.For) -> None:
-        """Choose the probe for a loop whose order does not matter, and for the loops in it."""
+        """Choose the order probe for a loop whose order does not matter, and for the loops in it."""
         fills = any(map(_fills_loose_value, walk(loop)))
         probe = probes.loose if fills else None
         for node in walk(loop):
@@ -220,7 +220,7 @@ class _ProbePlanner:
         scope, node, argument = self._scope, call.node, call.only_argument
         keys = [keyword.value for keyword in node.keywords if keyword.arg in ("key", None)]  # None stands for `**`
         set_methods = probes.UNORDERED_METHODS - self._effects.function_names  # not those that the model defines too
-        # `set(items)` or `a.union(items)`: a comprehension among the arguments needs no probe.
+        # `set(items)` or `a.union(items)`: a comprehension among the arguments needs no order probe.
         if scope.calls(node, set, frozenset) or (call.function is UNKNOWN and call.name in set_methods):
             self._consumer_probes |= dict.fromkeys(map(id, node.args))
         elif scope.calls(node, any, all, sum) and isinstance(argument, Comprehension) and not node.keywords:
@@ -236,7 +236,7 @@ class _ProbePlanner:
             self._probe_all(keys, probes.ordered)
         elif call.function is dict and argument and not node.keywords:
             self._edit(node.func, lambda _: _constant(probes.build_dict))
-        else:  # `defaultdict(factory)` needs no probe
+        else:  # `defaultdict(factory)` needs no order probe
             return call.function is defaultdict and argument is not None and not node.keywords
         return True
 
@@ -274,7 +274,7 @@ class _ProbePlanner:
             self._probe_arguments(call, arguments)
 
     def _probe_arguments(self, call: _CallSite, arguments: list[ast.expr]) -> None:
-        """Put a probe around each argument of a library function, which may iterate over it or format it."""
+        """Put an order probe around each argument of a library function, which may iterate over it or format it."""
         node, function, name, _ = call
         # In `map(max, a, b)`, the function compares two items and iterates over neither.
         if function is map and len(node.args) > 2 and any(self._scope.resolve(node.args[0]) is f for f in (min, max)):
@@ -297,7 +297,7 @@ class _ProbePlanner:
         return self._probe(source, probes.ordered)
 
     def _plan_comprehension(self, node: Comprehension) -> None:
-        """Choose the probe for the iterables of a comprehension, by what becomes of its items.
+        """Choose the order probe for the iterables of a comprehension, by what becomes of its items.
 
         A set hides their order and needs none. A list shows it. A dict or a generator only passes it on, and is loose.
         The function that consumes the result may override this, and a comprehension with effects always shows it.
@@ -327,7 +327,7 @@ class _ProbePlanner:
         self._edit(node, lambda new: _probe_clause_targets(new, gives_tuples))
 
     def _plan_short_circuit(self, call: ast.AST, generator: ast.GeneratorExp) -> _Probe:
-        """Plan what follows if this call of `any` or `all` stops early, and return the probe for the iterables.
+        """Plan what follows if this call of `any` or `all` stops early, and return the order probe for the iterables.
 
         A skipped item might have raised an exception. A simple generator is therefore evaluated again on all its items,
         which costs less than to repeat the model's call. For any other, the early stop is recorded.
@@ -357,7 +357,7 @@ class _ProbePlanner:
         return not isinstance(node, Comprehension | ast.Lambda | ast.NamedExpr | ast.Yield | ast.YieldFrom)
 
     def _is_only_iterated(self, node: ast.ListComp) -> bool:
-        """Return whether a list goes into a variable whose every use has a probe or is blind to the order."""
+        """Return whether a list goes into a variable whose every use has an order probe or is blind to the order."""
         scope = self._scope
         statement = scope.parents[id(node)]
         if assigned_value(statement) is not node:
@@ -393,7 +393,7 @@ class _ProbePlanner:
         if probe is None or isinstance(node, ast.Constant):
             return
         if probe in (probes.ordered, probes.loose, probes.skippable) and not always:
-            # A generator has the order of its iterables, so the probe goes around those.
+            # A generator has the order of its iterables, so the order probe goes around those.
             if probe is probes.ordered and isinstance(node, ast.GeneratorExp):
                 self._consumer_probes[id(node)] = probe
                 return
@@ -405,7 +405,7 @@ class _ProbePlanner:
         self._edit(node, _use_order if probe is probes.ordered else lambda new: _call(probe, new))
 
     def _edit(self, node: ast.AST, edit: Any) -> None:
-        """Add an edit. Parents are planned first, and their probes go around the node's own replacement."""
+        """Add an edit. Parents are planned first, and their order probes go around the node's own replacement."""
         self.edits[id(node)].insert(0, edit)
 
 
@@ -451,7 +451,7 @@ Unpacking = tuple[ast.expr, ast.expr]
 
 
 def _split_target(target: ast.expr, unpackings: list[Unpacking]) -> ast.expr:
-    """Return a name in place of a tuple of targets, and add the steps that unpack it, each with a probe."""
+    """Return a name in place of a tuple of targets, and add the steps that unpack it, each with an order probe."""
     if isinstance(target, ast.Starred):
         return ast.Starred(_split_target(target.value, unpackings), ast.Store())
     if not isinstance(target, ast.Tuple | ast.List):

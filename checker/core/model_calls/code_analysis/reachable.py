@@ -1,8 +1,8 @@
 """Finds all code and data that a model can reach, and refuses whatever is not known to be deterministic.
 
-The walk stops at the *library*: Python's built-ins and the `PURE_MODULES`, which are trusted unread. Anything that is
-not listed here is refused: `random`, `time`, `id`, files, iterators in variables, extension modules, and code whose
-source is missing. Such a model is not wrong; its calls are only repeated to test it.
+The walk stops at the *trusted library*: Python's built-ins and the `PURE_MODULES`, which are trusted unread. Anything
+that is not listed here is refused: `random`, `time`, `id`, files, iterators in variables, extension modules, and code
+whose source is missing. Such a model is not wrong; its calls are only repeated to test it.
 """
 
 from __future__ import annotations

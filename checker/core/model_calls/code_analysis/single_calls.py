@@ -4,8 +4,8 @@ One call is enough if three facts hold:
 
 1. The code reaches nothing nondeterministic. That is decided once (`reachable`, `effects`).
 2. No variable of the model has changed. They are compared with saved copies after every call.
-3. The call has not seen the iteration order of a set. The probes tell that only afterwards, so the caller repeats a
-   call that `may_depend_on_sets`.
+3. The call has not seen the iteration order of a set. The order probes tell that only afterwards, so the caller repeats
+   a call that `may_depend_on_sets`.
 """
 
 from __future__ import annotations

@@ -9,10 +9,10 @@
 
 Nothing here knows a particular library or wrapper. What cannot be written so raises `UnsupportedRun`.
 
-A *phase* is one call of the class, such as an operation or a view; replica 0 stands for its loading. A `Statement` is
-one use of the library in a phase (see there for its kinds), and its `parent` the callback around it, or 0. Its `code`
-has a *reference*, written `<id>` here, for each result that it uses: its `operands`. A *read* returns plain data. A
-*reader* is a stateless function of a wrapper that normalises such data. `recording.mismatch` is a comparison in a
+A *call phase* is one call of the class, such as an operation or a view; replica 0 stands for its loading. A `Statement`
+is one use of the library in a phase (see there for its kinds), and its `parent` the callback around it, or 0. Its
+`code` has a result reference, written `<id>` here, for each result that it uses: its `operands`. A *read* returns plain
+data. `readers` is about the functions of a wrapper that normalise such data. `recording.mismatch` is a comparison in a
 wrapper that has failed, and `may_sort` says that the class may sort what it reads. An `Ending` is a last statement.
 """
 
@@ -92,7 +92,7 @@ class _Writer:
     def __init__(self, trace: Trace, property: str, error: str | None, folder: Path, runs: int) -> None:
         self._trace, self._property, self._error, self._folder, self._runs = trace, property, error, folder, runs
         self._outcomes: dict[str, bool] = {}
-        """For each probe that has been run, whether it has shown the bug."""
+        """For each probe script that has been run, whether it has shown the bug."""
 
     def write(self, source: ClassSource, may_sort: bool) -> BugTest:
         """Record the class, and return the script for the first ending that shows the bug. Raises UnsupportedRun."""
@@ -216,6 +216,6 @@ class _Writer:
 
 
 def _has_values(output: bytes | None, ending: Ending) -> bool:
-    """Return whether a probe has reached its last statement, with the values of the trace."""
+    """Return whether a probe script has reached its last statement, with the values of the trace."""
     values = read_probe(output or b"")
     return values is not None and len(values) == len(ending.values) and all(map(is_part, values, ending.values))

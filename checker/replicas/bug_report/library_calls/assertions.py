@@ -1,11 +1,12 @@
 """Finds the last statement of a script: the call that fails, or an assertion on what the library returns.
 
-The check has compared *views*, which the replica class builds from its *reads* of the library, such as `str(text)`. The
+The check has compared views, which the replica class builds from its reads of the library, such as `str(text)`. The
 script has no class, so it compares reads. Two reads may differ for a harmless reason, as the ids of two replicas do. So
 a read counts only if its value is a part in which the views differ, and is that same part in every view of the run.
 
 For the views {"text": "ab"} and {"text": "a"}, the part has the keys ("text",). If `str(text1)` gave "ab" and
-`str(text2)` gave "a", these reads share the form `str(<0 Text>)`, and the assertion is `str(text1) == str(text2)`.
+`str(text2)` gave "a", these reads share the expression form `str(<0 Text>)`, and the assertion is
+`str(text1) == str(text2)`.
 """
 
 from __future__ import annotations
@@ -90,10 +91,10 @@ def list_differences(one: Any, other: Any, keys: Keys = ()) -> Iterator[tuple[Ke
 
 
 class _Reads:
-    """The `view` of one phase, and its reads `by_form`: each under its whole expression.
+    """The `view` of one call phase, and its reads `by_form`: each under its whole expression.
 
-    The expressions start from *roots*, objects of earlier phases. In a form, each has a placeholder with its position
-    and type. `roots` has the reference for each placeholder.
+    The expressions start from *root objects*, those of earlier phases. In an expression form, each has a placeholder
+    with its position and type. `roots` has the result reference for each placeholder.
     """
 
     def __init__(self, recording: Recording, phase: int) -> None:
@@ -244,7 +245,7 @@ class Comparisons:
         return f"[...{read.reference}].sort()" if self._recording.is_javascript else f"sorted({read.reference})"
 
     def _add_read(self, reads: _Reads, form: str) -> Statement | None:
-        """Append a statement with this form to a view; None if the view lacks one of its roots."""
+        """Append a statement with this expression form to a view; None if the view lacks one of its roots."""
         code = PLACEHOLDER.sub(lambda match: reads.roots.get(match[0], match[0]), form)
         if PLACEHOLDER.search(code):
             return None

@@ -172,7 +172,7 @@ class _Listener:
             self._recording.remove(users)
 
     def _list_steps(self, start: int, end: int) -> list[str]:
-        """Return the kinds of the steps that the listening replica takes after the phase `start`, up to `end`."""
+        """Return the kinds of the steps that the listening replica takes after the call phase `start`, up to `end`."""
         phases = self._recording.phases
         own = (one for one in phases[start + 1 : end + 1] if one.replica == phases[end].replica)
         return [one.kind for one in own if one.kind != "view"]

@@ -1,8 +1,8 @@
 """Writes recorded statements as a person would: with nested expressions, and with variables such as `doc1`.
 
 The statements `<1>.get("x")` and `<2>.add(1)` become `doc1.get("x").add(1)`, if nothing else uses the result of the
-first. `Printer` nests the expressions, then names the results that remain, and then writes each *block*: the top level,
-or the body of a callback or of a `with`.
+first. `Printer` nests the expressions, then names the results that remain, and then writes each *code block*: the top
+level, or the body of a callback or of a `with`.
 """
 
 from __future__ import annotations
@@ -173,7 +173,7 @@ class Printer:
         return str(words[-1]).lower() if words else "value"
 
     def _fill(self, code: str) -> str:
-        """Replace each reference by its variable, or by the text of an anonymous function."""
+        """Replace each result reference by its variable, or by the text of an anonymous function."""
         return REFERENCE.sub(lambda match: self._names.get(int(match[1])) or self._write_function(int(match[1])), code)
 
     def _write_block(self, parent: int) -> list[tuple[Statement, str]]:
@@ -247,7 +247,7 @@ def advance_receipts(recording: Recording, statements: list[Statement]) -> list[
     phases = recording.phases
     if any(phase.jump for phase in phases):
         return statements
-    # For each phase but the last, which stays last: the other phases whose results it uses.
+    # For each call phase but the last, which stays last: the other phases whose results it uses.
     needs: dict[int, set[int]] = {index: set() for index in range(len(phases) - 1)}
     for one in statements:
         if one.phase in needs:

@@ -1,7 +1,7 @@
 """Runs a replica class once more, and reads which calls it has made to its library.
 
 The recorders are `report_recorder.*` in replicas/wrappers. Both write a list of `Statement`s in the library's language,
-in static single assignment form: the code of one has a *reference* wherever it uses the result of another.
+in static single assignment form: the code of one has a *result reference* wherever it uses the result of another.
 `Doc().get("x")` becomes the statement 2 with the code `<1>.Doc()`, and 3 with `<2>.get("x")`, if 1 is the import.
 """
 
@@ -22,7 +22,7 @@ from ..calls import BugTest
 REFERENCE = re.compile(r"\x00(\d+)\x00")
 """The id of a statement between two null characters, which no literal contains."""
 PLACEHOLDER = re.compile(r"\x01.*?\x01")
-"""Stands for an operand in a *form*: an expression that is the same for several statements. See `make_placeholder`."""
+"""Stands for an operand in an *expression form*, which is the same for several statements. See `make_placeholder`."""
 SEPARATOR = "\2"
 """Stands between the two sides in the code of a statement "assert"."""
 MAX_STATEMENTS = 50_000
@@ -139,7 +139,7 @@ class Recording:
         return len(self.phases) - 1
 
     def get_phase(self, statement: Statement) -> Phase:
-        """Return the phase in which a statement was made."""
+        """Return the call phase in which a statement was made."""
         return self.phases[statement.phase]
 
     def create(self, kind: str, code: str, phase: int, parent: int = 0, name: str = "") -> Statement:
@@ -174,7 +174,7 @@ class Recording:
         return REFERENCE.sub(lambda m: self.expand(self.by_id[int(m[1])].code, ids) if int(m[1]) in ids else m[0], code)
 
     def list_sources(self, statement: Statement) -> Iterator[Statement]:
-        """Yield the statements whose results one uses, directly or through others of its own phase."""
+        """Yield the statements whose results one uses, directly or through others of its own call phase."""
         for id in set(statement.operands):
             yield (source := self.by_id[id])
             if source.phase == statement.phase:

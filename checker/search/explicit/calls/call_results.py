@@ -5,8 +5,8 @@ the number of s, the slice of `copied` with the numbers of x and y, and the slic
 
 A result takes one of two ways:
 - The main process makes the call, and `store` adds the result to the pending ones.
-- A worker process makes a block of calls, into an empty store of its own (`for_block`). It sends that store's contents
-  (`export_block`), and the main process renumbers them and adds them to the pending ones (`merge_block`).
+- A worker process makes a request block of calls, into an empty store of its own (`for_block`). It sends that store's
+  contents (`export_block`), and the main process renumbers them and adds them to the pending ones (`merge_block`).
 
 `flush` then moves all pending results into the arrays at once, since appending to NumPy arrays one by one is slow.
 """
@@ -46,7 +46,7 @@ NO_MESSAGE = -1
 """In place of a copy's message: it is a signal."""
 HEADER_COLUMNS = 3
 SENDER, RECEIVER, MESSAGE = range(HEADER_COLUMNS)
-"""The *header* of a copy: its entry in `ResultStore.copy_table`."""
+"""The header of a copy: its entry in `ResultStore.copy_table`."""
 
 
 @dataclass(slots=True)
@@ -289,13 +289,13 @@ class ResultStore:
             _ints([tag_of(message) for message in new]),
         )
 
-    # The blocks of worker processes
+    # The request blocks of worker processes
 
     def for_block(self, states: Sequence[Any], copies: Sequence[Any]) -> ResultStore:
-        """Return an empty store for one block of calls on the values with these keys. Never flush it."""
+        """Return an empty store for one request block of calls on the values with these keys. Never flush it."""
         store = shallow_copy(self)
         store._start_tables(states, copies, keeps_values=False)
-        store.defers_failures = False  # the main process repeats a block in which a call raises
+        store.defers_failures = False  # the main process repeats a request block in which a call raises
         return store
 
     def export_block(self, values: list[int], states: int, copies: int) -> ResultBlock:
@@ -305,12 +305,12 @@ class ResultStore:
         return ResultBlock(values, self._pending, new_states, new_copies, self.messages.keys, *most)
 
     def merge_block(self, block: ResultBlock, states: Array, copies: Array) -> list[int]:
-        """Store the results of a block as if `store` were called for each, and return what it would.
+        """Store the results of a request block as if `store` were called for each, and return what it would.
 
         `states` and `copies` are our numbers for the values with which the block's store began.
         """
         pending, results, first = self._pending, block.results, self._next_positions()
-        # Each of these arrays maps the block's numbers to ours.
+        # Each of these arrays maps the request block's numbers to ours.
         our_states = np.concatenate([states, self.states.intern_keys(block.states)])
         our_messages = self.messages.intern_keys(block.messages)
         our_copies = np.concatenate([copies, self._merge_copies(block, our_messages)])

@@ -1,8 +1,8 @@
 """Shares batches of model calls among worker processes, with the same outcome as making them here, in order.
 
-A *request* is the arguments of one call, as a row of integers. A batch is cut into *blocks* of requests. A worker
-stores the results of a block in tables of its own, and names values by their keys (`value_tables`). This process merges
-the blocks in their order, so every value gets the number that it would get without workers.
+A *call request* is the arguments of one call, as a row of integers. A batch is cut into *request blocks*. A worker
+stores the results of a block in tables of its own, and names values by their value keys (`value_tables`). This process
+merges the blocks in their order, so every value gets the number that it would get without workers.
 
 A worker only ever contributes plain results. If a call there raises, prints, crashes or changes a variable of the
 model, the workers are stopped and this process repeats the block, with whatever consequences that has.

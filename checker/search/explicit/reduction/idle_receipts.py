@@ -196,7 +196,7 @@ def _compute_replies(search: AbsorbingSearch, locals_: Array, packets: Array) ->
 def _is_harmless(space: StateSpace, model: int, copy: int, executed: set[int]) -> bool:
     """Return whether a model state takes a packet (`copy`) without a change, a failure, or new coverage.
 
-    `executed` are the marks so far. A call that no run makes must not add to the statements reported as run.
+    `executed` are the coverage marks so far. A call that no run makes must not add to the statements reported as run.
     """
     with space.calls.marks_apart():
         try:

@@ -5,8 +5,8 @@ stays, in the end, within one strongly connected component of the reduced graph.
 the cheap `may_have_cycle` looks only at the steps of single processes, and `has_fair_component` at the graph. If
 neither rules the cycle out, the full search decides the property Delivery.
 
-A cycle is fair if it takes every obligation (`duty`) that stays enabled on it: the receipt of a packet, or an internal
-step that is not optional.
+A cycle is fair if it takes every fairness obligation (`duty`) that stays enabled on it: the receipt of a packet, or an
+internal step that is not optional.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Partial-order reduction: a search that takes idle receipts at once, and defers losses and duplicates.
 
 A stable idle receipt, such as that of a repeated acknowledgement, commutes with every other step, so one place in the
-run suffices. The search assumes stability, and `idle_receipts` tests it afterwards; if the test fails, another *round*
+run suffices. The search assumes stability, and `idle_receipts` tests it afterwards; if the test fails, another round
 of the search treats those receipts as ordinary steps. Every stored state is reachable. A path of the reduced graph
 omits steps, and `reduced_paths` puts them back into a counterexample.
 """

@@ -1,6 +1,6 @@
 """Kernels that compute the successors of a state under partial-order reduction.
 
-`expand_reduced` lists a state's enabled actions (`list_moves`), and takes them (`take_moves`); a *move* is all
+`expand_reduced` lists a state's enabled actions (`list_moves`), and takes them (`take_moves`); a search move is all
 alternatives of one event. Beside absorbing packets, it defers faults:
 
 - A packet is lost only to unblock its FIFO queue or to make a state stuck.
@@ -89,7 +89,7 @@ def intern_state(states: ReducedStates, parent: int, action: int, cut: int) -> i
 
 @inlined
 def list_move(moves: Moves, place: int, step: int, process: int, index: int, fault: int) -> None:
-    """Append a move, in which `process` takes `step` on the packet at `index`, and which uses up a `fault`.
+    """Append a search move, in which `process` takes `step` on the packet at `index`, and which uses up a `fault`.
 
     NO_STEP, NO_PACKET and NO_FAULT stand for none.
     """
@@ -195,7 +195,7 @@ def can_get_stuck(space: SpaceTables, scratch: Scratch, row: Int32s, count: int)
 
 @inlined
 def apply_move(space: SpaceTables, search: ReducedTables, row: Int32s, count: int, move: int, step: int) -> bool:
-    """Write the state after a move, with its alternative `step`, into the next free entry of `search.states`.
+    """Write the state after a search move, with its alternative `step`, into the next free entry of `search.states`.
 
     Return False if the state vector is too short.
     """
@@ -269,7 +269,7 @@ def take_step(
     space: SpaceTables, search: ReducedTables, number: int, count: int, move: int, step: int, action: int,
     is_recorded: bool,
 ) -> int:  # fmt: skip
-    """Store the successors of a state by one alternative of a move: the whole step, and each crash within it.
+    """Store the successors of a state by one alternative of a search move: the whole step, and each crash within it.
 
     Return the number of these transitions, or POSTPONED. With `is_recorded`, they are also added to `search.edges`.
     """

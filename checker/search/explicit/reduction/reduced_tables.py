@@ -71,7 +71,7 @@ class ReductionRules(NamedTuple):
 
 
 class Moves(NamedTuple):
-    """The enabled actions of one state. A *move* is one event with all the model's alternative reactions to it."""
+    """The enabled actions of one state. A *search move* is one event with all the model's alternatives for it."""
 
     place: Int64s  # what happens, such as "the second packet is lost"; numbered by `actions`
     step: Int64s  # its first local step, or NO_STEP

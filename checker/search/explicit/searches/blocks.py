@@ -1,9 +1,9 @@
 """Expands a block of states on all threads, for the searches that go level by level.
 
-A block is cut into *parts*, each with buffers of its own. The cuts depend only on the size of the block, and the parts
-are read in their order. So neither the number of threads nor their timing can change a result.
+A block is cut into parts, each with buffers of its own. The cuts depend only on the size of the block, and the
+parts are read in their order. So neither the number of threads nor their timing can change a result.
 
-A state with a missing step *waits* to be expanded again. So a search calls `expand_parts`, then `store_and_compute`,
+A state with a missing step waits to be expanded again. So a search calls `expand_parts`, then `store_and_compute`,
 and repeats both for the states of `list_waiting`.
 """
 

@@ -54,8 +54,8 @@ MAX_EXPECTED_GROWTH = 3
 class Insertion:
     """Inserts the successors in `buffers` into the two `halves` of a level, each with `shards` tasks at a time.
 
-    A *shard* is a range of a half's hash index that only one task writes, so no locks are needed. Each task first
-    *claims* slots for the new states of its shard. One extra shard then takes the successors that were *deferred*,
+    A shard is a range of a half's hash index that only one task writes, so no locks are needed. Each task first
+    *claims* slots for the new states of its shard. One extra shard then takes the successors that were deferred,
     because their probing ran past the end of a shard. Last, the claimed states are copied into the half; see `visited`.
     """
 

@@ -1,11 +1,11 @@
 """Finds liveness violations: runs that go round a cycle for ever, and never deliver a message.
 
 Only fair cycles count. If P ticks for ever while Q could receive a packet all the time, the scheduler is at fault, not
-the model. A strongly connected component has a fair cycle exactly when each obligation is disabled in one of its states
-or taken inside it.
+the model. A strongly connected component has a fair cycle exactly when each fairness obligation is disabled in one of
+its states or taken inside it.
 
 `find_lasso` looks for such a cycle with an undelivered message. A cycle changes no causal past and uses no fault, so
-all its states lack the same deliveries. The graphs here contain only some states, which are numbered anew as *nodes*.
+all its states lack the same deliveries. The graphs here contain only some states, which are numbered anew as nodes.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class Edges(NamedTuple):
     source: Int32s
     target: Int32s  # or OUTSIDE
     action: Int32s  # NO_ACTION only records an enabled obligation: a receipt that the scenario holds back
-    duty: Int32s  # the obligation that it fulfils
+    duty: Int32s  # the fairness obligation that it fulfils
     size: Int64s
 
 
@@ -214,7 +214,7 @@ def _find_components_without_scipy(nodes: int, sources: Array, targets: Array) -
 
 
 def find_fair_components(component: Array, sources: Array, inside: Array, duty: Array, losses: int = 0) -> list[int]:
-    """Return the components with a cycle in which every obligation is taken, or disabled in some state.
+    """Return the components with a cycle in which every fairness obligation is taken, or disabled in some state.
 
     `component` has an entry for each node. The other arrays have one for each edge: its source node, whether it stays
     inside its component, and its obligation. The receipts of `losses` packets are excused.
@@ -234,7 +234,7 @@ def find_fair_components(component: Array, sources: Array, inside: Array, duty: 
         pairs: Array = owners.astype(np.int64) * span + offsets
         return pairs
 
-    # For each component and obligation, count the nodes in which it is enabled.
+    # For each component and fairness obligation, count the nodes in which it is enabled.
     enabled_at_nodes, _ = np.unique(pack(sources[is_owed], duty[is_owed] - lowest), return_counts=True)
     nodes, offsets = np.divmod(enabled_at_nodes, span)
     enabled, node_counts = np.unique(pack(component[nodes], offsets), return_counts=True)
@@ -296,7 +296,7 @@ def _shortest_path(graph: MultiDiGraph, source: int, target: int) -> list[GraphE
 
 
 def _is_fair(graph: MultiDiGraph, cycle: list[GraphEdge], enabled: dict[int, set[int]]) -> bool:
-    """Return whether a cycle fulfils every obligation that is enabled in all of its nodes."""
+    """Return whether a cycle fulfils every fairness obligation that is enabled in all of its nodes."""
     always = set.intersection(*(enabled[source] for source, _, _ in cycle)) - {NO_DUTY}
     return always <= {graph.edges[edge]["duty"] for edge in cycle}
 

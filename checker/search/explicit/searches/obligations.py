@@ -21,7 +21,7 @@ NO_DUTY = 0
 
 @inlined
 def duty_at(place: int) -> int:
-    """Return the obligation to take some alternative at the place of an internal or joint step."""
+    """Return the fairness obligation to take some alternative at the place of an internal or joint step."""
     return -1 - place
 
 
@@ -33,7 +33,7 @@ def scripted_send_duty(process: int, width: int) -> int:
 
 @kernel
 def obligation_of(space: SpaceTables, row: Int32s, action: int) -> int:
-    """Return the obligation that an action of the state `row` fulfils."""
+    """Return the fairness obligation that an action of the state `row` fulfils."""
     system, places = space.system, space.system.places
     place, alternative = action // MAX_ALTERNATIVES, action % MAX_ALTERNATIVES
     if place < places.internal:

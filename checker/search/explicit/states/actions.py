@@ -1,6 +1,6 @@
 """The numbering of transitions. A transition is stored as an *action*: place * MAX_ALTERNATIVES + alternative.
 
-The *place* says what happens, and the *alternative* which of the model's possible reactions is taken. The alternative
+The *place* says what happens, and the alternative which of the model's possible reactions is taken. The alternative
 of a crash is the mask of the packets that it cuts off. With n processes that each choose among `width` destination
 sets, the places are, in order:
 

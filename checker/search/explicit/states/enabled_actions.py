@@ -2,11 +2,11 @@
 
 The `look_up_*` kernels find the cached steps that a state needs. If Q has never been offered the packet x in its
 present local state, that pair goes into `missing`; Python then calls the model, and the search tries the state again. A
-FIFO channel (a *queue*) offers a packet only if all packets ahead of it wait; under FIFO_DELIVERY, only if there are
+FIFO channel (a queue) offers a packet only if all packets ahead of it wait; under FIFO_DELIVERY, only if there are
 none.
 
 Only the receipts that the channel offers are listed as missing, so the model gets no call that no run makes. Whether a
-packet further back in a queue would be refused is listed as a *query*: a pair with a special code in place of the
+packet further back in a queue would be refused is listed as a model query: a pair with a special code in place of the
 packet, which asks for a call of the model but for no step (`missing_steps`).
 """
 

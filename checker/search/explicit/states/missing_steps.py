@@ -1,6 +1,6 @@
 """Builds and reads `MissingSteps`, the lists of local steps that a search needs and Python has yet to compute.
 
-Besides receipts, the list `pairs` has *queries*, which ask for a call of the model but for no step (see
+Besides receipts, the list `pairs` has *model queries*, which ask for a call of the model but for no step (see
 `speculative_calls`). A query has a code in place of the packet, so that it is cached in `known_steps` and stored in the
 journal of `precede explore` like a receipt. Only this module knows the codes.
 """

@@ -9,7 +9,7 @@ In the arguments, `local` is the local state before the step, and `past` its pas
 Whatever depends on `protocol` serves features that few models use (`protocol_tables`).
 
 A local state's held messages are a linked list of send events (`items`). With those features, the list ends not in 0
-but in the negated number of a second list, its *tail*. That has the packets of the last step, negated, which a crash
+but in the negated number of a second list, its tail. That has the packets of the last step, negated, which a crash
 may cut off, and then the stored messages. So 7, 4, -9 holds the events 7 and 4, and has list 9 as its tail.
 """
 

@@ -1,11 +1,11 @@
 """Kernels that find which send the model means when it delivers or relays a message, as `core.semantics` does.
 
 Sender and number usually tell. But a restarted process counts from 1 again, so "message 1 of P" may be its send before
-the crash or the one after. A send's *incarnation* (`earlier`) is the number of sends before its sender's last restart.
+the crash or the one after. A send's incarnation (`earlier`) is the number of sends before its sender's last restart.
 A message's `tag` is its incarnation, or negative if it has none; NAME_ONLY means that it has no destinations either.
 
-`find_event` is the entry point. The *candidates* are the sends that the process can know of: the message of the current
-step, the messages that it holds, and the sends in its causal past or in that message's.
+`find_event` is the entry point. The *candidate sends* are the sends that the process can know of: the message of the
+current step, the messages that it holds, and the sends in its causal past or in that message's.
 """
 
 # mypy: disable-error-code="no-any-return"

@@ -42,7 +42,7 @@ class ScenarioMasks(NamedTuple):
 
 
 class StepRules(NamedTuple):
-    """The settings needed to build a *local step*: one process's reaction to an event, with its causal past."""
+    """The settings needed to build a local step: one process's reaction to an event, with its causal past."""
 
     dest_bits: Words  # each destination set as a bit mask
     per_process: int  # the most messages of one sender

@@ -18,7 +18,7 @@ NO_ANSWER = -1
 class MissingSteps(NamedTuple):
     """Lists of the local steps that Python must still compute, each with its count. Duplicates may occur."""
 
-    pairs: Int32s  # (local state, packet) pairs whose receipt is missing, and queries (`missing_steps`)
+    pairs: Int32s  # (local state, packet) pairs whose receipt is missing, and model queries (`missing_steps`)
     pair_count: Int64s
     locals: Int32s  # local states whose sends are missing
     local_count: Int64s

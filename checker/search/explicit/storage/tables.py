@@ -80,7 +80,7 @@ class Sends(NamedTuple):
     sender: Int32s
     number: Int32s  # its position among the sends of its sender, from 1
     before: Words  # (w): the messages that must precede it, whatever their destinations; all bits for causal order
-    # LIGHT pasts keep few details of a send, and record one *representative* for all sends that agree in these.
+    # LIGHT pasts keep few details of a send, and record one representative for all sends that agree in these.
     known_as: Int32s  # its representative; with FULL pasts, itself
     kind_hash: Words  # hash of the details that pasts keep about it
     level: Int32s  # (1): how much detail pasts keep: FULL or LIGHT of `abstraction_levels`

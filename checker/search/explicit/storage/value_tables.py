@@ -1,8 +1,8 @@
 """Interns the Python values of a model (states, packets, messages): equal values get the same number.
 
 The compiled search works on these numbers. The values may be unhashable, like dicts, so they are compared by their
-*keys*: canonical encodings, from which `KeyCodec` can also rebuild them. Worker processes send only keys, so the main
-process numbers most values without ever building them.
+value keys: canonical encodings, from which `KeyCodec` can also rebuild them. Worker processes send only keys, so the
+main process numbers most values without ever building them.
 """
 
 from __future__ import annotations

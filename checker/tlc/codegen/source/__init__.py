@@ -14,7 +14,7 @@ fold or a recursive operator. The operations on lists, dicts and sets are define
 A `Value` is a TLA+ expression (`tla` is the module `syntax`) with its Python `Type`. A type has a `kind`, such as "set"
 or "record" (any object with named fields), the types of its `parts`, and `alternatives` if it is a union. NEVER is the
 type of no value, and STATIC that of a function, class or module. A value's `place` is the variable and path at which
-its object is stored. It is *borrowed* if it may also be stored at an unknown place. A `Stream` is what a loop goes
+its object is stored. It is borrowed if it may also be stored at an unknown place. A `Stream` is what a loop goes
 through, and its `order` is "set" or "dict" if it stems from one, and so may differ between Python and TLA+.
 
 The cross-check compares each state of the module with those of the Python model, but --write-spec compares nothing. So

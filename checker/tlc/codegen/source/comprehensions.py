@@ -1,7 +1,7 @@
 """Translates comprehensions, also as the argument of `all`, `any` or `next`, to quantifiers, sets and functions.
 
-The *consumer* is the built-in function that gets the items: `all(p(x) for x in s)` becomes `\\A x \\in s : P(x)`, and a
-list comprehension has the consumer `list`.
+The *consuming function* is the built-in function that gets the items: `all(p(x) for x in s)` becomes
+`\\A x \\in s : P(x)`, and a list comprehension has the consuming function `list`.
 """
 
 from __future__ import annotations

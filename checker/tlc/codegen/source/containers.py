@@ -1,6 +1,6 @@
 """Reads and replaces the parts of structs, sequences and dicts. Nothing here changes a variable.
 
-A *struct* is any object with named fields, and becomes a TLA+ record: `state.clock[k] = t` gives the new value
+A struct is any object with named fields, and becomes a TLA+ record: `state.clock[k] = t` gives the new value
 `[state EXCEPT !.clock[k + 1] = t]`. A key is a string for a field, and a `Value` for an index.
 """
 

@@ -1,7 +1,8 @@
 """Refuses the uses of an iterator that a list would not reproduce.
 
 An iterator is translated as the list of its items, computed where the iterator is made. Python differs in two ways: it
-uses an iterator up, and it runs the code of a *lazy* one, such as a generator expression, only when an item is needed.
+uses an iterator up, and it runs the code of a *lazy iterator*, such as a generator expression, only when an item is
+needed.
 """
 
 from __future__ import annotations

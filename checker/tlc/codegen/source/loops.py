@@ -1,4 +1,4 @@
-r"""Translates `for` and `while`. The variables that an iteration changes are *carried* from one to the next.
+r"""Translates `for` and `while`. The variables that an iteration changes are loop-carried from one to the next.
 
 - A `for` that only searches for a reason to leave becomes `\E`.
 - A `for` that carries one variable and never leaves early becomes `ForEach`, a fold.

@@ -1,11 +1,11 @@
 """Expresses Python's variables and mutable objects in TLA+, which has only values.
 
 Each mutable object belongs to one variable, and any other variable that refers to it, or to a part of it, is an
-*alias*: it is bound to a `Place`. After `queue = state.queues[j]`, `queue.pop()` defines a new value of `state`. An
-alias is *detached*, and gets a value of its own, when its object leaves that place.
+alias: it is bound to a `Place`. After `queue = state.queues[j]`, `queue.pop()` defines a new value of `state`. An alias
+is *detached*, and gets a value of its own, when its object leaves that place.
 
 A value is *borrowed* if its object may also be stored at an unknown place, like `p` in `for p in state.buffer`. The
-lists and dicts that may hold it are its *homes*. A change of the object must be repeated in each of them.
+lists and dicts that may hold it are its *home containers*. A change of the object must be repeated in each of them.
 """
 
 from __future__ import annotations

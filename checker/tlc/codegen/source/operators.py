@@ -4,7 +4,7 @@ Each function gets translated operands, and returns a `Value`, or for a test its
 `a - b` for numbers, `a \\ b` for sets, and a call of `__sub__` for a class that defines it.
 
 `set_default`, `set_part` and `rearrange` change their `owner` instead, by `context.change`. Before an object leaves its
-place, `context.vacate` gives each variable that refers to it (an *alias*) a value of its own; see `memory`.
+place, `context.vacate` gives each variable that refers to it (an alias) a value of its own; see `memory`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Translates the *target* of an assignment or a loop, such as `a, state.b` in `a, state.b = pair`, and patterns.
+"""Translates the target of an assignment or a loop, such as `a, state.b` in `a, state.b = pair`, and patterns.
 
 The functions get the syntax of the target and the translated `Value`, and update the variables in the `Context`.
 """

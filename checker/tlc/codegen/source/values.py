@@ -197,7 +197,7 @@ def build_row(*parts: Value) -> Value:
 
 
 def build_record(cls: type, fields: Mapping[str, Value]) -> Value:
-    """Return an object with these fields. With none, or the same as a *twin* class, it gets a field `class` too."""
+    """Return an object with these fields. With none, or the same as another class, it gets a field `class` too."""
     exprs = {name: require_data(part).expr for name, part in fields.items()}
     if not fields or has_twin(cls):
         exprs = {"class": tla.string(cls.__name__), **exprs}

@@ -1,7 +1,8 @@
 """Says why a counterexample of a TLA+ specification violates an invariant or a property, or is a deadlock.
 
-precede evaluates no TLA+ itself. From the syntax tree of the invariant it writes a *report*: a TLA+ formula that is
-always true, and prints the deciding parts of the invariant while TLC evaluates it. For a false `\\A p \\in S : P(p)`:
+precede evaluates no TLA+ itself. From the syntax tree of the invariant it writes a *report formula*: a TLA+ formula
+that is always true, and prints the deciding parts of the invariant while TLC evaluates it. For a false
+`\\A p \\in S : P(p)`:
 
     \\E p \\in S : IF P(p) THEN FALSE ELSE (print p) /\\ (the report on why P(p) is false)
 
@@ -23,8 +24,8 @@ explanation to the lines that are shown first, and `reasons` puts these together
 A false postcondition has no counterexample. `postconditions` searches again, for its false part and for a longest run,
 and `dead_ends` says why that run goes no further.
 
-A *site* is a place at which a report prints, and its `Kind` says what is printed. A *mark* is printed when TLC gets to
-a part of a formula. Its `subject` says which part, and its *case* has the values of the parameters and quantified
-variables there, which a `Scope` names. A `Finding(depth, location, role, expression, outcome)` is one line of the
-explanation, indented by `depth`. Most `write_` functions return TLA+ text, in which "TRUE" prints nothing.
+A *print site* is a place at which a report prints, and its `Kind` says what is printed. A *print mark* is printed when
+TLC gets to a part of a formula. Its `subject` says which part, and its case has the values of the parameters and
+quantified variables there, which a `Scope` names. A `Finding(depth, location, role, expression, outcome)` is one line
+of the explanation, indented by `depth`. Most `write_` functions return TLA+ text, in which "TRUE" prints nothing.
 """

@@ -1,10 +1,11 @@
 r"""Lets TLC try each action in a state, and says at which guard each one stops.
 
-The next-state action is written again with marks, and TLC evaluates it as it did in the search: depth first, and each
-conjunction from the left. So the marks show every successor with its action, and the first false guard of every branch.
+The next-state action is written again with print marks, and TLC evaluates it as it did in the search: depth first, and
+each conjunction from the left. So the marks show every successor with its action, and the first false guard of every
+branch.
 
-An *action* is what the user would name: `Send(1)` in `Next == \E p \in P : Send(p) \/ Receive(p)`. A definition that
-only chooses among others, as Next does, or a process in a PlusCal translation, is followed into them.
+A *named action* is what the user would name: `Send(1)` in `Next == \E p \in P : Send(p) \/ Receive(p)`. A definition
+that only chooses among others, as Next does, or a process in a PlusCal translation, is followed into them.
 """
 
 from __future__ import annotations
@@ -55,7 +56,7 @@ class Label(NamedTuple):
 
 
 class Branching(NamedTuple):
-    """The condition of an IF in an action, with its two `branches`. Its mark has its value."""
+    """The condition of an IF in an action, with its two `branches`. Its print mark has its value."""
 
     label: Label
     node: Node
@@ -154,10 +155,10 @@ class _Place(NamedTuple):
 
 
 class Successor(NamedTuple):
-    """The `values` of the variables after an `action`, their `assignments`, and the marks printed for that step.
+    """The `values` of the variables after an `action`, their `assignments`, and the print marks printed for that step.
 
     `bindings` has the values of the quantified variables around the assignments, as in "for m = 2".
-    `conditions` has the reports on those that the step passed, if the pass asks for them.
+    `conditions` has the reports on those that the step passed, if the evaluation pass asks for them.
     """
 
     action: Action
@@ -178,14 +179,14 @@ class Attempts:
 
 
 SUCCESSOR = object()
-"""The subject of the mark for a next state."""
+"""The subject of the print mark for a next state."""
 
 
 class ActionWriter:
-    """Writes the next-state action with marks. If it `marks_assertions`, one that fails only ends its branch.
+    """Writes the next-state action with print marks. If it `marks_assertions`, one that fails only ends its branch.
 
-    If it `reports_primes`, a false conjunct with primes gets a report, in a pass that asks for those. `assigns` is
-    false for a constraint, which only tests the next state.
+    If it `reports_primes`, a false conjunct with primes gets a report, in an evaluation pass that asks for those.
+    `assigns` is false for a constraint, which only tests the next state.
     """
 
     def __init__(
@@ -280,7 +281,7 @@ class ActionWriter:
             inner_place = place if place.is_named else self._enter(node, callee, scope, place)
             return marks.write_call(callee, node, scope, lambda body, at: self._write_body(body, at, inner_place))
         # A conjunct with primes cannot be put into an IF, where it would assign nothing. So it stands between two
-        # marks: the first counts as a failure, unless the second follows.
+        # print marks: the first counts as a failure, unless the second follows.
         guard = guard._replace(outcome=UNSATISFIED)
         only_reads_primes = builtin == "=>" and operands[1].level < Level.ACTION
         is_test = self._is_condition(node) or only_reads_primes or not self.assigns
@@ -498,6 +499,6 @@ def read_attempts(marks: Sequence[Mark]) -> Attempts:
             around = {condition for one in latest.values() for condition in one.conjunct.conditions} & passed.keys()
             conditions = {one: passed[one] for one in sorted(around, key=lambda one: one.number)}
             attempts.successors.append(Successor(actions[-1], mark.value, latest, innermost, [], conditions))
-        else:  # a mark on the step just found, such as that of a fairness condition
+        else:  # a print mark on the step just found, such as that of a fairness condition
             attempts.successors[-1].marks.append(mark)
     return attempts

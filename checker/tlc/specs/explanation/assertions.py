@@ -36,7 +36,7 @@ def describe_assertion(marks: Marks, trace: TlaTrace, printed: Sequence[Mark], o
                 if name in assignments and name in list_shown_variables(marks, why)
             ]
             return Explanation(compose(why, [], [*earlier, *origins.list_setters(why)]), why, len(trace.actions))
-    # One inside an expression, or in a call with primed arguments, has no mark of its own, and ends TLC.
+    # One inside an expression, or in a call with primed arguments, has no print mark of its own, and ends TLC.
     last = printed[-1].subject if printed else None
     if isinstance(last, Guard) and any(map(marks.is_assertion, marks.companions.formulas.walk([last.node]))):
         why = [marks.cite(last.node, f"fails an assertion in {_name_step(marks, last, printed[-1])}")]

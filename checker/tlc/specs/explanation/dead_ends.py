@@ -75,7 +75,7 @@ def explain_dead_end(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace)
 
 
 def _write_constraints(marks: Marks) -> str:
-    """Return the constraints on a step with marks, except those that TLC may evaluate differently now."""
+    """Return the constraints on a step with print marks, except those that TLC may evaluate differently now."""
     formulas, writer, parts = marks.companions.formulas, ActionWriter(marks, reports_primes=True, assigns=False), []
     for keyword in CONSTRAINTS:
         is_on_step = keyword == "ACTION_CONSTRAINT"

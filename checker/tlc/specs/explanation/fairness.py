@@ -1,6 +1,6 @@
 r"""Says why fairness does not force the actions that are enabled on the loop of a counterexample, and are not taken.
 
-A condition `WF_v(A)` or `SF_v(A)` *covers* a step if that is an `<<A>>_v` step. TLC tests this for every successor of
+A condition `WF_v(A)` or `SF_v(A)` covers a step if that is an `<<A>>_v` step. TLC tests this for every successor of
 every state on the loop, so it does not matter how the condition is written: for one action, a process, or all of Next.
 A run that stutters has a loop of one state.
 """
@@ -47,7 +47,7 @@ Rank = Callable[[Action], tuple[float, ...]]  # a sort key that puts the likelie
 
 
 class SpecificationWriter:
-    """Writes the parts of the formula that the configuration names after SPECIFICATION, with marks.
+    """Writes the parts of the formula that the configuration names after SPECIFICATION, with print marks.
 
     `conditions` are the fairness conditions that were found, and `contexts` has the outermost quantifier or test
     around each. There can be others only in the temporal formulas that are `unread`.
@@ -161,9 +161,9 @@ class _Activity:
 class Loop:
     """What the actions and the fairness conditions do on the loop of a `trace`.
 
-    `attempts` and `condition_marks` have, for the index of each state on it, what the actions do there, and the marks
-    of the conditions whose actions are enabled. `enabled` has the actions that can change a state of the loop, and
-    `idle` those with a step that changes nothing. `is_consistent` says that some action takes each of its steps.
+    `attempts` and `condition_marks` have, for the index of each state on it, what the actions do there, and the print
+    marks of the conditions whose actions are enabled. `enabled` has the actions that can change a state of the loop,
+    and `idle` those with a step that changes nothing. `is_consistent` says that some action takes each of its steps.
     """
 
     def __init__(

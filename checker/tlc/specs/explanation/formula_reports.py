@@ -1,4 +1,4 @@
-"""Writes the report on why a Boolean formula has its value: the operands, cases and definitions that decide it."""
+"""Writes the report formula for a Boolean formula: the operands, cases and definitions that decide its value."""
 
 from __future__ import annotations
 

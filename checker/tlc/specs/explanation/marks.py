@@ -1,8 +1,9 @@
 r"""Marks: print statements that tell which case of a formula TLC is evaluating, and what it finds there.
 
-A report explains one case in one state. Liveness and deadlock need all cases, in several states: `Start(d)` for each d,
-on the whole loop. So the formula is written again with its structure kept, and with a mark at each part of interest.
-A *case* is the tuple of the values of the quantified variables around a mark. It is passed from companion to companion.
+A report formula explains one case in one state. Liveness and deadlock need all cases, in several states: `Start(d)` for
+each d, on the whole loop. So the formula is written again with its structure kept, and with a print mark at each part
+of interest. A *case* is the tuple of the values of the quantified variables around a mark. It is passed from companion
+to companion.
 """
 
 from __future__ import annotations
@@ -66,7 +67,7 @@ class Mark(NamedTuple):
 
 
 class Marks:
-    """Writes marks, and reads them back. A *subject* is any object that says what a mark is about."""
+    """Writes marks, and reads them back. A mark's `subject` is any object that says what it is about."""
 
     def __init__(self, companions: Companions, locate: Locate, level: Level = Level.STATE) -> None:
         self.companions, self.tree = companions, companions.tree
@@ -80,7 +81,7 @@ class Marks:
         return f"PrecedeMark({len(self.subjects) - 1}, <<{', '.join(scope.values)}>>, {value})"
 
     def write_detail(self, report: str) -> str:
-        """Return a true formula that makes a report, but only in a pass that asks for details."""
+        """Return a true formula that makes a report, but only in an evaluation pass that asks for details."""
         return write_if(f"PrecedeHasDetail(TRUE) /\\ {report}", "TRUE")
 
     def write_bounds(self, node: Node, scope: Scope) -> tuple[str, Scope]:
@@ -141,14 +142,14 @@ class Marks:
         return self.companions.write_call(callee, object(), write_body, f"<<{', '.join(scope.values)}>>")
 
     def read(self, printed: str) -> Iterator[Mark]:
-        """Yield the marks in TLC's output. Raises TlaParseError."""
+        """Yield the print marks in TLC's output. Raises TlaParseError."""
         _, *pieces = PRINTED_MARK.split(printed)
         for text, report in zip(pieces[::2], pieces[1::2], strict=True):
             number, case, value = parse_value(f"<<{text}>>")
             yield Mark(self.subjects[number], tuple(map(format_value, case)), value, report)
 
     def read_causes(self, mark: Mark, states: Sequence[State]) -> list[Finding]:
-        """Return the lines of the report after a mark, which was made in the last of these states."""
+        """Return the lines of the report after a print mark, which was made in the last of these states."""
         return read_findings(mark.report, self.reports.sites, states, Level.STATE)
 
     def cite(self, node: Node, outcome: str, role: str = "", depth: int = 0) -> Finding:

@@ -1,8 +1,9 @@
 r"""Explains a step that `[][A]_v` forbids by the disjunct of A that has the fewest false conjuncts.
 
 In a refinement, A is the next-state action of the abstract specification. Most of its disjuncts have nothing to do with
-the step, and the one that the author meant usually fails by a single conjunct. The report prints the false conjuncts
-of every disjunct, and of every case of an `\E`. `reader` keeps the *nearest*: the one whose distance is least.
+the step, and the one that the author meant usually fails by a single conjunct. The report formula prints the false
+conjuncts of every disjunct, and of every case of an `\E`. `reader` keeps the *nearest*: the one whose distance is
+least.
 
 After a false conjunct the next may be undefined, as in `q # <<>> /\ x' = Head(q)`, and an error ends TLC. So a first
 pass skips such conjuncts, and a second one, which may fail, evaluates all.
@@ -31,7 +32,7 @@ END = object()
 
 
 def plan_nearest(marks: Marks, names: Sequence[str], trace: TlaTrace) -> dict[str, Pass]:
-    """Return the passes for the last step of a trace, and the properties with these `names`."""
+    """Return the evaluation passes for the last step of a trace, and the properties with these `names`."""
     index, companions = len(trace.actions) - 1, marks.companions
     writer = _Writer(marks, name_action(trace, index + 1))
     callees = filter(None, map(companions.find_named, names))

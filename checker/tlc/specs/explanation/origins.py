@@ -1,8 +1,9 @@
 """Says which assignments gave the variables of a false guard or goal their values, and which did not.
 
 A forgotten or wrong update is not where the run gets stuck, but in an action that should have made a guard true. So TLC
-evaluates the next-state action in each step of the run, and the marks show the conjunct that assigned each variable.
-Following what those conjuncts read gives a short dynamic slice (Korel and Laski, Dynamic Program Slicing, 1988).
+evaluates the next-state action in each step of the run, and the print marks show the conjunct that assigned each
+variable. Following what those conjuncts read gives a short dynamic slice (Korel and Laski, Dynamic Program Slicing,
+1988).
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ MAX_IDENTITIES = 2
 
 
 class Origins:
-    """The assignments in the steps of a `trace`, from the marks that the next-state action `printed` in them."""
+    """The assignments in the steps of a `trace`, from the print marks that the next-state action `printed` in them."""
 
     def __init__(self, marks: Marks, trace: TlaTrace, printed: Printed) -> None:
         self._marks, self._trace = marks, trace

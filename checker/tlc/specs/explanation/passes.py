@@ -1,7 +1,8 @@
-"""Lets one run of TLC evaluate several formulas with marks, each in several states of a counterexample.
+"""Lets one run of TLC evaluate several formulas with print marks, each in several states of a counterexample.
 
-A *task* is one formula in one state. The tasks form a chain of states, in which the added variable `precede_task` has
-the number of the task. TLC evaluates the formula as a branch of the next-state action that ends in FALSE.
+An *evaluation task* is one formula in one state. The tasks form a chain of states, in which the added variable
+`precede_task` has the number of the task. TLC evaluates the formula as a branch of the next-state action that ends in
+FALSE.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from .sites import PRINTING_MODULE, write_sequence
 PATIENCE_SECONDS = 60
 INCOMPLETE = "the explanation is incomplete"
 TASK = object()
-"""The subject of the mark with which a task begins."""
+"""The subject of the print mark with which a task begins."""
 LEVEL = re.compile(r'(\bTLCGet\s*\(\s*)"level"')
 LEVEL_REGISTER = r"\1     85"
 """Replaces TLC's level, which here counts tasks, by that of the state in its run. The columns stay the same."""
@@ -41,8 +42,8 @@ class Pass(NamedTuple):
     """A `formula` to evaluate in the states with these `indices`, with or without the reports on details.
 
     An action gives the primed variables their values. For any other formula, they are those of the next state.
-    The marks of a pass that TLC could not finish are dropped, unless it `is_optional`. One that `is_extra` is not
-    worth another start of TLC.
+    The print marks of an evaluation pass that TLC could not finish are dropped, unless it `is_optional`. One that
+    `is_extra` is not worth another start of TLC.
     """
 
     formula: str
@@ -54,7 +55,7 @@ class Pass(NamedTuple):
 
 
 Printed = dict[int, list[Mark]]
-"""The marks of a pass, by the index of the state."""
+"""The print marks of an evaluation pass, by the index of the state."""
 
 
 def run_passes(
@@ -106,7 +107,7 @@ def _rank(planned: Pass) -> tuple[bool, bool]:
 
 
 def add_printing_module(workspace: Workspace) -> None:
-    """Add the module with the operators that reports and marks use."""
+    """Add the module with the operators that reports and print marks use."""
     text = PRINTING_MODULE.removesuffix("====") + MARK_DEFINITIONS + "===="
     workspace.modules["PrecedePrinting"] = Module(Path("PrecedePrinting.tla"), text)
 

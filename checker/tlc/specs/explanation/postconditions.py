@@ -3,7 +3,7 @@
 A specification that validates a log takes one step for each entry. Its postcondition compares the depth of the search
 with the length of the log, so if that is false, TLC has no counterexample to print. The second search has an invariant
 that counts the states of the greatest depth, and is false for the first of them. TLC prints the run to that one, and
-goes on. At the end it evaluates a report on the postcondition.
+goes on. At the end it evaluates a report formula on the postcondition.
 """
 
 from __future__ import annotations
@@ -116,7 +116,7 @@ def _find_bodies(formulas: CheckedFormulas, name: str) -> list[Node]:
 def _prepare_search(
     first: Search, formulas: CheckedFormulas, failure: Failure, depth: int | None, locate: Locate
 ) -> tuple[Search, Marks]:
-    """Return the search, and the marks that it prints. Without a `depth`, it looks for no run."""
+    """Return the search, and its print marks. Without a `depth`, it looks for no run."""
     search = Search(first.workspace.copy(), ConfigFile(first.config.text), is_probe=True, options=["-continue"])
     workspace, config = search.workspace, search.config
     marks = Marks(Companions(formulas, workspace), locate)

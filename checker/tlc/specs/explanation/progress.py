@@ -2,9 +2,9 @@
 
 All are explained in three steps:
 
-1. The next-state action, the fairness conditions and the property are written again with *marks*: print statements that
-   tell which guard of which action is false, or which part of the property.
-2. TLC evaluates them on the states of the counterexample. A *pass* is one such formula in a list of states.
+1. The next-state action, the fairness conditions and the property are written again with print marks: print statements
+   that tell which guard of which action is false, or which part of the property.
+2. TLC evaluates them on the states of the counterexample. An *evaluation pass* is one such formula in a list of states.
 3. `stuck_runs` or `assertions` turns what TLC has printed into lines.
 """
 
@@ -158,7 +158,7 @@ def _find_configured(marks: Marks, keyword: str) -> Callee | None:
 
 
 def write_action(marks: Marks, specification: SpecificationWriter | None = None, marks_assertions: bool = False) -> str:
-    """Return the next-state action with marks, and with one for each successor."""
+    """Return the next-state action with print marks, and with one for each successor."""
     return mark_successor(marks, write_next(marks, ActionWriter(marks, marks_assertions), specification))
 
 

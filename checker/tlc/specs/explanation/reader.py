@@ -1,4 +1,4 @@
-"""Turns what TLC has printed for a report into the lines of an explanation, and finds the steps that set its values."""
+"""Turns the output of a report formula into the lines of an explanation, and finds the steps that set its values."""
 
 from __future__ import annotations
 

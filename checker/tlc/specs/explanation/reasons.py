@@ -28,7 +28,7 @@ class Steps(NamedTuple):
 
 
 def read_history(marks: Marks, trace: TlaTrace, printed: dict[str, Printed]) -> Steps:
-    """Read the passes of `plan_assignments`, which may be missing."""
+    """Read the evaluation passes of `plan_assignments`, which may be missing."""
     origins = Origins(marks, trace, printed.get("assignments", {}))
     return Steps(origins, StepConditions(marks, trace, printed.get("conditions", {}), origins))
 

@@ -1,4 +1,4 @@
-"""Guesses which actions and false guards matter for the *goal*: the formula for which a liveness property waits.
+"""Guesses which actions and false guards matter for the *liveness goal*: the formula for which a property waits.
 
 The guesses only order the lines of an explanation, and choose among them. They follow the goal to the assignments to
 its variables, those to the false guards that block them, those to the assignments to their variables, and so on.

@@ -1,4 +1,4 @@
-"""The print statements of a report. Each prints a value and the number of its `Site`, which says what that means."""
+"""The print statements of a report formula. Each prints a value and the number of its `Site`, which explains it."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Kind(Enum):
     KEYS = auto()
     """The indices and fields in the `path` of the next site."""
     BINDING = auto()
-    """The value of a quantified variable. The site's `path` is that of the set from which it comes."""
+    """The value of a quantified variable. The print site's `path` is that of the set from which it comes."""
     ARGUMENT = auto()
     """The value of a parameter."""
     TERM = auto()

@@ -23,7 +23,7 @@ MAX_PAGE_LINES = 30
 
 
 class StepConditions:
-    """The conditions of the steps of a `trace`, from the marks that the next-state action `printed` in them."""
+    """The conditions of the steps of a `trace`, from the print marks that the next-state action `printed` in them."""
 
     def __init__(self, marks: Marks, trace: TlaTrace, printed: Printed, origins: Origins) -> None:
         self._marks, self._trace, self._origins = marks, trace, origins

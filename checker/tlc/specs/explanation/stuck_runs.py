@@ -1,17 +1,17 @@
-"""Chooses and orders the lines that say why a run is stuck: in a deadlock, or on a loop that never reaches its *goal*.
+"""Chooses and orders the lines that say why a run is stuck: in a deadlock, or on a loop that never reaches its goal.
 
-The goal is the formula for which the property waits, such as the Q of `P ~> Q`. A specification has many false guards
+That is the liveness goal (see `relevance`), such as the Q of `P ~> Q`. A specification has many false guards
 and few mistakes, so the lines are ordered by how likely they are to show the mistake:
 
-1. *Reasons* about fairness: `Serve(1)` stays enabled, but no fairness condition covers it.
+1. Reasons about fairness: `Serve(1)` stays enabled, but no fairness condition covers it.
 2. An assignment that never changed its variable, and the step that disabled an action for good.
-3. The false *guards* of the blocked actions, with their values. Where no action can change the state, those come
+3. The false guards of the blocked actions, with their values. Where no action can change the state, those come
    first whose action got furthest.
-4. The *origins* of those values: the assignments to their variables.
+4. The origins of those values: the assignments to their variables.
 
 The choice rests on guesses, such as that nobody wants fairness for a crash. It never affects the verdict. An
-action's *distance* says how indirectly it can influence the goal, and is infinite if it cannot. The *witness* is the
-values for which the property fails, such as p = 1; an action on other values *ignores* it.
+action's *distance* says how indirectly it can influence the goal, and is infinite if it cannot. The *witness binding*
+is the values for which the property fails, such as p = 1; an action on other values *ignores* it.
 """
 
 from __future__ import annotations
@@ -212,7 +212,7 @@ class Lasso:
         return sorted(filter(is_incidental, self.loop.uncovered), key=self._rank)
 
     def _find_awaited_action(self) -> Action | None:
-        """Return the action nearest to the goal among those that are never enabled on the loop."""
+        """Return the action nearest to the liveness goal among those that are never enabled on the loop."""
         relevance = self.relevance
         blocked = (failure.action for failure in relevance.sort_failures(list(self._find_blocked())))
         helpful = (one for one in blocked if relevance.distance(one) < math.inf and not relevance.ignores_witness(one))

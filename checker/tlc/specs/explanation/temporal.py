@@ -1,6 +1,6 @@
 r"""Says for which case, and from which step, a temporal property is false on a counterexample.
 
-TLC evaluates the *atoms* of the property, its largest parts without temporal operators, in each state or step of the
+TLC evaluates the atoms of the property, its largest parts without temporal operators, in each state or step of the
 run. That leaves `[]`, `<>` and the connectives, whose values on a run that ends in a loop follow from one backward pass
 (Markey and Schnoebelen, Model Checking a Path, 2003). If the property comes out true, there is no explanation.
 """
@@ -72,7 +72,7 @@ Written = tuple[Formula, str]
 
 
 class PropertyWriter:
-    """Writes a property with marks."""
+    """Writes a property with print marks."""
 
     def __init__(self, marks: Marks) -> None:
         self.marks, self.companions = marks, marks.companions
@@ -102,7 +102,7 @@ class PropertyWriter:
         if callee := find_temporal_callee(self.marks, node):
             return self._write_call(callee, node, scope, self.companions.abridge(node))
         if builtin in ("=>", "$IfThenElse") and self.marks.is_fixed(operands[0], scope):
-            # The branch that is not taken may be undefined, and has no marks.
+            # The branch that is not taken may be undefined, and has no print marks.
             (test, test_text), *branches = (self._write(operand, scope) for operand in operands)
             choice = write_if(self.companions.quote(operands[0]), *(text for _, text in branches))
             return _reduce(builtin, [test, *(one for one, _ in branches)]), write_sequence(test_text, choice)

@@ -1,4 +1,4 @@
-"""Writes the reports that print the values in a comparison, and the part of a value that has the wrong type."""
+"""Writes the report formulas that print the values in a comparison, and the part of a value that has the wrong type."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ SET_OPERATORS = ("\\union", "\\", "UNION", "$SetEnumerate", "$SetOfAll")
 WHOLE_READERS = ("=", "/=", "Cardinality")
 """The operators for which every change of an operand matters."""
 VIEWS = {("Sequences", "Head"): "Head", ("Sequences", "Len"): "Len"}
-"""These and DOMAIN are *views*: the explanation says since which step their value, not the operand's, has stayed."""
+"""For these and DOMAIN, the explanation says since which step their value, not the operand's, has stayed."""
 MAX_UNFOLDINGS = 2
 """Through how many definitions a value is followed."""
 
@@ -122,7 +122,7 @@ class ValueReports:
         return write_sequence(*reports)
 
     def write_with_path(self, site: Site, value: str, node: Node) -> str:
-        """Return the report that prints a value at a site whose access path is the expression `node`."""
+        """Return the report that prints a value at a print site whose access path is the expression `node`."""
         base, selections = self._split_path(node)
         keys, selectors = [], []
         for selection in selections:
