@@ -38,8 +38,14 @@ def argument_tuples(function: z3.FuncDeclRef, universe: Universe) -> Iterable[tu
 
 def state_symbols(template: Any) -> list[z3.FuncDeclRef]:
     """Return the relation and function symbols of a state, including those of nested dataclasses."""
-    values = [getattr(template, field.name) for field in fields(template)]
-    return [symbol for value in values for symbol in (state_symbols(value) if is_dataclass(value) else [value])]
+    symbols: list[z3.FuncDeclRef] = []
+    for field in fields(template):
+        value = getattr(template, field.name)
+        if is_dataclass(value):
+            symbols += state_symbols(value)
+        else:
+            symbols.append(value)
+    return symbols
 
 
 def distinct(universe: Universe) -> list[z3.BoolRef]:

@@ -183,7 +183,11 @@ class Pasts:
     def basic_facts(self) -> list[tuple[str, z3.BoolRef]]:
         """Return the conjuncts about sends and deliveries: those without `covered`, `newest` or `latest`."""
         unused = ("cover", "newest", "latest")
-        return [(name, fact) for name, fact in self.facts() if not any(word in name for word in unused)]
+
+        def is_basic(name: str) -> bool:
+            return not any(word in name for word in unused)
+
+        return [(name, fact) for name, fact in self.facts() if is_basic(name)]
 
     def causal_order(self) -> z3.BoolRef:
         """Return causal order: a message delivered at d has no undelivered message to d in its past."""

@@ -52,7 +52,9 @@ class _ModelReader:
         # The constant of each process, by its number: scripted runs name them P1, P2 and so on.
         self.processes = {int(c.decl().name()[1:]): c for c in constants if re.fullmatch(r"P\d+", c.decl().name())}
         # The named messages and events, by the name of their sort.
-        self.constants = {str(sort): [c for c in constants if str(c.sort()) == sort] for sort in ("Message", "Event")}
+        self.constants: dict[str, list[z3.ExprRef]] = {}
+        for sort in ("Message", "Event"):
+            self.constants[sort] = [constant for constant in constants if str(constant.sort()) == sort]
 
     def read_run(self) -> tuple[Step, ...] | None:
         """Return the event of each step, or None if some step does not add exactly one."""

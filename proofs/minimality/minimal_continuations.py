@@ -106,10 +106,10 @@ class Continuations:
 
     def _read_twin(self, model: z3.ModelRef) -> Cut:
         """Return the indistinguishable twin run from a model: the destinations that each message keeps."""
-        sends = (
-            (m, replace(sending, dests=frozenset(d for d in sending.dests if _is_true(model, self.twin_dests[m, d]))))
-            for m, sending in self.cut.sends
-        )
+        sends = []
+        for m, sending in self.cut.sends:
+            dests = frozenset(d for d in sending.dests if _is_true(model, self.twin_dests[m, d]))
+            sends.append((m, replace(sending, dests=dests)))
         return replace(self.cut, sends=frozenset(sends))
 
     def _read_moves(self, model: z3.ModelRef, max_steps: int) -> Iterator[Move]:

@@ -191,11 +191,13 @@ def pigeonhole_witness() -> Iterable[Witness]:
 def refute_one_extra() -> list[Condition]:
     """Refute that one pass suffices (SA-3a), for n = 4 and K = 5: process 1 merges two matrices of at most K entries,
     sends one extra message, and still has more than K."""
-    processes, limit = range(1, 5), 5
+    processes = range(1, 5)
+    limit = 5
+    cells = [(a, b) for a in processes for b in processes]
     # The matrix of process 1, that on the message which it delivers, and its matrix at the end.
-    old, carried, after = (
-        {(a, b): Int(f"{name}{a}{b}") for a in processes for b in processes} for name in ("M", "Mm", "M'")
-    )
+    old = {(a, b): Int(f"M{a}{b}") for a, b in cells}
+    carried = {(a, b): Int(f"Mm{a}{b}") for a, b in cells}
+    after = {(a, b): Int(f"M'{a}{b}") for a, b in cells}
     merged = {(a, b): If(old[a, b] >= carried[a, b], old[a, b], carried[a, b]) for a, b in old}
 
     def entries(matrix: dict[tuple[int, int], z3.ArithRef], columns: Iterable[int] = processes) -> z3.ArithRef:
@@ -209,8 +211,10 @@ def refute_one_extra() -> list[Condition]:
     one_pass = []
     for replaced in (2, 3, 4):
         fullest = And(*(entries(merged, (b,)) <= entries(merged, (replaced,)) for b in (2, 3, 4)))
-        column = {(a, b): (merged[a, b] + 1 if a == 1 else 0) if b == replaced else merged[a, b] for a, b in merged}
-        one_pass.append(And(fullest, entries(merged) > limit, *(after[cell] == column[cell] for cell in after)))
+        # The extra message leaves one entry in its column: that of its sender, process 1, which counts it.
+        expected = merged | {(a, replaced): 0 for a in processes}
+        expected[1, replaced] = merged[1, replaced] + 1
+        one_pass.append(And(fullest, entries(merged) > limit, *(after[cell] == expected[cell] for cell in after)))
     unchanged = And(entries(merged) <= limit, *(after[cell] == merged[cell] for cell in after))
     return [Condition("SA SZ: SA-3a", (*hypotheses, Or(unchanged, *one_pass)), entries(after) <= limit)]
 
