@@ -124,8 +124,9 @@ class BoundedResult:
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object that `--json` prints."""
-        properties = {
-            finding.name: {
+        properties = {}
+        for finding in self.findings:
+            properties[finding.name] = {
                 "verdict": self.verdict_on(finding),
                 "trace_length": finding.steps if finding.is_violated else None,
                 "holds_up_to": finding.safe_steps,
@@ -134,8 +135,6 @@ class BoundedResult:
                 "explanation": self.witnesses[finding.name].explanation if finding.is_violated else None,
                 "seconds": round(finding.seconds, 3),
             }
-            for finding in self.findings
-        }
         return BOUNDED.document(
             model=self.calls.loaded.name,
             readings=self.calls.loaded.readings,
@@ -263,14 +262,17 @@ def format_result(result: BoundedResult) -> list[str | Text]:
         length = f"{finding.steps} steps" if finding.is_violated else ""
         safe_depth = f"{finding.safe_steps} steps"
         rows.append([finding.name, result.verdict_on(finding), length, safe_depth, f"{finding.seconds:.2f}"])
-    return [
+    lines: list[str | Text] = [
         f"{loaded.name}: {result.calls.model.title}{readings_suffix(loaded.readings, loaded.model)}",
         format_verdict(result),
         "",
         *format_table(rows, right=(2, 3, 4)),
-        *(f"  {finding.name}: {why}" for finding in result.findings if (why := result.nothing_judged(finding))),
-        f"\n  {result.seconds:.2f} s of search, building the formulas included",
     ]
+    for finding in result.findings:
+        if why := result.nothing_judged(finding):
+            lines.append(f"  {finding.name}: {why}")
+    lines.append(f"\n  {result.seconds:.2f} s of search, building the formulas included")
+    return lines
 
 
 def format_verdict(result: BoundedResult) -> str:

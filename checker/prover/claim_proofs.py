@@ -176,7 +176,8 @@ def _write_counterexample(claim: Theorem, folder: Path, parse: ParseProblem) -> 
 
 def describe_claim(claim: Theorem, with_formulas: bool = False) -> Iterator[str]:
     """Yield lines with a claim's statement, conditions and invariant, and the function that defines each."""
-    module = next(file for file in catalog.MODULES if any(claim is theorem for theorem in file.THEOREMS))
+    modules_and_claims = ((file, theorem) for file in catalog.MODULES for theorem in file.THEOREMS)
+    module = next(file for file, theorem in modules_and_claims if theorem is claim)
     yield f"{claim.id} states: {claim.statement}"
     if claim.formula:
         yield f"  the formula says: {claim.formula}"

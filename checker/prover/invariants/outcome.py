@@ -35,27 +35,18 @@ class Outcome(ProofFindings, JobResult):
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede prove MODEL --json`."""
         loaded = self.question.calls.loaded  # the model, with its parameters and its readings of ambiguous steps
-        outside, trace = self.outside, self.trace
+        obstacles = [self.outside, *self.outside.others] if self.outside else []
         return THEOREM.document(
             model=loaded.name,
             readings=loaded.readings,
-            # A parameter is a number, or a list of sets of processes.
-            settings={n: x if isinstance(x, int) else list(map(sorted, x)) for n, x in loaded.settings.items()},
+            settings={name: _setting_json(value) for name, value in loaded.settings.items()},
             bounds=self.question.bounds.as_json(),
             verdict=self.verdict,
             exit_code=self.exit_code,
             stopped=self.stopped,
             warnings=self.warnings,
             sending=self.sending and self.sending._asdict(),
-            properties={
-                name: {
-                    "verdict": verdict,
-                    "reason": self.why_unproved(name),
-                    "evaluated": self.evaluated[name],
-                    "skipped": self.skipped[name],
-                }
-                for name, verdict in self.verdicts.items()
-            },
+            properties=self._properties_json(),
             # A conjunct's holder is its subject: a process, a packet or the whole system.
             invariant=[{"about": conjunct.holder, "text": conjunct.text} for conjunct in self.invariant],
             formulas=self.formulas and self.formulas.as_json(),
@@ -67,22 +58,42 @@ class Outcome(ProofFindings, JobResult):
                 for conjunct, failed in self.lost.items()
             ],
             # The first piece of code that cannot be translated, and then all of them.
-            outside=outside and _obstacle_json(outside),
-            obstacles=[
-                _obstacle_json(one) | {"curable": one.is_curable}
-                for one in ([outside, *outside.others] if outside else ())
-            ],
-            trace_length=len(trace.steps) if trace else None,
+            outside=self.outside and _obstacle_json(self.outside),
+            obstacles=[_obstacle_json(one) | {"curable": one.is_curable} for one in obstacles],
+            trace_length=len(self.trace.steps) if self.trace else None,
             explanation=self.explanation,
             hypotheses=self.hypotheses,
             long_runs=self.long_runs and self.long_runs.as_json(),
             uncompared_branches=[_location_json(location) for location in self.uncompared],
             on_paper=self.on_paper,  # the steps of the proof that Z3 does not check
             global_states=self.global_states,
-            # Counts of the work done; `hard` counts the conditions at which Z3 hit a resource limit with some seed.
-            **{name: getattr(self, name) for name in ("seeds", "conditions", "hard", "calls", "values", "explored")},
+            seeds=self.seeds,
+            conditions=self.conditions,
+            hard=self.hard,  # how many conditions made Z3 hit a resource limit with some seed
+            calls=self.calls,
+            values=self.values,
+            explored=self.explored,
             seconds=round(self.seconds, 3),
         )
+
+    def _properties_json(self) -> dict[str, dict[str, Any]]:
+        """Return the result for each property, by its name."""
+        return {
+            name: {
+                "verdict": verdict,
+                "reason": self.why_unproved(name),
+                "evaluated": self.evaluated[name],
+                "skipped": self.skipped[name],
+            }
+            for name, verdict in self.verdicts.items()
+        }
+
+
+def _setting_json(value: Any) -> int | list[list[int]]:
+    """Convert the value of a parameter, which is a number or a list of sets of processes."""
+    if isinstance(value, int):
+        return value
+    return [sorted(processes) for processes in value]
 
 
 def _obstacle_json(error: Unsupported) -> dict[str, Any]:

@@ -112,7 +112,8 @@ def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str
         return
     yield f"\n{title} (k and d are any processes{_explain_symbols(LEGEND, [one.text for one in conjuncts])})"
     for holder, heading in HEADINGS.items():
-        if texts := [f"    {reword(conjunct.text)}" for conjunct in conjuncts if conjunct.holder == holder]:
+        texts = [f"    {reword(conjunct.text)}" for conjunct in conjuncts if conjunct.holder == holder]
+        if texts:
             yield from (f"  {heading.format(_explain_symbols(SYSTEM_LEGEND, texts))}", *texts)
     for term, note in (notes | COMMON_NOTES).items():  # a term is explained only if it has been printed
         if any(term in conjunct.text for conjunct in conjuncts):
@@ -120,8 +121,13 @@ def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str
 
 
 def _explain_symbols(legend: dict[str, str], texts: list[str]) -> str:
+    """Return the explanations of those symbols of the legend that occur in the texts."""
     printed = " ".join(texts)
-    return "".join(words.format(found[0]) for symbol, words in legend.items() if (found := re.search(symbol, printed)))
+    explanation = ""
+    for pattern, words in legend.items():
+        if found := re.search(pattern, printed):
+            explanation += words.format(found[0])  # the first occurrence, such as V[k], serves as the example
+    return explanation
 
 
 def _format_violation(outcome: ProofFindings, heading: str, verbose: bool) -> Iterator[str | Text]:

@@ -170,7 +170,10 @@ class SelfNetworkStrategy(_SelfStrategy[SymbolicProtocol], NetworkStrategy):
         atoms = [DELIVERED, HAS_ARRIVED, HAS_LEFT]
         for relation in find_relations(conditions.protocol, conditions.redundant_fields):
             yield key_equality_family(conditions.protocol, relation)
-            atoms += [atom for pattern in relation.list_patterns() if occurs((atom := pattern.exists()).term)]
+            for pattern in relation.list_patterns():
+                atom = pattern.exists()
+                if occurs(atom.term):
+                    atoms.append(atom)
         yield Family((k, d, t), Atom(smt.TRUE, "{k}.{t} is any message", cost=0, is_implicit=True), deduplicate(*atoms))
 
     def _list_basic_invariants(self) -> Iterable[smt.Term]:

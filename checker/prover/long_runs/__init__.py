@@ -79,7 +79,8 @@ def run_long(
         else:
             break
     # Report what was not tested: the constants that no run had enough messages to exceed, and the lines that never ran.
-    result.constants_beyond = sorted(c for c in code.constants if all(c >= run.messages for run in result.runs))
+    exceeded = {constant for run in result.runs for constant in code.constants if constant < run.messages}
+    result.constants_beyond = sorted(constant for constant in code.constants if constant not in exceeded)
     result.never_ran = coverage.missed_lines()
     return result
 

@@ -29,8 +29,11 @@ class LineCoverage:
     """Records which lines of some functions run. A function is traced only until all its lines have run."""
 
     def __init__(self, functions: Iterable[CodeType]) -> None:
-        self._unreached = {_definition_of(code): lines for code in functions if (lines := _body_lines(code))}
+        self._unreached: dict[_Definition, set[int]] = {}
         """For each function with lines that have not run yet, their numbers."""
+        for code in functions:
+            if lines := _body_lines(code):
+                self._unreached[_definition_of(code)] = lines
 
     def has_unreached_lines(self, code: CodeType) -> bool:
         """Return whether this is one of the functions, and some line of it has not run yet."""

@@ -91,7 +91,8 @@ class LongRuns:
         for run in self.runs:
             cut = f"; cut short: {run.stopped}" if run.stopped else ""
             yield f"{run.workload}: {run}, up to {run.backlog:,} on one channel{cut}"
-        if unevaluated := [name for name, count in self.evaluated.items() if not count]:
+        unevaluated = [name for name, count in self.evaluated.items() if not count]
+        if unevaluated:
             yield f"never evaluated: {', '.join(unevaluated)}"
         if self.sampled:
             yield f"checked at a sample of the steps, up to message {MAX_PAST:,}: {', '.join(self.sampled)}"

@@ -86,9 +86,10 @@ class Simulator:
 
         While the sender is blocked, the system runs: at first without the delayed channels, then with them.
         """
-        dests = [d for d in (self.processes if self.load == "broadcast" else wanted) if d != p]
+        receivers = self.processes if self.load == "broadcast" else wanted
+        dests = [d for d in receivers if d != p]
         if self._has_own_copies and (self.load == "broadcast" or self.random.random() < P_OWN_COPY):
-            dests.insert(0, p)
+            dests.insert(0, p)  # first, since a unicast keeps only the first destination
         message = Message(p, self._send_counts[p] + 1, frozenset(dests[:1] if self.load == "unicast" else dests))
         if self._try_send(message):
             return True

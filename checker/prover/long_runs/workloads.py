@@ -56,7 +56,8 @@ def plan_workloads(constants: Collection[int]) -> list[Workload]:
     if backlog > MESSAGES:  # a constant may be the size of a buffer; few processes keep the longer burst affordable
         workloads.append(Workload("backlog", 3, partial(burst, messages=backlog), budget=2 * WORK_PER_SECOND))
     # A constant may be a number of processes. Large systems are slow, so try the two smallest, and exceed the largest.
-    if sizes := sorted(c for c in constants if PROCESSES - 2 < c <= MAX_PROCESSES):
+    sizes = sorted(constant for constant in constants if PROCESSES - 2 < constant <= MAX_PROCESSES)
+    if sizes:
         for processes in sorted({*sizes[:2], sizes[-1] + 2} - {PROCESSES}):
             workloads.append(Workload("random traffic", processes, partial(random_traffic, messages=40)))
     return workloads

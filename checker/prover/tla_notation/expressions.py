@@ -154,7 +154,8 @@ class DefinitionWriter(TermWriter):
         # Filter by the test, except for its part "the entry is in the queue".
         sorts = tuple(x.sort for x in branch.bound)
         in_queue = smt.Symbol(branch.ahead.name.removesuffix(".ahead"), sorts, BOOL)(*branch.bound)
-        if tests := [part for part in smt.conjuncts(branch.test) if part is not in_queue]:
+        tests = [part for part in smt.conjuncts(branch.test) if part is not in_queue]
+        if tests:
             queue = lay_out(f"SelectSeq({queue}, LAMBDA item_ :", self._format_term(smt.and_(*tests), names), tail=")")
         # Map to the item, unless that has the same text as the stored entry itself.
         stored = arbitrary_value(shape, in_queue.data.name).branches[0]

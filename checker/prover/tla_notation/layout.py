@@ -52,8 +52,9 @@ def format_record(kind: Any, parts: Sequence[str]) -> str:
     """Format a TLA+ record, or a tuple if the type has no named fields."""
     if names := field_names(kind):
         # A name in TLA+ consists of ASCII letters, digits and underscores, with at least one letter.
-        if other := next((name for name in names if not re.fullmatch(r"\w*[^\W\d_]\w*", name, re.ASCII)), None):
-            raise Unsupported(f"{other!r} is no name of a field in TLA+", "use letters, digits and underscores")
+        for name in names:
+            if not re.fullmatch(r"\w*[^\W\d_]\w*", name, re.ASCII):
+                raise Unsupported(f"{name!r} is no name of a field in TLA+", "use letters, digits and underscores")
         return enclose("[", join_with(",", [lay_out(f"{n} |->", x) for n, x in zip(names, parts, strict=True)]), "]")
     return enclose("<<", join_with(",", parts), ">>")
 

@@ -186,7 +186,8 @@ class TermWriter(ABC):
         """Estimate the number of operators in the text, where a long subterm counts as its name."""
         if term not in self._sizes:
             parts = [term.data.body] if isinstance(term.data, Binder) else term.args
-            self._sizes[term] = 1 + sum(1 if self._is_long(p) else self._size(p) for p in parts) if parts else 0
+            operands = sum(1 if self._is_long(part) else self._size(part) for part in parts)
+            self._sizes[term] = 1 + operands if parts else 0  # a constant or a variable has no operator
         return self._sizes[term]
 
     def _name_variables(self, bound: Sequence[Term], names: Names) -> dict[Term, str]:

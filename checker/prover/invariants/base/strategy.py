@@ -109,10 +109,12 @@ class Strategy(ABC, Generic[Encoding]):
 
     def create_generators(self, samples: Samples, skipped: Sequence[str] = ()) -> list[CandidateGenerator]:
         """Create a candidate generator for each component of a state and a copy, except under the `skipped` paths."""
+        # With a final dot on both, the path "state.V" matches itself and "state.V.0", but not "state.VC".
+        skipped_prefixes = tuple(f"{path}." for path in skipped)
         return [
             self._create_generator(component, samples.interpretations[component.holder])
             for component in self._find_components()
-            if not any(f"{component.symbol.name}.".startswith(f"{path}.") for path in skipped)
+            if not f"{component.symbol.name}.".startswith(skipped_prefixes)
         ]
 
     def _create_generator(self, component: Component, samples: list[Interpretation]) -> CandidateGenerator:

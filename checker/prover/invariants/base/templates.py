@@ -193,11 +193,13 @@ def _indexed_messages(component: Component) -> list[_NamedMessage]:
     the sender is taken to be one of them.
     """
     senders = component.processes if len(component.axes(PROCESS)) < 2 else component.axes(PROCESS)
-    return [
-        _NamedMessage(k, t, f"{k_name}.{t_name}" if len(k_name) == 1 else f"message {t_name} of {k_name}")
-        for t, t_name in component.axes(INT).items()
-        for k, k_name in senders.items()
-    ]
+    messages = []
+    for t, t_name in component.axes(INT).items():
+        for k, k_name in senders.items():
+            # The notation k.t suits a letter, but not a phrase such as "this process".
+            text = f"{k_name}.{t_name}" if len(k_name) == 1 else f"message {t_name} of {k_name}"
+            messages.append(_NamedMessage(k, t, text))
+    return messages
 
 
 def _message_templates(component: Component, messages: Sequence[_NamedMessage]) -> Iterator[Template]:

@@ -70,9 +70,12 @@ class RandomRun:
         return self._choose_call(call)
 
     def _choose_call(self, previous: Call) -> Call:
-        rng, processes, states = self._rng, self._processes, self._states
-        if unstarted := [p for p in self._active if p not in states]:
-            return Call("start", unstarted[0], processes)
+        rng = self._rng
+        processes = self._processes
+        states = self._states
+        for p in self._active:  # no process takes a step before all active ones have started
+            if p not in states:
+                return Call("start", p, processes)
         # There may be work for only a few calls. So the first is a send to all, then its receipt.
         is_first = not self._sent
         if self._in_transit and (previous.method == "send" or rng.random() < 0.6):

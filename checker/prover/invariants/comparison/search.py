@@ -108,7 +108,11 @@ class _Search(Fuzzer):
         return None
 
     def _solve_all(self, calls: Sequence[Call]) -> None:
-        executions = [(call, found) for call in self.trials.within(STAGE_WORK, calls) if (found := self._execute(call))]
+        executions = []
+        for call in self.trials.within(STAGE_WORK, calls):
+            if execution := self._execute(call):
+                executions.append((call, execution))
+        # Z3 need not be asked for an outcome that one of these calls has anyway.
         for _, execution in executions:
             self.attempts |= Counter({(note.site, note.sign): ATTEMPTS for note in execution.notes})
         # A call asks Z3 for each outcome at most once, so all outcomes get a turn before the work is spent.

@@ -97,11 +97,12 @@ def allows_packet_order(handler: Handler, sample: Interpretation, packets: Seque
         return True
     bind_queue_heads(handler, sample)
     # `transmits_in_order(move)` defines OLDER for the copies of the move, in terms of OLDER's parameters (`axes`).
-    return any(
-        not any(sample.evaluate(transmits_in_order(move), dict(zip(OLDER.axes, at, strict=True))) for at in inversions)
-        for move in handler.moves
-        for _ in bind_solutions(sample, move.bound, move.guard)
-    )
+    for move in handler.moves:
+        for _ in bind_solutions(sample, move.bound, move.guard):
+            inverted_pairs = (dict(zip(OLDER.axes, at, strict=True)) for at in inversions)
+            if not any(sample.evaluate(transmits_in_order(move), pair) for pair in inverted_pairs):
+                return True
+    return False
 
 
 def _list_inversions(packets: Sequence[Packet | Signal]) -> list[tuple[int, ...]]:
@@ -125,7 +126,8 @@ def evaluate_steps(
     `tally.values` counts the values that are computed, for the report. Where the formulas allow any order of
     deliveries, as for a dict whose order they do not track, the steps have this `order`.
     """
-    me, steps = sample.variables[ME], set()
+    me = sample.variables[ME]
+    steps = set()
     bind_queue_heads(handler, sample)
 
     def read(cells: list[Cell], shape: Any, path: str) -> Any:
@@ -147,7 +149,9 @@ def evaluate_steps(
 
     def list_delivered(branch: Branch) -> list[Message]:
         messages = [message(*branch.item.items) for _ in _bind_in_order(sample, branch)]
-        return messages if branch.ahead else sorted(messages, key=lambda m: order.index(m) if m in order else 0)
+        if branch.ahead:  # the formulas fix the order
+            return messages
+        return sorted(messages, key=lambda m: order.index(m) if m in order else 0)
 
     for move in handler.moves:
         for _ in bind_solutions(sample, move.bound, move.guard):

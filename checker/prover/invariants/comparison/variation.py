@@ -105,7 +105,9 @@ class Variation:
         if value is None:
             return None
         if isinstance(shape.kind, Words):  # one of a few strings or members of an enum
-            members = [x for x in type(value) if EnumWord(x) in shape.kind] if isinstance(value, Enum) else []
+            members = []
+            if isinstance(value, Enum):  # the shape has only words for the members, so take them from the value's class
+                members = [member for member in type(value) if EnumWord(member) in shape.kind]
             return self.change_choice(value, [*members, *(word for word in shape.kind if type(word) is str)])
         if shape.kind is Maybe:  # a value or None
             _is_present, value_shape = shape.parts

@@ -64,12 +64,12 @@ def _fit_variable(variable: Variable, induction: Induction) -> list[str]:
     """Return comparisons, such as "== 2 * state.count", that are true of the variable in the samples."""
     symbol = variable.symbol
     samples = induction.samples.interpretations[symbol.role]
-    points = [  # samples with values for the indices, at which the variable exists
-        (sample, at)
-        for sample in samples[:: 1 + len(samples) // MAX_SAMPLES]
-        for values in product(*(sample.domains[sort] for sort in symbol.takes))
-        if sample.evaluate(variable.present, at := dict(zip(symbol.axes, values, strict=True)))
-    ]
+    points = []  # samples with values for the indices, at which the variable exists
+    for sample in samples[:: 1 + len(samples) // MAX_SAMPLES]:  # at most MAX_SAMPLES, evenly spaced
+        for values in product(*(sample.domains[sort] for sort in symbol.takes)):
+            indices = dict(zip(symbol.axes, values, strict=True))
+            if sample.evaluate(variable.present, indices):
+                points.append((sample, indices))
     stored = [sample.evaluate(symbol(*symbol.axes), at) for sample, at in points]
 
     def pair_with(quantity: _Quantity) -> set[tuple[int, int]]:
@@ -89,8 +89,10 @@ def _fit_variable(variable: Variable, induction: Induction) -> list[str]:
         tests.append(f"% {stride} == {stored[0] % stride}")
     for sibling in siblings:
         differences = [y - x for x, y in pair_with(sibling)]
-        tests += [f"<= {sibling.code}"] if max(differences) <= 0 else []
-        tests += [f">= {sibling.code}"] if min(differences) >= 0 else []
+        if max(differences) <= 0:
+            tests.append(f"<= {sibling.code}")
+        if min(differences) >= 0:
+            tests.append(f">= {sibling.code}")
     return tests
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from copy import copy
 from typing import Any
 
@@ -117,12 +117,18 @@ class _BufferCode:
         self._fields = {selector.strip(".[]'\"") for selector in buffer}
         self._names = {definition: set(self._fields) for definition in self._files}
         """For each function, the names that stand for the buffer there."""
-        queues = (
-            initial.values() if isinstance(initial, Mapping) else initial if isinstance(initial, list | tuple) else ()
-        )
+        queues: Iterable[Any] = ()
+        if isinstance(initial, Mapping):
+            queues = initial.values()
+        elif isinstance(initial, list | tuple):
+            queues = initial
         self._queue_types = {type(queue).__name__ for queue in queues}
         """The types of the inner collections, if the buffer begins with one for each sender."""
-        while new := [(function, name) for function, name in self._list_aliases() if name not in self._names[function]]:
+        # A new name for the buffer may pass it on to further ones, so repeat until none is new.
+        while True:
+            new = [(function, name) for function, name in self._list_aliases() if name not in self._names[function]]
+            if not new:
+                break
             for function, name in new:
                 self._names[function].add(name)
 

@@ -133,7 +133,9 @@ def list_invariant(invariant: Sequence[Conjunct], induction: Induction, removed:
     symbols = {symbol for one in conjuncts for symbol in one.formula.symbols}
     # The notes: ranges of variables, conventions, remarks on the model's variables, and the strategy's own terms.
     notes = list(_declare_variables(" ".join(one.formula for one in formulas)))
-    notes += [note for pattern, note in CONVENTIONS.items() if any(re.search(pattern, one.formula) for one in formulas)]
+    for pattern, note in CONVENTIONS.items():
+        if any(re.search(pattern, one.formula) for one in formulas):
+            notes.append(note)
     notes += sorted({variable.note for variable in map(vocabulary.find_variable, symbols) if variable} - {""})
     notes += [one.text for one in invariant if one.formula.data == AT_MOST_ONE_TOKEN]  # it says who has the token
     for term, note in induction.strategy.notes.items():
@@ -158,7 +160,8 @@ def _declare_variables(formulas: str) -> Iterator[str]:
     for sort, values in RANGES.items():
         letters = LETTERS[sort]
         numbered = sorted(word for word in words if re.fullmatch(rf"{letters[0]}\d+", word))
-        if names := [name for name in (*letters, *numbered) if name in words]:
+        names = [name for name in (*letters, *numbered) if name in words]
+        if names:
             yield f"{', '.join(names)} {'ranges' if len(names) == 1 else 'range'} over {values}"
 
 

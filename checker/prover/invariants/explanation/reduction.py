@@ -58,7 +58,10 @@ def _shrink_proof(
     proof: InductiveProof, search: InvariantSearch, checker: ProofChecker, names: Sequence[str]
 ) -> InductiveProof:
     """Return a proof of the properties with these names, without each conjunct that it can do without."""
-    targets = [target for name in names if (target := checker.target_of(name))]
+    targets = []
+    for name in names:
+        if target := checker.target_of(name):
+            targets.append(target)
     goals = list(dict.fromkeys(goal for target in targets for goal in target.goals))
     needed = list(dict.fromkeys(conjunct for target in targets for conjunct in target.conjuncts))
     for conjunct in sorted(proof.conjuncts, key=lambda one: -len(one.text)):  # of two that would do, the short stays

@@ -201,7 +201,8 @@ class StateReport(StateValues):
 
     def _describe_run(self) -> Iterator[str]:
         """Yield the packets in transit, and the other functions of the theory that the failing conjunct mentions."""
-        tables, vocabulary = self.values.tables, self.induction.vocabulary
+        tables = self.values.tables
+        vocabulary = self.induction.vocabulary
         arrived = tables.get(ARRIVED, {}).keys()
         for title, copies in (("in transit", tables.get(TRANSMITTED, {}).keys() - arrived), ("received", arrived)):
             if copies:
@@ -211,12 +212,14 @@ class StateReport(StateValues):
         shown |= self.condition.preserves.formula.symbols if self.condition.preserves else set()
         described = {DEST, TRANSMITTED, ARRIVED, KNOWN, *COUNTERS, *KNOWN_OF.values()}
         for symbol in sorted(shown - described):
-            entries = [
-                vocabulary.apply(symbol, list(map(self.format_scalar, symbol.takes, at)))
-                + ("" if symbol.sort == BOOL else f" = {self.format_scalar(symbol.sort, value)}")
-                for at, value in sorted(tables.get(symbol, {}).items())
-                if value
-            ]
+            entries = []
+            for at, value in sorted(tables.get(symbol, {}).items()):
+                if not value:
+                    continue
+                entry = vocabulary.apply(symbol, list(map(self.format_scalar, symbol.takes, at)))
+                if symbol.sort != BOOL:  # a predicate is listed only where it is true, and needs no value
+                    entry += f" = {self.format_scalar(symbol.sort, value)}"
+                entries.append(entry)
             if entries and (definition := vocabulary.find_definition(symbol)):
                 yield f"{_abridge(entries)}; {definition.head} means: {definition.meaning}"
 

@@ -123,7 +123,11 @@ def _link_order_family(d_has_message: list[Atom]) -> Family:
 
 def _without_control(atoms: Iterable[Atom]) -> list[Atom]:
     """Drop the atoms about the control information of "the" copy of k.t to d. With several packets, there is none."""
-    return [atom for atom in atoms if not any(symbol.name.startswith(f"all {CONTROL}") for symbol in atom.term.symbols)]
+
+    def reads_control(atom: Atom) -> bool:
+        return any(symbol.name.startswith(f"all {CONTROL}") for symbol in atom.term.symbols)
+
+    return [atom for atom in atoms if not reads_control(atom)]
 
 
 def find_batch_conjuncts(protocol: SymbolicProtocol, samples: Mapping[str, Sequence[Interpretation]]) -> list[Conjunct]:

@@ -42,13 +42,18 @@ class Relation(NamedTuple):
         wildcards = create_wildcards(self.symbol.takes)
         options = [_list_fillers(wildcard) for wildcard in wildcards]  # for each argument
         if self.message is not None:  # a stored Message must be k.t, and then no other number can be t
-            options = [[x for x in fillers if x is not t] for fillers in options]
+            for position, fillers in enumerate(options):
+                options[position] = [x for x in fillers if x is not t]
             options[self.message : self.message + 2] = [k], [t]
         keys = [list(key) for key in product(*options) if key.count(t) < 2]
         # Also the keys with wildcards for all but the owner, or a signal's receiver: "B of k has some entry".
         fixed = 1 if self.is_signal else 0
         keys += [[*wildcards[:fixed], p, *wildcards[fixed + 1 :]] for p in (k, d)]
-        return (Pattern(self, key, [x for x in key if x in wildcards]) for key in keys)
+
+        def make_pattern(key: list[Term]) -> Pattern:
+            return Pattern(self, key, wildcards=[x for x in key if x in wildcards])
+
+        return map(make_pattern, keys)
 
 
 class Pattern(NamedTuple):

@@ -74,10 +74,9 @@ class WeakSamples(Samples):
     def interpret(self, barriers: Barriers) -> dict[str, list[Interpretation]]:
         """Build the interpretations of all states and all copies for these barriers."""
         builders = [(walk, InterpretationBuilder(walk.graph, barriers)) for walk in self.walks]
-        return {
-            STATE: [builder.interpret_state(*state) for walk, builder in builders for state in walk.states],
-            CONTROL: [builder.interpret_copy(*copy) for walk, builder in builders for copy in walk.copies],
-        }
+        states = [builder.interpret_state(*state) for walk, builder in builders for state in walk.states]
+        copies = [builder.interpret_copy(*copy) for walk, builder in builders for copy in walk.copies]
+        return {STATE: states, CONTROL: copies}
 
     def find_plans(self, algorithm: SymbolicAlgorithm, channel: str) -> list[Plan]:
         """Return the plans that predict exactly when the model lets a copy wait in these runs.

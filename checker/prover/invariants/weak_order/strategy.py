@@ -150,15 +150,21 @@ class _WeakSearch(InvariantSearch):
 
 def _count_exact_components(generators: Sequence[CandidateGenerator]) -> int:
     """Count the components that have candidates, all of which are equations: the measure of how well a plan fits."""
-    selections = (generator.select_strongest(dropped=()) for generator in generators)
-    return sum(all(one.template and one.template.op == "=" for one in chosen) for chosen in selections if chosen)
+    exact = 0
+    for generator in generators:
+        chosen = generator.select_strongest(dropped=())
+        if chosen and all(one.template and one.template.op == "=" for one in chosen):
+            exact += 1
+    return exact
 
 
 def _find_dependency_candidates(algorithm: SymbolicAlgorithm, prepared: _PreparedPlan) -> list[list[Conjunct]]:
     """Return the candidates that relate the components to the dependencies between events, and hold in all samples."""
     # A component that is 0 or false in all samples records no dependency.
     nonzero_components = [generator.component for generator in prepared.generators if generator.values.any()]
-    return [
-        [one for one in candidates if holds_in_all(one.formula, prepared.interpretations[one.holder])]
-        for candidates in dependency_candidates(algorithm, prepared.plan.barriers, nonzero_components)
-    ]
+
+    def fits_samples(candidate: Conjunct) -> bool:
+        return holds_in_all(candidate.formula, prepared.interpretations[candidate.holder])
+
+    groups = dependency_candidates(algorithm, prepared.plan.barriers, nonzero_components)
+    return [list(filter(fits_samples, candidates)) for candidates in groups]

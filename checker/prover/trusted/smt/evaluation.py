@@ -116,7 +116,12 @@ def _compile_application(term: Term, args: list[Compiled]) -> Compiled:
         return lambda interp, values: bool(group(interp, values) >> (process(interp, values) - 1) & 1)
     if symbol == smt.PROCESS_OF:  # a number that is no process's stands for an arbitrary process: here, process 1
         (number,) = args
-        return lambda interp, values: x if (x := number(interp, values)) in interp.domains[PROCESS] else 1
+
+        def process_of(interp: Interpretation, values: Assignment) -> Any:
+            rank = number(interp, values)
+            return rank if rank in interp.domains[PROCESS] else 1
+
+        return process_of
     if len(args) > 1 and all(a.op == "var" for a in term.args):  # a shortcut: one call reads the whole key
         key = operator.itemgetter(*term.args)
         return lambda interp, values: interp.tables.get(symbol, _EMPTY).get(key(values), 0)
@@ -206,7 +211,9 @@ def _plan_search(unknown: frozenset[Term], wanted: tuple[Term, ...], test: Term)
     """
     unset = [x for x in wanted if x in unknown]
     # The conjuncts of the test that can still narrow the search; none once all wanted variables have values.
-    parts = [part for part in smt.conjuncts(test) if not unknown.isdisjoint(part.free)] if unset else []
+    parts: list[Term] = []
+    if unset:
+        parts = [part for part in smt.conjuncts(test) if not unknown.isdisjoint(part.free)]
 
     def plan_rest(known: Iterable[Term]) -> Finder:
         """Plan the search that remains once these variables have values."""
@@ -219,9 +226,10 @@ def _plan_search(unknown: frozenset[Term], wanted: tuple[Term, ...], test: Term)
 
     # 1. An equation x = value, in either direction, whose other side is known.
     equations = [part.args for part in parts if part.op == "="]
-    for x, value in (sides for left, right in equations for sides in ((left, right), (right, left))):
-        if x in unknown and unknown.isdisjoint(value.free):
-            return _by_equation(x, compile_term(value), plan_rest([x]))
+    for left, right in equations:
+        for x, value in ((left, right), (right, left)):
+            if x in unknown and unknown.isdisjoint(value.free):
+                return _by_equation(x, compile_term(value), plan_rest([x]))
     # 2. A predicate with an unknown argument: only the true rows of its table can satisfy it.
     for part in parts:
         if part.op == "apply" and not part.applies(MEMBER) and not unknown.isdisjoint(part.args):  # MEMBER has no table
@@ -232,15 +240,14 @@ def _plan_search(unknown: frozenset[Term], wanted: tuple[Term, ...], test: Term)
             more, body = smt.open_binder(part)
             return plan_replacing(part, body, more)
     # 4. A disjunction: search each of its cases.
-    if disjunction := next((part for part in parts if part.op == "or"), None):
+    disjunctions = [part for part in parts if part.op == "or"]
+    if disjunctions:
+        disjunction = disjunctions[0]
         parts = [x for x in parts if x.op != "or"]  # splitting the others too would multiply the cases
         cases = [plan_replacing(disjunction, case) for case in disjunction.args]
-        return lambda interp, values: (found for case in cases for found in case(interp, values))
+        return _by_cases(cases)
     # 5. All combinations. If no variable is unset, the only one is the assignment itself.
-    return lambda interp, values: (
-        values | dict(zip(unset, at, strict=True))
-        for at in interp.meter(product(*(interp.domains[x.sort] for x in unset)))
-    )
+    return _by_combinations(unset)
 
 
 def _by_equation(x: Term, value: Compiled, rest: Finder) -> Finder:
@@ -257,5 +264,25 @@ def _by_table(atom: Term, unknown: frozenset[Term], rest: Finder) -> Finder:
         for at, holds in interp.meter(interp.tables.get(atom.data, {}).items()):
             if holds and all(at[i] == values[x] for i, x in to_match):
                 yield from rest(interp, values | {x: at[i] for i, x in to_assign})
+
+    return find
+
+
+def _by_cases(cases: list[Finder]) -> Finder:
+    """Build a finder that yields what the finder of each case yields, repeats included."""
+
+    def find(interp: Interpretation, values: Assignment) -> Iterator[Assignment]:
+        for case in cases:
+            yield from case(interp, values)
+
+    return find
+
+
+def _by_combinations(unset: list[Term]) -> Finder:
+    """Build a finder that extends an assignment by every combination of values for the `unset` variables."""
+
+    def find(interp: Interpretation, values: Assignment) -> Iterator[Assignment]:
+        combinations = interp.meter(product(*(interp.domains[x.sort] for x in unset)))
+        return (values | dict(zip(unset, at, strict=True)) for at in combinations)
 
     return find

@@ -33,9 +33,16 @@ class Term:
         self.sort = sort
         self.args = args
         self.data = data
-        self.free: dict[Term, None] = {self: None} if op == "var" else {v: None for a in args for v in a.free}
-        # The term's own function, or those inside its quantifier. A Binder's body is not among the `args`.
-        own = {data} if op == "apply" else data.body.symbols if isinstance(data, Binder) else ()
+        self.free: dict[Term, None]
+        if op == "var":
+            self.free = {self: None}
+        else:
+            self.free = {v: None for a in args for v in a.free}
+        own: Iterable[Symbol] = ()
+        if op == "apply":
+            own = {data}
+        elif isinstance(data, Binder):  # its body is not among the `args`
+            own = data.body.symbols
         self.symbols: frozenset[Symbol] = frozenset(own).union(*(a.symbols for a in args))
 
     def applies(self, symbol: Symbol) -> bool:

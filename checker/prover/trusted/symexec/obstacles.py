@@ -75,7 +75,12 @@ class _Scan:
     def run(self) -> Iterator[Unsupported]:
         """Yield the obstacles, by function and then by line."""
         done: set[FunctionType] = set()
-        while todo := [one for one in dict.fromkeys([*self.functions, *self._named_methods()]) if one not in done]:
+        # Reading a function may name further functions, classes and methods, so repeat until none is new.
+        while True:
+            known = dict.fromkeys([*self.functions, *self._named_methods()])
+            todo = [function for function in known if function not in done]
+            if not todo:
+                return
             for function in todo:
                 done.add(function)
                 with suppress(Unsupported):  # without its source, nothing more can be said of a function

@@ -30,7 +30,9 @@ def unsupported_call(function: Any) -> Unsupported:
 def _library_bases(kind: type) -> list[type]:
     """Return the bases of a user's class that come from the standard library."""
     is_library = {base: base.__module__.partition(".")[0] in sys.stdlib_module_names for base in kind.__mro__[:-1]}
-    return [] if is_library.get(kind, True) else [base for base, answer in is_library.items() if answer]
+    if is_library.get(kind, True):  # no class of the user; the default is for `object`, which is left out above
+        return []
+    return [base for base in is_library if is_library[base]]
 
 
 def unsupported_constant(value: Any) -> Unsupported:

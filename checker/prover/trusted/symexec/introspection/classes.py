@@ -174,7 +174,9 @@ def _check_names(kind: Any) -> None:
         if is_descriptor(member) and not is_standard:
             raise Unsupported(f"{kind.__name__} computes its {name}")
     # A method that was generated for a base class reads the fields of that class.
-    if hidden := [name for base in kind.__mro__ for name in list_declared_fields(base) if name not in names]:
+    declared = [name for base in kind.__mro__ for name in list_declared_fields(base)]
+    hidden = [name for name in declared if name not in names]
+    if hidden:
         raise Unsupported(f"{kind.__name__} hides the field {hidden[0]} of a base class")
     # `copy` asks `copyreg._slotnames` which slots to copy. These must be the slots that the class really has.
     members = (one for base in kind.__mro__ for one in vars(base).values())

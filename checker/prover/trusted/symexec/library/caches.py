@@ -81,7 +81,9 @@ def _may_equal_its_value(value: Value) -> bool:
 def _fields_of(model: Model) -> SymTuple:
     """Return a model as a cache compares it: by its fields. Raises Unsupported if `==` ignores an attribute."""
     owner: Any = next(base for base in type(model).__mro__ if "__eq__" in vars(base))
-    compared = [field.name for field in fields(owner) if field.compare] if is_generated(owner, "__eq__") else None
+    compared = None  # a handwritten `__eq__` does not declare which attributes it reads
+    if is_generated(owner, "__eq__"):
+        compared = [field.name for field in fields(owner) if field.compare]
     if compared is None or not vars(model).keys() <= set(compared):
         raise Unsupported("a cache may ignore an attribute of the model")
     values = tuple(_symbolic_or_none(getattr(model, name)) for name in compared)

@@ -129,9 +129,15 @@ def require_one_name(evaluator: Evaluator, value: Value) -> None:
 
     A rewritten loop removes items from this set earlier than Python does, which another name for it could observe.
     """
-    heap, own = evaluator.heap, find_ancestors(value)
+    heap = evaluator.heap
+    own = find_ancestors(value)
     variables = [evaluator.resolve(x) for name, x in evaluator.scope.variables.items() if name not in heap.sites]
-    holders = [x for x in variables if any(own & site.ancestors for site in find_sites(x))]
+
+    def may_hold_object(variable: Value) -> bool:
+        """Return whether an object in the variable may be this one, since their sites have a common ancestor."""
+        return any(own & site.ancestors for site in find_sites(variable))
+
+    holders = [x for x in variables if may_hold_object(x)]
     if len(holders) > 1:
         raise Unsupported("a set has two names, and loses its items after the loop")
 

@@ -188,7 +188,12 @@ def _is_accumulator(evaluator: Evaluator, name: str, value: Value, node: ast.For
     if site.struct or own_indexes(evaluator, name) or not methods <= set(APPENDING_METHODS):
         return False
     variables = evaluator.scope.variables
-    holders = (other for other, x in variables.items() if [origin.site for origin in sym.origins_of(x)] == [site])
+
+    def refers_only_to_site(variable: Value) -> bool:
+        return [origin.site for origin in sym.origins_of(variable)] == [site]
+
+    # The loop's code cannot name a heap variable, so look at the Python variables that refer to its object.
+    holders = (other for other, x in variables.items() if refers_only_to_site(x))
     is_unread = name in evaluator.heap.write_only or any(only_grows(other, node, evaluator.scope) for other in holders)
     # A list that is read after all is refused when that happens. A set can be carried instead, so it counts as an
     # accumulator only if the syntax shows that the loop never reads it.
@@ -198,7 +203,9 @@ def _is_accumulator(evaluator: Evaluator, name: str, value: Value, node: ast.For
 def own_indexes(evaluator: Evaluator, name: str) -> tuple[Term, ...]:
     """Return the variables that tell the objects of a heap variable apart, such as the process of a row."""
     site = evaluator.heap.sites.get(name)
-    return tuple(x for x in site.indexes if x not in evaluator.loop_variables) if site else ()
+    if not site:
+        return ()
+    return tuple(x for x in site.indexes if x not in evaluator.loop_variables)
 
 
 def _enter_iteration(evaluator: Evaluator, loop: SummarisedLoop, accumulators: Variables, carried: Variables) -> _Start:

@@ -108,16 +108,20 @@ class LoopSummary:
         is k and the one `extra` variable is t. With T(i) for the greatest t in a pair (i, t), the result is
         "max(top(i), T(i)) if some pair begins with i, else top(i)".
         """
-        axes, key, test = cell.symbol.axes, self.keys[cell.symbol], self.iteration.test
+        axes = cell.symbol.axes
+        key = self.keys[cell.symbol]
+        test = self.iteration.test
         # What an iteration stores at its own key.
         value = smt.substitute(cell.value, {axes[i]: x for x, i in key.items()})
         if self.stops is not smt.FALSE or not self._reads_own_indexes(value, tuple(key)):
             return None
         # Iterations that differ only in these variables write the same index. Only the greatest one may count.
-        if extra := [x for x in self.iteration.bound if x not in key]:
+        extra = [x for x in self.iteration.bound if x not in key]
+        if extra:
             if len(extra) > 1 or extra[0].sort != smt.INT or not self._greatest_wins(extra[0], cell.symbol, written):
                 return None
-            value, test = smt.substitute(value, {extra[0]: smt.greatest(extra[0], test)}), smt.exists(extra, test)
+            value = smt.substitute(value, {extra[0]: smt.greatest(extra[0], test)})
+            test = smt.exists(extra, test)
         # Each index gets the value from the iteration with that key, or keeps its old one if there is none.
         return smt.substitute(smt.ite(test, value, cell.symbol(*axes)), {x: axes[i] for x, i in key.items()})
 

@@ -200,7 +200,9 @@ class _Scan:
         sequence = opaque_sequence(initial.kind, name)
         (items,) = sequence.branches
         with suppress(Unsupported):
-            if item_shapes := [infer_shape(branch.item) for x in (initial, tried) for branch in sym.branches(x)]:
+            seen = (branch.item for value in (initial, tried) for branch in sym.branches(value))
+            item_shapes = [infer_shape(one) for one in seen]
+            if item_shapes:
                 item = shapes.arbitrary_value(reduce(join_shapes, item_shapes), f"{name}.item", items.bound)
                 return replace(sequence, branches=(items._replace(item=item),))
         return sequence

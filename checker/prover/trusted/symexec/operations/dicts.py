@@ -183,7 +183,8 @@ def _require_no_key_added_in_loop(evaluator: Evaluator, mapping: SymCollection, 
     itself has the key, or all have it.
     """
     sites = find_ancestors(mapping)
-    if listings := [listing for site, listing in evaluator.defaultdicts.iterated if site in sites]:
+    listings = [listing for site, listing in evaluator.defaultdicts.iterated if site in sites]
+    if listings:
         own = (smt.and_(one.path, sym.contains(one.entries, key)) for one in listings if one.origins == mapping.origins)
         in_all = smt.and_(*(sym.contains(one.entries, key) for one in listings))
         evaluator.require(smt.or_(in_all, *own), "reading adds no key to the dict of the loop")

@@ -83,11 +83,15 @@ def _generated_fields(
     if issubclass(kind, tuple):
         parameters = inspect.signature(kind).parameters.items()
         return {name: arguments[name] if name in arguments else to_symbolic(x.default) for name, x in parameters}
-    return {
-        field.name: arguments[field.argument] if field.argument in arguments else _field_default(evaluator, kind, field)
-        for field in declared_fields(kind)
-        if field.argument or field.default is not NO_DEFAULT or field.factory is not NO_DEFAULT
-    }
+    values: dict[str, Value] = {}
+    for field in declared_fields(kind):
+        if not field.argument and field.default is NO_DEFAULT and field.factory is NO_DEFAULT:
+            continue  # as with `field(init=False)`, which the generated constructor leaves unset
+        if field.argument in arguments:
+            values[field.name] = arguments[field.argument]
+        else:
+            values[field.name] = _field_default(evaluator, kind, field)
+    return values
 
 
 def _field_default(evaluator: Evaluator, kind: Any, field: DeclaredField) -> Value:

@@ -81,7 +81,8 @@ def _rewrite_loop(loop: ast.stmt, before: Block, function: ast.FunctionDef) -> B
         raise NoMatch
     # A `while` around a pass that may stop halfway, and so leave the queue rotated. Forget the order before the `while`
     # too, so that the queue has the same kind of value at the start of every iteration.
-    if rotations := [x for x in loop.body if getattr(x, "forgets_order", False)]:
+    rotations = [statement for statement in loop.body if getattr(statement, "forgets_order", False)]
+    if rotations:  # `queue_rotations` sets that mark
         return [*rotations, loop]
     counter, queue = _match_counter_test(loop.test)
     require_match(names_one_queue(queue, loop) and _starts_at_zero(counter, before))

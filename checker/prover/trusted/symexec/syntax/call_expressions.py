@@ -66,7 +66,13 @@ def _evaluate_arguments(evaluator: Evaluator, call: ast.Call) -> list[Value]:
             parts = [iterate(evaluator, starred)]
         case nodes:
             parts = [iterate(evaluator, evaluate_element(evaluator, node)) for node in nodes]
-    return [arg for part in parts for arg in (part.items if isinstance(part, SymTuple) else [StarArgument(part)])]
+    arguments: list[Value] = []
+    for part in parts:
+        if isinstance(part, SymTuple):  # its length is known: a plain argument, or an `*xs` of so many items
+            arguments.extend(part.items)
+        else:
+            arguments.append(StarArgument(part))
+    return arguments
 
 
 def evaluate_element(evaluator: Evaluator, node: ast.expr) -> Value:

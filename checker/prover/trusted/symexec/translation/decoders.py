@@ -152,7 +152,8 @@ def _is_decoded(value: Value, path: str, shape: Vector) -> bool:
     except Unsupported:
         return False
     symbols = frozenset().union(*(term.symbols for term in sym.terms_of(value)))
-    from_state, from_copy = ({s for s in symbols if _is_under(s, holder)} for holder in (path, CONTROL))
+    from_state = {symbol for symbol in symbols if _is_under(symbol, path)}
+    from_copy = {symbol for symbol in symbols if _is_under(symbol, CONTROL)}
     return (
         # It reads both the field and the copy,
         bool(from_state and from_copy)

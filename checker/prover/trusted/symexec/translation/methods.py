@@ -219,4 +219,6 @@ def messages_in(value: Value) -> list[Value]:
     """Return the Messages in a value, outside collections."""
     if sym.is_a(value, Message):
         return [value]
-    return [message for part in value.items for message in messages_in(part)] if isinstance(value, SymTuple) else []
+    if not isinstance(value, SymTuple):
+        return []
+    return [message for part in value.items for message in messages_in(part)]

@@ -120,11 +120,11 @@ def precedes(firsts: Sequence[Branch], seconds: Sequence[Branch]) -> Term:
 
     An earlier branch comes first, and each branch keeps its own order.
     """
-    cases = [
-        smt.exists(a.bound + b.bound, smt.and_(a.test, b.test, smt.TRUE if i < j else a.is_ahead_of(b)))
-        for i, a in enumerate(firsts)
-        for j, b in enumerate(seconds[i:], i)
-    ]
+    cases = []
+    for i, first in enumerate(firsts):
+        for j, second in enumerate(seconds[i:], i):  # no item of branch i comes before one of an earlier branch
+            is_ahead = smt.TRUE if i < j else first.is_ahead_of(second)
+            cases.append(smt.exists(first.bound + second.bound, smt.and_(first.test, second.test, is_ahead)))
     return smt.or_(*cases)
 
 

@@ -30,7 +30,8 @@ def merge(test: Term, a: Value, b: Value) -> Value:
     if test.op == "const" or a is b or (isinstance(a, str | Untracked) and a == b):
         return b if test is FALSE else a
     # If one side has unknown contents, so has the result. Its error is raised only when code uses it.
-    if unreadable := next((x for x in (a, b) if isinstance(x, Unreadable)), None):
+    unreadable = a if isinstance(a, Unreadable) else b
+    if isinstance(unreadable, Unreadable):
         is_known = all(map(origins_of, (a, b)))
         return Unreadable(unreadable.error, _merge_origins(test, a, b) if is_known else ())
     merged = _merge_contents(test, a, b)
@@ -41,7 +42,8 @@ def merge(test: Term, a: Value, b: Value) -> Value:
     defaults = {getattr(x, "default", None) for x in (a, b)}
     if len(defaults) > 1:
         raise Unsupported(f"a value is {sym.describe(a)} in one case and {sym.describe(b)} in another")
-    return sym.with_origins(merged, _merge_origins(test, a, b) if origins_of(a) or origins_of(b) else (), *defaults)
+    origins = _merge_origins(test, a, b) if origins_of(a) or origins_of(b) else ()
+    return sym.with_origins(merged, origins, *defaults)
 
 
 def merge_cases(cases: list[tuple[Term, Value]]) -> Value:

@@ -188,7 +188,9 @@ class Sharing:
 
     def before(self, serial: int) -> Sharing:
         """Return the summary without the ancestors that were created from this serial number on."""
-        older = {place: frozenset(x for x in sites if x.serial < serial) for place, sites in self.ancestors.items()}
+        older = {}
+        for place, sites in self.ancestors.items():
+            older[place] = frozenset(site for site in sites if site.serial < serial)
         return Sharing(older, self.shared)
 
     def covers(self, site: Site) -> bool:

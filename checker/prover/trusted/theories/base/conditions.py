@@ -36,7 +36,8 @@ class DirectConditions(Theory):
 
     def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds) -> None:
         super().__init__(bounds)
-        self.algorithm, receive = algorithm, algorithm.receive
+        self.algorithm = algorithm
+        receive = algorithm.receive
         self.timestamps = define_timestamps(algorithm.send.cells)
         # On the channel `fifo-delivery`, a packet is offered only after the earlier ones of its sender are delivered.
         fifo = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
@@ -44,11 +45,11 @@ class DirectConditions(Theory):
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         too_early = (*fifo, axioms.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t))
         accepts_if_deliverable = [at_step(receive, (axioms.DELIVERABLE,), receive.guard, WAITS_NO_LONGER)]
-        side_conditions = [
-            Condition(action.name, location, fifo if action is receive else (), formula, text)
-            for action in (algorithm.start, algorithm.send, receive)
-            for formula, text, location in dict.fromkeys(action.obligations)
-        ]
+        side_conditions = []
+        for action in (algorithm.start, algorithm.send, receive):
+            assumed = fifo if action is receive else ()
+            for formula, text, location in dict.fromkeys(action.obligations):  # each once, in their order
+                side_conditions.append(Condition(action.name, location, assumed, formula, text))
         self.goals = {
             CAUSAL_ORDER.name: [
                 at_step(receive, too_early, smt.not_(receive.guard), WAITS_LONG_ENOUGH), *side_conditions

@@ -275,5 +275,9 @@ def drop_loop_guard(condition: Condition) -> Condition:
     """
     if condition.step != ITERATION or network.TRANSMITTED in condition.goal.symbols:
         return condition
-    needed = (x for x in condition.assumed if not any(symbol.name.startswith(STATE) for symbol in x.symbols))
+
+    def reads_state(hypothesis: Term) -> bool:
+        return any(symbol.name.startswith(STATE) for symbol in hypothesis.symbols)
+
+    needed = (hypothesis for hypothesis in condition.assumed if not reads_state(hypothesis))
     return replace(condition, assumed=tuple(needed))

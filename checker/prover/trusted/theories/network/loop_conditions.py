@@ -42,7 +42,8 @@ TIMER_STOPS = "an internal step that moves no message is not possible again unti
 
 def call_variables(loop: Handler) -> list[Term]:
     """Return the variables of the call, such as its packet's sender, that decide whether the loop continues."""
-    return [x for x, name in OUTER_VARIABLES.items() if any(name in move.guard.free for move in loop.moves)]
+    read_by_guards = {x for move in loop.moves for x in move.guard.free}
+    return [x for x, name in OUTER_VARIABLES.items() if name in read_by_guards]
 
 
 def drains_buffer(handler: Handler | None) -> bool:
@@ -135,7 +136,11 @@ def _cannot_iterate(loop: Handler, unless: Iterable[Term] | None = None) -> Term
     # A fresh variable, such as s, for each argument that the test reads.
     names = {OUTER_VARIABLES[x]: smt.fresh(x.sort) for x in call_variables(loop)}
     iterations = [move for move in loop.moves if move.next_loop]
-    iterates = or_(*(exists([x for x in move.bound if x not in names], move.guard) for move in iterations))
+    cases = []
+    for move in iterations:
+        choices = [x for x in move.bound if x not in names]  # the call's arguments stay free, for the `forall` below
+        cases.append(exists(choices, move.guard))
+    iterates = or_(*cases)
     is_running = smt.FALSE if unless is None else smt.all_equal(list(names.values()), list(unless))
     return forall(list(names.values()), implies(smt.substitute(iterates, names), is_running))
 
