@@ -1,6 +1,10 @@
 """The stages of a proof attempt that only run the Python model, and so can refute a property but never prove one.
 
 They need no translation into formulas, so a model that the prover refuses gets them too.
+
+A property that is not proved is searched in the runs of a plain `precede check`, in those of 4 processes and 3 sends,
+in guided random runs and in long runs. The first two have no crashes, end after 60 seconds each, and are left out if
+the user gives a bound.
 """
 
 from __future__ import annotations

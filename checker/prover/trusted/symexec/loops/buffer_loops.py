@@ -12,6 +12,15 @@ second, so an invariant of these steps holds of the model too.
 This module follows each path through the method (see `paths`), and `loop_steps` translates the loop on each. The result
 is a `Handler` for the method and one for each loop. The shape of the state, and the objects that a loop changes, are
 discovered on the way, and the translation then starts again.
+
+The loop may stand in a helper, or in a generator inside `list(...)`. These limits apply:
+
+- Each entry of the buffer must be identified by the `Message` and the processes in it.
+- The loop may use flags, counters, and variables that are stored in the state afterwards, but no work list or set that
+  exists only during the call.
+- It must not read its lists of results. Later code must not sort or reverse them, or compare their items pairwise.
+- A search by index must have no `break` or `return`, not even in an inner loop.
+- A recursive function must be only a `for` loop, and must not call itself with the next entry.
 """
 
 from __future__ import annotations

@@ -7,6 +7,11 @@ Causal order then rests on the order of lists and dicts, which the evaluator oth
     sorted(past, key=lambda m: len(deps[m]))     a queue; proof obligation: no two messages have the same key
 
 The extension `AppendingLoops` keeps it in a third: a loop that reads the list to which it appends.
+
+A list or tuple keeps its order if it has no repetitions, grows at its end and is filtered by comprehensions. A dict may
+only grow by `d[key] = value`, where an old key keeps its value. Of a key for `sorted`, the proof knows only that a
+proper subset has a smaller `len`. The iterations of a `for` loop must be independent, and each may add at most one item
+to each list or dict. The model must not buffer carried messages, nor have a `while` loop over a buffer.
 """
 
 from __future__ import annotations

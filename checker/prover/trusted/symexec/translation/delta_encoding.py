@@ -12,6 +12,9 @@ For example, a copy may carry only the changed entries of a vector clock, and `r
 2. `DecodingModel` lets the sender evaluate it too, and attach the result to the copy as *ghost data*: data for the
    proof, on which no step of the model depends.
 3. The wrapped model is translated with `_ReadDecoded`, which reads that result where `receive` has the expression.
+
+One field, which only `receive` changes, must hold the rebuilt values. The channel must be `fifo-delivery`, or `fifo` if
+no packet waits. That the receiver rebuilds the sender's value is tested, and not proved.
 """
 
 from __future__ import annotations

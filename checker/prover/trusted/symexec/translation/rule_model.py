@@ -5,6 +5,10 @@ changes the state, or the packet waits. `RuleModel` gives each call the empty bu
 buffer out of the result. Its methods are translated path by path (see the package `paths`).
 
 A proof of the rule is none of the model, whose buffer may lose or overlook a packet.
+
+Since the buffer starts empty, `while`, recursion and any position in a list or deque may be used on it. A `while` may
+have 5 iterations, and a function may be 4 calls deep in itself. A loop over a queue for each sender must do nothing for
+an empty queue.
 """
 
 from __future__ import annotations

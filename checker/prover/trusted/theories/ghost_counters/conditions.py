@@ -10,6 +10,14 @@ The theory assumes that the copies of a message leave in its `send`, and that `r
 wait. `_side_conditions` make Z3 prove that of the model.
 
 The only conjunct about the whole system is "there is at most one token".
+
+One field, which a signal sets, must say whether a process has the token. The token may carry counts, or name the latest
+message. A `while` loop may transmit signals, or count the process's own messages. A recursive function must return its
+changed arguments and a tuple of signals, unchanged after its inner call, and a step may call it once. Sets of entries
+in place of counters are not covered, nor is special treatment of a process's own signals.
+
+Delivery needs that the oldest packet in transit never waits; with a token, the oldest copy. It is not covered on
+`fifo-delivery` and `fifo-arrival` if a step transmits several packets to one receiver, or transmits in a loop.
 """
 
 from __future__ import annotations

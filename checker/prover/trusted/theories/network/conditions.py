@@ -8,6 +8,19 @@ for Z3. Sibling modules have the conditions about safety, Delivery, crashes, loo
 
 The formulas of the `protocol` are *local*: V(k) is a variable of the process that takes the step. `globalise` rewrites
 them over the functions of the *global* state, which name the owner too: V(ME, k).
+
+The theory covers one delivery in each step or iteration of a loop, or a batch; FIFO order among the copies of different
+steps; and `rendezvous`, if all copies leave in `send`. It does not cover:
+
+- packets of one message that differ in a field which the receiver stores and tests later;
+- the delivery of a message that came inside a signal, or that an earlier step found inside another message's packet;
+- an invariant about a vector or a set in a signal, or one series of numbers for the messages of all senders;
+- the order of signals, or of the copies that one step makes from a set;
+- with second copies, the order within any step, and `--channel fifo` if `receive` can return None;
+- second copies that occur only in larger runs than the sampled ones;
+- Delivery with buffers, if signals wait or cause each other in a circle, or internal steps move no message. A model
+  with a loop may have one such step, a timer, and on unordered channels may make signals wait;
+- Delivery with relays, if `receive` makes copies wait.
 """
 
 from __future__ import annotations

@@ -15,6 +15,9 @@ exclude that:
 3. ME can then take an internal step, of which there are only finitely many; or its loops leave no such message behind.
 
 With partial sends (`bounds.cuts_sends`), a crash may cut off packets of the crashing process's last call.
+
+Both properties stay open if a relay needs a step of `internal` that delivers nothing, or if a model that is not direct
+makes packets wait on a FIFO channel.
 """
 
 from __future__ import annotations
