@@ -1,6 +1,6 @@
 """Generate the Markdown pages of `precede claims --pages`: an overview, one page per paper, and one for the rest.
 
-No verdict is recomputed here. Verdicts come from the *registry*, runs from the stored traces, pseudo-code from
+No verdict is recomputed here. Verdicts come from the registry, runs from the stored traces, pseudo-code from
 models/pseudocode.md, and prose from `paper_texts`. An *inquiry* is our question to a paper's authors. `parse_task`
 turns a row's commands into tasks, which describe their bounds.
 

@@ -8,9 +8,9 @@ this is necessary and sufficient. `check_minimality` tests that, and the model, 
 3. For each past, Z3 finds the smallest sufficient set of facts (`precede.proofs.minimality.minimal_facts`), without
    knowing the model or the paper's rule. That set is compared with the model's facts, and with the required ones.
 
-A *fact* says that a certain message must still reach a certain destination. A *holder* of facts is the state of a
-process, or a copy, and its `Cut` is its causal past as a run of its own. A set of facts is *sufficient* if no
-*continuation* of that run, by further sends and deliveries, can violate causal order when the holder has only these.
+A *fact* says that a certain message must still reach a certain destination. A holder of facts is the state of a
+process, or a copy, and its `Cut` is its causal past as a run of its own. A set of facts is sufficient if no
+continuation of that run, by further sends and deliveries, can violate causal order when the holder has only these.
 """
 
 from __future__ import annotations

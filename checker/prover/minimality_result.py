@@ -1,11 +1,12 @@
 """The result of `precede minimal`, as text and as JSON. minimality.py fills it in.
 
-That command compares the metadata that a model stores with the smallest set that suffices for causal order. A fact is
-*missing* if it is in the smallest set and the model lacks it, and *redundant* if the model stores it without need.
+That command compares the metadata that a model stores with the smallest set that suffices for causal order. A
+*missing fact* is in the smallest set, and the model lacks it. A fact is *redundant* if the model stores it without
+need.
 
-A fact says that a message must still reach a destination. Its *holder* is a state or a copy, and a *continuation*
+A fact says that a message must still reach a destination. Its holder is a state or a copy, and a continuation
 extends the holder's causal past by further steps. The *theorem* is that of Kshemkalyani and Singhal: the smallest set
-is unique, and consists of the facts that their rule *requires*. Z3 *decides* a past if it finds a smallest set.
+is unique, and consists of the facts that their rule requires. Z3 *decides* a past if it finds a smallest set.
 """
 
 from __future__ import annotations

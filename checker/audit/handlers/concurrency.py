@@ -43,7 +43,7 @@ KINDS_OF_STEPS = 4
 STARTS, HAPPENS, SETTLES, ENDS = range(KINDS_OF_STEPS)
 """The kinds of steps: a request starts, an event happens, the event settles, and the request ends."""
 BEFORE_EVENTS, WITH_EVENTS, AFTER_EVENTS = (phase << 60 for phase in range(3))
-"""When within its tick a step is due. A step's *turn* is this phase, plus its event's rank and its kind."""
+"""When within its tick a step is due. A step's `turn` is this phase, plus its event's rank and its kind."""
 Order = Literal["possible", "certain"]
 """How much order concurrent requests keep: all that they may have, or only what they must have. See `split_threads`."""
 

@@ -17,7 +17,7 @@ and searches among those with Z3. Each has a package or module, named after its 
 explains its functions, such as CLOCK and DEST. These terms are used throughout:
 
 - The *encoding* is the model as formulas: an `algorithm` if the model is direct, and otherwise a `protocol`.
-- A *candidate* is a guessed conjunct. The search *drops* one that some step does not preserve.
+- A *candidate conjunct* is a guess. The search *drops* one that some step does not preserve.
 - A *sample*, or `Interpretation`, is a state or a packet of a run, as tables on which formulas can be evaluated.
 - An `Outcome` has the problem as `question`, and as `outside` the `Unsupported` error if the model was refused.
 - In a pair such as `k, k_name`, the first is an SMT variable and the second its printed name.

@@ -2,7 +2,8 @@
 
 It is the last resort for a model with buffers, relays or signals that does not keep causal order. Its theory
 (trusted/theories/order_free.py) knows no causal pasts, so the usual templates do not apply. Besides the user's hints it
-tries two kinds of candidates, which often show that the code raises no error: "count[k] >= 0" and "seen has k".
+tries two kinds of candidate conjuncts, which often show that the code raises no error: "count[k] >= 0" and "seen has
+k".
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ def format_report(
 ) -> Iterator[str | Text]:
     """Yield the report for the terminal, with what is known about the model's delivery `rule`."""
     loaded = outcome.question.calls.loaded
-    # The heading names the model, its *readings* (interpretations of ambiguous steps of a paper) and its parameters.
+    # The heading names the model, its readings (interpretations of ambiguous steps of a paper) and its parameters.
     details = [loaded.model.title, readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
     details += [f"{name}={value}" for name, value in loaded.settings.items()]
     heading = f"{loaded.name}: {', '.join(part for part in details if part)}".removesuffix(": ")

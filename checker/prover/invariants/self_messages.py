@@ -1,7 +1,7 @@
 """The proof strategies for runs in which a message may address its own sender (trusted/theories/self_messages.py).
 
-They are the general strategies with other candidates. A variable of a process may count the messages that it knows
-through deliveries, as the vector of the textbook's broadcast does, or also those that it has sent itself.
+They are the general strategies with other candidate conjuncts. A variable of a process may count the messages that it
+knows through deliveries, as the vector of the textbook's broadcast does, or also those that it has sent itself.
 STATE_KNOWN and KNOWN count the former, WHOLE_PAST the latter, and SENT and ALL_SENT only a process's own sends.
 """
 

@@ -10,8 +10,8 @@ A strategy pairs a theory with a way to guess its invariants. Those that apply c
 With self-addressed messages, the strategies of self_messages.py take the place of all these.
 
 All of these but `WeakOrderStrategy` assume causal order. If the user has not asked for that property, they prove it as
-a lemma. A direct model then gets `WeakOrderStrategy` before them, and any other `OrderFreeStrategy` after them. The
-large strategies, which a direct model rarely needs, are imported on demand.
+an auxiliary lemma. A direct model then gets `WeakOrderStrategy` before them, and any other `OrderFreeStrategy` after
+them. The large strategies, which a direct model rarely needs, are imported on demand.
 """
 
 from __future__ import annotations
@@ -46,8 +46,8 @@ def choose_strategies(
 ) -> Iterator[Strategy[Any] | Unsupported]:
     """Yield the strategies that fit the model, best first; an Unsupported error for one whose translation fails.
 
-    `may_keep_causal_order` is asked before CausalOrder is tried as a lemma. If it says no, there may be no strategy.
-    Raises UsageError for a channel that no theory covers.
+    `may_keep_causal_order` is asked before CausalOrder is tried as an auxiliary lemma. If it says no, there may be no
+    strategy. Raises UsageError for a channel that no theory covers.
     """
     model, properties = problem.calls.model, problem.properties
     # 1. The problem as it is asked, unless its proof needs CausalOrder and that is not among its properties.
@@ -55,7 +55,7 @@ def choose_strategies(
     if CAUSAL_ORDER.name in properties or not needs_lemma:
         yield from _choose_by_model(problem, hints, on_progress)
     if CAUSAL_ORDER.name in properties or (model.direct and model.semantic):
-        return  # the lemma would add nothing, or the model does not aim at causal order
+        return  # the auxiliary lemma would add nothing, or the model does not aim at causal order
     # 2. The same problem with CausalOrder as a lemma.
     if may_keep_causal_order():
         yield from _choose_by_model(replace(problem, properties=(CAUSAL_ORDER.name, *properties)), hints, on_progress)

@@ -7,8 +7,8 @@
 3. If a property stays open, or the model is refused, search larger runs for a counterexample.
 
 searches.py has the stages that only run the Python model. Most theories assume causal order. If the user has not asked
-for it, it is a *lemma*: it is proved first, but it gets no verdict, and its failure only leaves the other properties
-open. The first attempt leaves *bookkeeping* out of the formulas: the fields on which no step depends.
+for it, it is an *auxiliary lemma*: it is proved first, but it gets no verdict, and its failure only leaves the other
+properties open. The first attempt leaves bookkeeping out of the formulas: the fields on which no step depends.
 """
 
 from __future__ import annotations

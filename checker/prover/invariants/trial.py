@@ -4,7 +4,7 @@
 2. Test what the checker has accepted, without Z3: the invariant in all runs within the bound, the properties in long
    runs, and the formulas against Python. These tests can withdraw a proved property, and never add one.
 
-If the user has not asked for CausalOrder, it is a *lemma*: it is proved and tested first, but gets no verdict.
+If the user has not asked for CausalOrder, it is an auxiliary lemma: it is proved and tested first, but gets no verdict.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ class StrategyTrial:
                 raise strategy
             if self.searches.check_samples(samples := strategy.sample_runs()):
                 proved, conjuncts = self._prove_by_induction(strategy, samples)
-                asked = [name for name in proved if name in self.outcome.names]  # without the lemma
+                asked = [name for name in proved if name in self.outcome.names]  # without the auxiliary lemma
                 if asked and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
                     branches = strategy.compare_branches(samples) + strategy.compare_lowered()
                     self.outcome.calls += branches.calls
@@ -168,7 +168,7 @@ class StrategyTrial:
         return result.verdict == Verdict.HOLDS
 
     def _holds_in_long_runs(self, proved: Sequence[str]) -> bool:
-        """Test the properties and the lemma that Z3 proved on the Python model, far beyond the bound."""
+        """Test the properties and the auxiliary lemma that Z3 proved on the Python model, far beyond the bound."""
         items = {property_name(item): item for item in self.problem.properties}
         self.searches.run_long([items.get(name, name) for name in proved], proved)
         return not self.outcome.violated and not self.outcome.stopped

@@ -9,8 +9,9 @@ exceeds them. `simulator` executes each run, `monitor` checks the properties, an
 ran. `result` has the outcome, and `counterexample` turns a violation into a trace. `background` makes the runs on a
 second processor.
 
-A run is limited by its *work*, a count of executed lines, and so is the same on an idle and a busy machine. Processor
-time is only a safety net, for what lines cannot measure: a call that never returns, or long computations in C.
+A run is limited by its line work, a count of executed lines, and so is the same on an idle and a busy machine.
+Processor time is only a safety net, for what lines cannot measure: a call that never returns, or long computations in
+C.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 Sets of messages are bit masks, so that a step stays cheap after thousands of sends: bit i stands for the i-th message
 of the run. For example, a delivery at p violates causal order if the message's `predecessors` and p's `undelivered`
 have a bit in common. Minimality and some of the user's properties need whole causal pasts, which are large, and so are
-*sampled*: checked at only some steps.
+sampled: checked at only some steps.
 """
 
 from __future__ import annotations

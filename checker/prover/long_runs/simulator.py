@@ -24,7 +24,7 @@ Channel = tuple[int, int]
 P_OWN_COPY = 0.3
 """How often a unicast or multicast addresses its own sender, if that is allowed."""
 MAX_IDLE_ROUNDS = 50
-"""In a *round*, each process receives all that it can and takes an internal step. A protocol may never become
+"""In a *drain round*, each process receives all that it can and takes an internal step. A protocol may never become
 quiescent, as when a token circulates, so waiting ends after so many rounds."""
 DELAYED_ROUNDS = 3
 """A blocked sender waits so many rounds before the delayed channels move too, which would use up their backlog."""
@@ -100,7 +100,7 @@ class Simulator:
         p = message.sender
         for _ in range(DELAYED_ROUNDS if delayed else MAX_IDLE_ROUNDS):
             steps = len(self.schedule)
-            # The sender tries again after each of its own steps, and at the end of the round.
+            # The sender tries again after each of its own steps, and at the end of the drain round.
             for q in self.processes:
                 while self._receive(q, delayed):
                     if q == p and self._try_send(message):

@@ -1,8 +1,8 @@
 """Estimates the cost of a long test run of a model without a clock, so that a busy machine makes the same run.
 
 A run needs a budget: the cost of a step differs a thousandfold between models, and often grows with each message. With
-a budget of time, a late bug would be found on one machine and missed on another. So the budget is in *work*, whose unit
-is about the cost of one line of Python. A call of the user's code is charged
+a budget of time, a late bug would be found on one machine and missed on another. So the budget is in *line work*, whose
+unit is about the cost of one line of Python. A call of the user's code is charged
 
 - a fixed amount, for what the simulator does around it;
 - the lines that it executes and the functions that it enters, counted with `sys.settrace`;

@@ -1,6 +1,6 @@
 """Maps the SMT functions that encode a stored value back to the user's names.
 
-Symbolic execution encodes a nested Python value, whose inferred type is a *shape*, by one function for each number,
+Symbolic execution encodes a nested Python value, whose inferred type is a shape, by one function for each number,
 flag or collection in it. For a field `last` that is a dict from processes to numbers, at the process i:
 
     function                notation            Python

@@ -7,7 +7,7 @@ r"""Formats a symbolic Python value, such as the state after a step, as a TLA+ d
 
 A dict is the set of its pairs, and None is the string "none". Each(s, f), which maps a sequence, and Listed(S), a
 sequence of the items of a set, are TLA+ operators of our own. The base class, in terms.py, formats the numbers and
-formulas inside a value. `i` is the process that takes the step. A collection consists of *branches*, each a
+formulas inside a value. `i` is the process that takes the step. A collection consists of branches, each a
 comprehension `item for bound if test`; `symexec.values` defines the other classes. `lay_out` breaks long lines.
 """
 

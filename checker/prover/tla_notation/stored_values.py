@@ -2,8 +2,8 @@ r"""Says which TLA+ variable holds each part of a model's state and packets, and
 
 A state with the fields `clock` and `seen` becomes two TLA+ variables of these names, each a function of the process,
 with the same structure as in Python. In the prover's formulas, the same parts are flat SMT functions whose names begin
-with a *path*, such as "state.clock". So each function application is turned back into an access. At process i, for an
-item of a vector, a member of a set of pairs, and a key of a dict:
+with a symbol path, such as "state.clock". So each function application is turned back into an access. At process i, for
+an item of a vector, a member of a set of pairs, and a key of a dict:
 
     state.clock(k)     becomes   clock[i][k]
     state.seen(k, t)   becomes   <<k, t>> \in seen[i]
@@ -69,7 +69,7 @@ def state_variables(state: Shape) -> dict[str, StateVariable]:
 
 def is_unchanged(shape: Shape, path: str, after: Sequence[Cell]) -> bool:
     """Return whether the formulas for the next state (`after`) leave the part at `path` syntactically unchanged."""
-    # `arbitrary_value` is the part before the step, so its cells say "each function keeps its value".
+    # `arbitrary_value` is the part before the step, so its symbol cells say "each function keeps its value".
     return set(to_cells(shape, arbitrary_value(shape, path), path, ignore_obligation)) <= set(after)
 
 

@@ -1,6 +1,6 @@
 """Guesses an invariant for an algorithm whose clock advances at deliveries as well as at sends.
 
-The prover guesses what a variable means by comparing it, in states from random runs, with counts of *messages*, as in
+The prover guesses what a variable means by comparing it, in states from random runs, with counts of messages, as in
 "V[k] is the count of the messages of k that this process knows of". No such guess fits a clock that counts deliveries
 too. So this strategy pretends that each delivery is followed by the send of a message to nobody. If a process sends,
 delivers and sends again, its messages 1 and 2 become 1 and 3, with an imaginary message 2 between them. The clock then

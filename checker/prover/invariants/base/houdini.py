@@ -1,6 +1,6 @@
 """Searches for an inductive invariant, working back from the goals to the conjuncts that their proofs use.
 
-This is the Houdini algorithm of Flanagan and Leino, restricted to the candidates that are needed:
+This is the Houdini algorithm of Flanagan and Leino, restricted to the candidate conjuncts that are needed:
 
 1. Ask Z3 to prove each goal from all candidates. Its unsat core tells which ones the proof uses.
 2. For each used candidate, prove in the same way that every step preserves it. That may use further ones.

@@ -2,8 +2,8 @@
 
 An example is a vector clock that transmits only its changed items. The usual guess, "the copy has V[k] for every k", is
 false of it. The guesses here say "the copy has V[k] if that grew since the last copy on the channel", and that the
-sender remembers what it last sent to each process. A *measure* is a meaning that such a value may have, such as "the
-count of known messages of k".
+sender remembers what it last sent to each process. A *value measure* is a meaning that such a value may have, such as
+"the count of known messages of k".
 
 A sender may instead mark the changed items, or note when each has changed. A copy may carry increments in place of
 values, and a receiver may rebuild the sender's whole vector. Each of these has its guesses too.

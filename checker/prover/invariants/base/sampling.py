@@ -1,7 +1,7 @@
 """Takes random runs of a direct Python model, before Z3 is asked anything.
 
 The runs serve two purposes. They test the translation: at each call, the formulas must give the same guard, state and
-packets as the Python code (`RandomWalk._compare`). And they give *samples* of states and copies, on which guessed
+packets as the Python code (`RandomWalk._compare`). And they give samples of states and copies, on which guessed
 invariants are tried. Seeds are fixed, so every attempt sees the same runs.
 """
 

@@ -1,7 +1,7 @@
 """The interface of a proof strategy, which guesses an invariant in one theory, and the simplest such strategy.
 
 theorem.py calls a strategy in this order: `sample_runs` runs the Python model at random, and `create_search` returns a
-search among the candidates that hold in those samples. After a successful proof, `check_global_states` and
+search among the candidate conjuncts that hold in those samples. After a successful proof, `check_global_states` and
 `build_interpretations` serve to evaluate the invariant in all runs within a bound, as a test that does not use Z3.
 """
 

@@ -2,10 +2,10 @@
 
 The search tries thousands of guessed clauses on thousands of states, for which trusted/smt/evaluation.py is too slow.
 
-The work is done on *rows*, as in a database query: a row is one interpretation with a value for each variable, and a
-term evaluates to an array with one value per row. To find all k and t with LOG(k, t), `find_assignments` starts with
-one row per interpretation, and repeats each for every k, and then for every t. After each variable it drops the rows
-that already fail a part of the test, so that their number stays small.
+The work is done on *valuation rows*, as in a database query: a row is one interpretation with a value for each
+variable, and a term evaluates to an array with one value per row. To find all k and t with LOG(k, t),
+`find_assignments` starts with one row per interpretation, and repeats each for every k, and then for every t. After
+each variable it drops the rows that already fail a part of the test, so that their number stays small.
 
 A process is its number, from 1, so the conversions RANK and PROCESS_OF do nothing.
 """

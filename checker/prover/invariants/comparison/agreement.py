@@ -1,6 +1,6 @@
 """Decides whether the formulas of a model give the same steps as Python on one call.
 
-`DirectComparison` is for a *direct* model, whose `send` transmits one copy to each destination and whose `receive`
+`DirectComparison` is for a direct model, whose `send` transmits one copy to each destination and whose `receive`
 delivers just that copy; protocol_agreement.py has the others. The arguments of the call become an interpretation of the
 formulas' symbols, in which the formulas are evaluated and read back as Python values. Example: if `send` turns the
 clock [0, 0] into [1, 0] in Python, the guard must be true and the formula of the new clock must give [1, 0].

@@ -1,8 +1,9 @@
 """Measures which branches of a model's code a call takes, by tracing CPython's bytecode.
 
-A *branch* is one outcome of a conditional jump. So each operand of `and` and `or`, a conditional expression, the test
-of a comprehension, a loop and an `except` all have their own: `if a and b:` has two jumps, and four branches. CPython
-reports each instruction before it runs, so the instruction that is reported after a jump tells which branch was taken.
+A *bytecode branch* is one outcome of a conditional jump. So each operand of `and` and `or`, a conditional expression,
+the test of a comprehension, a loop and an `except` all have their own: `if a and b:` has two jumps, and four branches.
+CPython reports each instruction before it runs, so the instruction that is reported after a jump tells which branch was
+taken.
 """
 
 from __future__ import annotations

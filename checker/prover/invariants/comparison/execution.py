@@ -1,7 +1,7 @@
 """Runs a model in CPython on calls that no run need reach, within a limit of work.
 
 The checker's usual `ModelCalls` would blame the model for an error in such a call, and would wait for it to end.
-*Work* stands in for time: each bytecode instruction of the model spends one unit of an `Allowance`.
+Bytecode work stands in for time: each bytecode instruction of the model spends one unit of an `Allowance`.
 """
 
 from __future__ import annotations

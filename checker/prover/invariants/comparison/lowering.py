@@ -1,8 +1,9 @@
 """Repeats the comparison with Python on the model with its large constants lowered.
 
-A mistranslation of `control[:256]` or `deque(maxlen=4096)` shows only in large runs, and has no branch for search.py to
-aim at. With 2 in place of the constant, short runs show it. The lowered model is usually a wrong algorithm, but it is
-translated anew, and its formulas must still agree with its code. The branches that it takes count as compared.
+A mistranslation of `control[:256]` or `deque(maxlen=4096)` shows only in large runs, and has no bytecode branch for
+search.py to aim at. With 2 in place of the constant, short runs show it. The lowered model is usually a wrong
+algorithm, but it is translated anew, and its formulas must still agree with its code. The branches that it takes count
+as compared.
 
 The model is changed in place and then restored: to execute its module again would repeat that module's side effects.
 """

@@ -56,7 +56,7 @@ def compare_branches(
 
 
 class _Search(Fuzzer):
-    """Chooses the calls to try. The *ordinary* calls are a selection from those of the short runs."""
+    """Chooses the calls to try. The *ordinary calls* are a selection from those of the short runs."""
 
     def __init__(self, model: Model, encoding: Encoding, load: str, on_progress: Callable[[str], None]) -> None:
         super().__init__(model, encoding, load, on_progress)

@@ -131,7 +131,7 @@ def evaluate_steps(
     bind_queue_heads(handler, sample)
 
     def read(cells: list[Cell], shape: Any, path: str) -> Any:
-        """Return the Python value of the type `shape` that the cells define. Their names begin with `path`."""
+        """Return the Python value of the type `shape` that the symbol cells define. Their names begin with `path`."""
         reader = ValueReader({cell.symbol: cell.value for cell in cells}, sample)
         value = reader.read(shape, path)
         tally.values += reader.count + 1

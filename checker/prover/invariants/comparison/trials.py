@@ -1,7 +1,8 @@
 """Tries single calls for the search of search.py: runs each in CPython, compares it, and counts branches and work.
 
 Running a call is much cheaper than evaluating its formulas. So a large call is compared only if it takes a branch that
-has seldom been compared, and then gets more work than others. Its size is counted in *cells*: single numbers and flags.
+has seldom been compared, and then gets more work than others. Its size is counted in *value cells*: single numbers and
+flags.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ MAX_WORK = 8_000_000
 CALL_WORK = 100_000
 """The work of one call with its comparison, unless it takes a new branch."""
 CELL_WORK = 10
-"""The work of copying or varying one cell of a call."""
+"""The work of copying or varying one value cell of a call."""
 ATTEMPTS = 6
 """From so many different calls Z3 tries to reach an outcome, and a branch beyond the short runs is explored."""
 
@@ -128,7 +129,7 @@ class Trials:
             yield item
 
     def size_of(self, call: Call) -> int:
-        """Estimate the cells in the arguments of a call."""
+        """Estimate the value cells in the arguments of a call."""
         size = 1 if call.method == "start" else estimate_size(self.encoding.state, call.state)
         if isinstance(call.argument, Packet | Signal):
             size += estimate_size(argument_shape(self.encoding, call)[1], call.argument.control)
@@ -157,7 +158,7 @@ class Trials:
         return self._create_comparison(CallResult(call)).location
 
     def _size_of_results(self, result: CallResult) -> int:
-        """Estimate the cells that a comparison reads back, besides as many as the call has."""
+        """Estimate the value cells that a comparison reads back, besides as many as the call has."""
         with suppress(*WRONG_TYPE):
             if result.call.method == "start":
                 return sum(estimate_size(self.encoding.state, step.state) for step in result.steps)

@@ -179,7 +179,7 @@ def _with_fields(old: Any, parts: list[Any]) -> Any:
 
 
 def estimate_size(shape: Shape | None, value: Any) -> int:
-    """Estimate the number of cells in the tables of a value, from the first item of each collection."""
+    """Estimate the number of value cells in the tables of a value, from the first item of each collection."""
     if isinstance(shape, Vector | Entries) and len(value):
         first = next(iter(value.items() if isinstance(value, dict) else value))
         cells_of_order = len(value) ** 2 // 4 if isinstance(shape, Entries) and has_order(shape) else 0

@@ -1,7 +1,6 @@
 """Finds the condition at which an induction fails, a small state that breaks it, and the code that it is about.
 
-A *candidate* is a formula that the search has tried as a conjunct of the invariant. A *side condition* (an obligation)
-is one that the translation of a method needs, such as that an index is in range.
+A side condition (an obligation) is one that the translation of a method needs, such as that an index is in range.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ The first of these that applies is chosen:
 2. The condition is false only near a constant of the code: *search* beyond it, or *rewrite* it if no search gets there.
 3. A known limit of the theory applies, or a side condition of the translation fails: name it, with its line.
 4. No small state breaks the condition, and the search hit a resource limit: say so.
-5. The step depends on a variable that no candidate determines: name that variable.
+5. The step depends on a variable that no candidate conjunct determines: name that variable.
 6. Otherwise, *search* a larger bound.
 
 No rewrite is sure to help in the cases 3 to 5, so they advise none.

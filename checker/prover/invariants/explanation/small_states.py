@@ -1,11 +1,11 @@
-"""Finds a small counterexample to induction: a state that satisfies the candidates and falsifies a condition.
+"""Finds a small counterexample to induction: a state that satisfies the candidate conjuncts and falsifies a condition.
 
 Z3 seldom finds a model of quantifiers over all integers, so the query is grounded for a few processes and numbers. The
 state explains why a proof fails. It refutes nothing: no run need reach it, and the axioms hold only for those numbers.
 
 All candidates are assumed, also those that the search has dropped. Dropping one makes others fail in turn, and only the
 condition at the root of that is still false under all of them. A `SmallScope` does the grounding: it encodes a term as
-`Cases`, a literal for each possible value, and a free variable or a function at fixed arguments as an *unknown*.
+`Cases`, a literal for each possible value, and a free variable or a function at fixed arguments as an unknown.
 """
 
 from __future__ import annotations

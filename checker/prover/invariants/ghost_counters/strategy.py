@@ -1,9 +1,9 @@
 """The proof strategy for a model whose signals wait, carry vectors or pass a token.
 
 The numbers of such a model often count packets, or all the messages of the system, which no causal past records. So its
-theory adds ghost counters. It applies only to a *prompt* model, in which copies leave in their send and are delivered
+theory adds ghost counters. It applies only to a prompt model, in which copies leave in their send and are delivered
 on receipt. `create_ghost_strategy` decides whether it is worth trying before the general strategy for models with
-signals. A signal *waits* if its receiver may refuse it for a while.
+signals. A signal waits if its receiver may refuse it for a while.
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 
 An example is "got[k] is the count of packets from k to this process so far". component_templates.py lists the guesses
 for one component. `GhostCandidateGenerator` takes for each component the first equation that holds in all sampled runs,
-and adds weaker statements, such as bounds, where needed. If Z3 cannot prove a candidate, the search has `dropped` it
-when it asks again, and the next one takes its place.
+and adds weaker statements, such as bounds, where needed. If Z3 cannot prove a candidate conjunct, the search has
+`dropped` it when it asks again, and the next one takes its place.
 """
 
 from __future__ import annotations

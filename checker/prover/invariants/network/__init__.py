@@ -10,6 +10,6 @@ then k.t has arrived at d". Each part of a clause is an `Atom`, and a `Family` i
 each clause that is used, so families and costs (the cheapest is tried first) decide only which proofs are found. k, q,
 d and e are SMT variables for processes, t and u for numbers, and k.t is message t of k.
 
-A model has *second copies* if one message may reach a process in several packets, and *batches* if a packet brings
-earlier messages along. trusted/theories/network/axioms.py explains the functions, such as ARRIVED and OLDER.
+The package trusted/theories/network defines second copies and batches. trusted/theories/network/axioms.py explains the
+functions, such as ARRIVED and OLDER.
 """

@@ -6,7 +6,7 @@ processes and a few messages, a *small scope*, where a failure yields a countere
 clauses that rule this state out are added, until the condition holds there, and spare ones are taken out again.
 Only the rest go to Z3, for the proof with any number of processes.
 
-Besides clauses about the whole system (SYSTEM), there are *local* candidates about one process or one packet, made from
+Besides clauses about the whole system (SYSTEM), there are *local candidates* about one process or one packet, made from
 templates such as "V[k] is the count of known messages of k". They are slow to generate, and so are tried only if
 clauses do not suffice.
 """

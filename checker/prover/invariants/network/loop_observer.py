@@ -21,7 +21,7 @@ from .sampling import build_call, diagnose_mismatch
 
 
 class IteratingObserver(Observer):
-    """An observer that splits each step with a loop into *parts*, and records the states between them."""
+    """An observer that splits each step with a loop into parts, and records the states between them."""
 
     def take(self, event: Event) -> StepTaken:
         """Take a step. Raises Unsupported if the formulas or the network theory do not describe it."""

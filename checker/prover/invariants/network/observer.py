@@ -165,7 +165,7 @@ class Observer:
             return self.protocol.handler("send" if isinstance(event, SendEvent) else "internal")
         if transit.sent:
             return self.protocol.handler("receive")
-        # Each *kind* of signal, such as ("ack", number), has a handler of its own. Find the one whose type fits.
+        # Each kind of signal, such as ("ack", number), has a handler of its own. Find the one whose type fits.
         kinds = find_signal_kinds(self.protocol, transit.packet, self.run.bounds.processes)
         signal_method = self.protocol.handlers[-2]  # only `internal` follows the handlers of signals
         require_assumption(len(kinds) == 1, "different kinds of signals differ in a text", signal_method.location)

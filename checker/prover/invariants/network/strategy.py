@@ -1,8 +1,8 @@
 """The proof strategies for a model with buffers, relays or signals.
 
 A strategy guesses an invariant, which Z3 then proves. `NetworkStrategy` samples global states (sampling.py), and
-searches (houdini.py) among two kinds of candidates: meanings of single variables, such as "V[k] counts the known
-messages of k", and clauses about the whole system, such as "a message in the buffer of d has arrived at d".
+searches (houdini.py) among two kinds of candidate conjuncts: meanings of single variables, such as "V[k] counts the
+known messages of k", and clauses about the whole system, such as "a message in the buffer of d has arrived at d".
 `DeltaStrategy` adds candidates for a model that transmits only what has changed since its previous packet.
 """
 

@@ -1,6 +1,6 @@
 """Lists the forms of the clauses that the prover guesses about a model with buffers, relays or control messages.
 
-The copy of the message k.t to the process d passes through *stages*, each of which is an atom: SENT (by the
+The copy of the message k.t to the process d passes through stages, each of which is an atom: SENT (by the
 application), HAS_LEFT (its sender), HAS_ARRIVED (at d), and DELIVERED. `generate_families` combines these with atoms
 about the model's own variables. q and e are further processes, and q.u is a second message.
 

@@ -1,6 +1,5 @@
 """Computes the tables of values on which guessed invariants are tested, for a model that keeps only a weak order.
 
-Under a *weak order*, a message waits for only a part of its causal past, such as the messages that it depends on.
 trusted/theories/weak_order/axioms.py describes what a process knows by a `View`: counters for its whole causal past,
 and for the awaited part of it. This module is the concrete counterpart, with tables of numbers in place of terms. A
 table `known` of {(1,): 2}, for example, says that the past has the first two messages of process 1. The tables after an

@@ -1,8 +1,8 @@
 """Finds out from random runs which order a model keeps, if that order is weaker than causal order.
 
 A proof needs a `Plan`, which says for which earlier messages a copy waits. `WeakWalk` takes a run, and records as an
-`Offer` whether the model would accept each copy in transit. `WeakSamples.find_plans` keeps the plans that predict all
-these answers. A plan has three parts:
+`Offer` whether the model would accept each copy in transit. `WeakSamples.find_plans` keeps the wait plans that predict
+all these answers. A plan has three parts:
 
 1. `FifoBy`: what keeps the messages of one sender in order: the CHANNEL, a test in `receive` (GUARD), or nothing.
 2. `WaitRule`: for which messages of other senders a copy waits. These may be none (NOTHING), those up to the latest
@@ -47,7 +47,7 @@ RECEIPT_WEIGHTS = {FAST: 1.0, SLOW: 0.1**3}
 Awaited = Table
 """What a copy waits for: {(k,): t} means the messages of k up to k.t."""
 Prediction = tuple[frozenset[tuple[tuple[int, ...], int]], ...]
-"""The items of `Awaited`, for each offer. It is hashable, so that plans with equal predictions can be found."""
+"""The items of `Awaited`, for each offer. It is hashable, so that wait plans with equal predictions can be found."""
 MAX_BARRIER_TESTS = 6
 """The number of a step's Boolean subterms that are tried as the definition of a barrier."""
 
@@ -79,7 +79,7 @@ class WeakSamples(Samples):
         return {STATE: states, CONTROL: copies}
 
     def find_plans(self, algorithm: SymbolicAlgorithm, channel: str) -> list[Plan]:
-        """Return the plans that predict exactly when the model lets a copy wait in these runs.
+        """Return the wait plans that predict exactly when the model lets a copy wait in these runs.
 
         Of plans that make the same predictions, the first is kept. If none fits, return one without a `WaitRule`.
         """

@@ -37,7 +37,7 @@ from .sampling import WeakSamples, WeakWalk
 from .templates import AWAITED, OUTSTANDING, WeakTemplates, dependency_candidates
 
 MAX_PLANS = 4
-"""The number of plans that fit the samples and are compared by their candidates."""
+"""The number of wait plans that fit the samples and are compared by their candidates."""
 FURTHER_SEEDS, RETRIED_LIMIT = 3, RESOURCE_LIMITS[-2]
 """How many more seeds a condition gets after the usual attempts, and with which resource limit."""
 OUTSTANDING_NOTE = (
@@ -54,10 +54,10 @@ def needs_causal_order(problem: Problem) -> bool:
 
 
 class _PreparedPlan(NamedTuple):
-    """A plan with all that the search needs to follow it."""
+    """A wait plan with all that the search needs to follow it."""
 
     plan: Plan
-    interpretations: dict[str, list[Interpretation]]  # the sampled states and copies, under the plan's barriers
+    interpretations: dict[str, list[Interpretation]]  # the sampled states and copies, under the wait plan's barriers
     generators: list[CandidateGenerator]  # one for each component
 
 
@@ -90,7 +90,7 @@ class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
         return search
 
     def _prepare(self, plan: Plan, samples: WeakSamples) -> _PreparedPlan:
-        """Interpret the samples under a plan, and create a candidate generator for each component."""
+        """Interpret the samples under a wait plan, and create a candidate generator for each component."""
         interpretations, load, generators = samples.interpret(plan.barriers), self.bounds.dests, []
         for component in self._find_components():
             templates = WeakTemplates(component, plan, self.encoding.semantic)

@@ -6,7 +6,7 @@ proof then lists.
 
 Two context variables spare deeply nested code an argument. Each is set only within a `with` block:
 
-- The *active* translation serves the functions on values that have no evaluator: `equal`, `merge` and `to_cells`.
+- The *active translation* serves the functions on values that have no evaluator: `equal`, `merge` and `to_cells`.
 - `ignoring_bookkeeping` is an option of the caller, which applies to all translations in its block.
 """
 

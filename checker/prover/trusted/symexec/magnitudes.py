@@ -10,10 +10,10 @@ its limit:
     state.id = state.count * n + me     at most a product of such numbers
     state.x = state.x + state.x         doubles, and so has no bound
 
-A *place* is a name under which numbers are stored, such as "state.count". Places that are computed from each other form
-a cycle. If no assignment in a cycle adds or multiplies two of its numbers, they grow by a bounded increment in each
-step. The bound needs a *horizon*: a number that the counts of processes, of steps and of a collection's items are taken
-to stay below. So `count` above is at most its initial value plus the horizon.
+A *number place* is a name under which numbers are stored, such as "state.count". Places that are computed from each
+other form a cycle. If no assignment in a cycle adds or multiplies two of its numbers, they grow by a bounded increment
+in each step. The bound needs a *horizon*: a number that the counts of processes, of steps and of a collection's items
+are taken to stay below. So `count` above is at most its initial value plus the horizon.
 """
 
 from __future__ import annotations

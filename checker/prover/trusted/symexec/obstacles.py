@@ -172,8 +172,7 @@ def _resolve(node: ast.AST, function: FunctionType) -> Any:
 def _suggest_buffer_loop(model: Model, obstacle: Unsupported) -> None:
     """Give an obstacle the loop to write, if it is part of a loop of `receive` over its buffer in another form.
 
-    The *buffer* is the collection in which `receive` stores its packet. tests/prover/test_remedies.py follows the
-    advice.
+    The buffer is the collection in which `receive` stores its packet. tests/prover/test_remedies.py follows the advice.
     """
     file, line = obstacle.place or ("", 0)
     method: Any = model.receive

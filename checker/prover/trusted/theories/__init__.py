@@ -15,8 +15,8 @@ All theories use the notation of `symexec.translation` (ME, SENDER, NUMBER, TO, 
 - k.t is message number t of process k. The variables k, q and d are processes; t and u are numbers of messages.
 - A *conjunct* is one statement of the invariant.
 - A *component* is one stored variable as an SMT function of its indices, such as V[k].
-- The *holder* of a conjunct, a component or a causal past is its subject: each process (STATE), the control information
-  on each copy (CONTROL), each signal (SIGNAL), or the global state (SYSTEM).
+- The `holder` of a conjunct, a component or a causal past is its subject: each process (STATE), the control
+  information on each copy (CONTROL), each signal (SIGNAL), or the global state (SYSTEM).
 - A `Condition` asks Z3 to derive its `goal` from `assumed`, the invariant and the axioms. The *goals* of a property are
   the conditions that make it true. The *side conditions* are the obligations of the translation.
 - CLOCK(k, t, q) counts the messages of q that precede k.t. DELIVERABLE says that causal order allows ME to deliver its

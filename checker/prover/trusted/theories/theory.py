@@ -1,6 +1,6 @@
 """The interface of all theories: conjuncts of an invariant, verification conditions, and the class that generates them.
 
-A proof shows that an invariant holds initially, that each step preserves it, and that it implies the *goals* of a
+A proof shows that an invariant holds initially, that each step preserves it, and that it implies the goals of a
 property. The invariant is a list of `Conjunct`s, and each of these obligations is a `Condition` about one step of one
 process. For a vector clock V, for example:
 
@@ -111,7 +111,7 @@ class Query(NamedTuple):
 
 
 class Theory(ABC):
-    """Generates the conditions of one model, for the channels and the *load* (unicast, ...) of `bounds`."""
+    """Generates the conditions of one model, for the channels and the load (unicast, ...) of `bounds`."""
 
     goals: dict[str, list[Condition]]
     """The conditions of each built-in property without crashes."""

@@ -207,7 +207,7 @@ def _call_property(evaluator: Evaluator, user_property: UserProperty, inputs: di
 def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicProtocol) -> list[Conjunct]:
     """Return the conjuncts "states and copies assert exactly the required facts". Raises Unsupported.
 
-    The model's methods `state_facts` and `packet_facts` say which facts its metadata stands for, or *asserts*.
+    The model's methods `state_facts` and `packet_facts` say which facts its metadata stands for, or asserts.
     """
     conjuncts = []
     for holder, name, argument, required in (

@@ -1,11 +1,11 @@
 """Defines the SMT functions of a stored value after a step, in terms of the functions before it.
 
-These definitions, the cells, are the prover's transition relation:
+These definitions, the symbol cells, are the prover's transition relation:
 
     M[me][k] = 0       state.M(axis0, axis1) := 0 if (axis0, axis1) == (me, k) else state.M(axis0, axis1)
     seen.add((k, t))   state.seen(axis0, axis1) := (axis0, axis1) == (k, t) or state.seen(axis0, axis1)
 
-A set, dict or queue is encoded by the keys of its entries. That is exact only if a key determines its entry. Such
+A set, dict or queue is encoded by its entry keys. That is exact only if a key determines its entry. Such
 conditions go to the callback `require`, which makes them proof obligations.
 """
 
@@ -66,7 +66,7 @@ class _Place(NamedTuple):
     """The condition that the enclosing entries exist."""
 
     def define(self, sort: str, value: Term) -> Cell:
-        """Return the cell that gives the function of this place the value."""
+        """Return the symbol cell that gives the function of this place the value."""
         return Cell(shapes.apply_symbol(self.path, self.axes, sort).data, value, self.present)
 
     def child(self, name: str) -> _Place:
@@ -84,12 +84,12 @@ def to_cells(shape: Shape, value: Value, path: str, require: Require, at: tuple[
 
 
 def definitions_of(cells: Iterable[Cell]) -> dict[Symbol, Term]:
-    """Return the cells in the form that `smt.expand` takes."""
+    """Return the symbol cells in the form that `smt.expand` takes."""
     return {cell.symbol: cell.value for cell in cells}
 
 
 def _define(shape: Shape, value: Value, place: _Place, require: Require) -> Iterator[Cell]:
-    """Yield the cells of the value at a place.
+    """Yield the symbol cells of the value at a place.
 
     A `value` of None stands for an absent entry, whose functions get the `_BLANKS`; its collections are empty.
     """
@@ -128,7 +128,7 @@ def _stored_parts(shape: Fields, value: Value) -> Sequence[Value]:
 
 
 def _define_optional(shape: Fields, value: Value, place: _Place, require: Require) -> Iterator[Cell]:
-    """Yield the cells of a value that may be None: the flag `path.test`, and the functions `path.value`."""
+    """Yield the symbol cells of a value that may be None: the flag `path.test`, and the functions `path.value`."""
     is_there, value = sym.split_optional(value)
     yield place.child("test").define(BOOL, is_there)
     _, inner = shape.parts
@@ -140,7 +140,7 @@ def _define_optional(shape: Fields, value: Value, place: _Place, require: Requir
 
 
 def _define_entries(shape: Entries, value: Value, place: _Place, require: Require) -> Iterator[Cell]:
-    """Yield the cells of a collection of varying size. For the dict `{k: t}` at the path "d", they are:
+    """Yield the symbol cells of a collection of varying size. For the dict `{k: t}` at the path "d", they are:
 
     - `d(axis0) := axis0 == k`, which says whether the key is present;
     - `d.entry.1(axis0) := t`, the second part of the entry (key, value). The first part needs no function.

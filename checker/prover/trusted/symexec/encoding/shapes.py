@@ -4,8 +4,9 @@
     state.seen, a set of (k, t)    Entries(set, Fields)     state.seen(k, t): whether the set has this entry
     state.Q, a queue               Entries(QUEUE, ...)      as for a set, and state.Q.ahead(key, other key)
 
-The *key* of an entry consists of the numbers and Booleans in it, outside nested collections; for a dict, those of its
-key. `arbitrary_value` builds the most general value of a shape from such functions, and a method is executed on that.
+An *entry key* consists of the numbers and Booleans in the entry, outside nested collections; for a dict, those of
+its key. `arbitrary_value` builds the most general value of a shape from such functions, and a method is executed on
+that.
 """
 
 from __future__ import annotations

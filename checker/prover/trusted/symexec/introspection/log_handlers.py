@@ -2,8 +2,8 @@
 
 The prover leaves a model's output out of its formulas. That is sound only if producing it changes nothing and raises
 nothing. The prover does not execute code within `logging`, so it inspects the real loggers instead: a logger and all
-objects that it calls are its *parts*. Only the handlers and formatters of a short list are accepted. They format a
-record at once, and catch their own errors. The streams of the standard library and of installed packages are trusted.
+objects that it calls are its *logger parts*. Only the handlers and formatters of a short list are accepted. They format
+a record at once, and catch their own errors. The streams of the standard library and of installed packages are trusted.
 """
 
 from __future__ import annotations
@@ -37,7 +37,8 @@ _SETTINGS: dict[type, dict[str, tuple[type, ...]]] = {
     logging.Formatter: {},
     logging.PercentStyle: {"_fmt": (str,)},
 }  # fmt: skip
-"""The *roles* of parts, each given by its base class, with the exact types of the settings that `logging` relies on.
+"""The *logging roles* of parts, each given by its base class, with the exact types of the settings that `logging`
+relies on.
 
 An error in a logger, a filter or one of these settings reaches the model. One in a formatter or a stream does not."""
 _PLAIN_TYPES = (NoneType, bool, int, float, str, list, dict)

@@ -4,7 +4,7 @@ The evaluator ignores the cache, and runs the function. That is exact under thre
 
 - The cache holds no stale result, as it does after a global has changed that the function reads.
 - The cache cannot take one argument for another. It finds the result of `f(True)` when asked for `f(1)`; such values
-  are *confusable*.
+  are confusable.
 - No caller changes a result, which all callers share.
 
 If one may fail, the model is refused. A cached method has the `Model` among its arguments. The `translation` keeps what

@@ -2,8 +2,8 @@
 
 The items of an iterator are computed at once. `make_iterator` wraps them, so that a second use is refused.
 
-Items can be paired by position only if their sequences have one *layout*: the same known length, or one item for each
-process, or that and one more in front. `zip(V, W)` is the vector whose item for p is (V(p), W(p)).
+Items can be paired by position only if their sequences have one *sequence layout*: the same known length, or one item
+for each process, or that and one more in front. `zip(V, W)` is the vector whose item for p is (V(p), W(p)).
 """
 
 from __future__ import annotations

@@ -14,12 +14,12 @@ evaluator:
 - `recursion`: likewise for each call of a recursive function.
 
 A variable is *carried* if an iteration may read what an earlier one has left in it. Heap variables count as variables
-here. A loop may change `s.clock` and leave `s.me` alone, so a variable is split into *parts*, the innermost fields of
-its structs and tuples. A `PartPath` names one: ("s", 1) is `s[1]`.
+here. A loop may change `s.clock` and leave `s.me` alone, so it works on *variable parts*, the innermost fields of a
+variable's structs and tuples. A `PartPath` names one: ("s", 1) is `s[1]`.
 
-`Sharing` records which objects in some values may be aliases of each other, or of older objects (their *ancestors*).
-Each change of an object is logged as a `Write`, whose `how` is a method's name, or LOST (it became unreadable, as an
-alias was changed), or RENEWED (a loop's translation has given it a new value).
+`Sharing` records which objects in some values may be aliases of each other, or of older objects (their ancestors; see
+`values.sites`). Each change of an object is logged as a `Write`, whose `how` is a method's name, or LOST (it became
+unreadable, as an alias was changed), or RENEWED (a loop's translation has given it a new value).
 
 What a body changes shows only when it runs. So most ways execute it on trial, and then go back to a `Checkpoint`.
 """

@@ -1,7 +1,7 @@
 """Executes one iteration of a buffer loop symbolically, along one path through its body.
 
-The prover makes each such path a step of its transition system. A *buffer loop* handles the *entries* (objects or
-tuples, such as waiting packets) of a collection in the process's state:
+The prover makes each such path a step of its transition system. A *buffer loop* handles the *waiting entries* (objects
+or tuples, such as packets) of a collection in the process's state:
 
     while ready := [p for p in buffer if is_deliverable(p)]:
         buffer.remove(ready[0])

@@ -1,7 +1,7 @@
 """Executes a `for` loop over entries within one iteration of a buffer loop (see `buffer_iteration`).
 
     while ready := [p for p in buffer if is_deliverable(p)]:    # the buffer loop, whose iterations are steps
-        for p in ready:                                         # the inner loop, over *entries* of the state
+        for p in ready:                                         # the inner loop, over waiting entries of the state
             deliver(p)
 
 Handling one arbitrary `p` counts as a whole iteration of the buffer loop. That is sound if it leaves the other entries
@@ -143,9 +143,9 @@ class InnerLoops(Extension):
                     deliver(p)
                     break
 
-        An iteration has an *effect* if it changes an object or a variable from before the loop, or leaves the loop. The
-        other iterations can be left out. Without the `break`, the loop may handle several entries. Each then becomes a
-        step of its own, subject to `_require_independence`.
+        An iteration has an *outer effect* if it changes an object or a variable from before the loop, or leaves the
+        loop. The other iterations can be left out. Without the `break`, the loop may handle several entries. Each then
+        becomes a step of its own, subject to `_require_independence`.
         """
         (entry,) = sym.branches(iterate(self.evaluator, items))
         scope, targets = self.evaluator.scope, assigned_names([node.target])

@@ -5,12 +5,12 @@
     return Step(State(clock, frozenset(buffer)), (), tuple(out))
 
 Between two iterations, the process's state is the one that the method would return if the loop ended there. So a
-variable that the loop changes must either collect results (`out`), or end up in a field of the state, its *home*.
+variable that the loop changes must either collect results (`out`), or end up in a field of the state, its *home field*.
 
 To find the homes, the method runs with `insert_probes` in place of its loop. That gives each variable a recognisable
-unknown value, a *probe*. `find` then sees where the returned state has it. Above, the probes of `clock` and `buffer`
-come back in the two fields of `State`. The SMT functions of a probe are known by their VARIABLE_PREFIX. In this file,
-`at` is the `PartPath` of a part of a variable, and `call` is one way through the method's branches.
+unknown value, a *home probe*. `find` then sees where the returned state has it. Above, the probes of `clock` and
+`buffer` come back in the two fields of `State`. The SMT functions of a probe are known by their VARIABLE_PREFIX. In
+this file, `at` is the `PartPath` of a part of a variable, and `call` is one way through the method's branches.
 """
 
 from __future__ import annotations

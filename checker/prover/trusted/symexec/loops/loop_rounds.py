@@ -1,7 +1,7 @@
-"""Executes the body of a `for` loop for an arbitrary item, in *rounds*, until all that it changes is known.
+"""Executes the body of a `for` loop for an arbitrary item, in *inference rounds*, until all that it changes is known.
 
     for k, t in entries:
-        out.append(k)          # `out` is an *accumulator*: the loop only adds to it, and never reads it
+        out.append(k)          # `out` is an *append-only accumulator*: the loop only adds to it, and never reads it
         V[k] = max(V[k], t)    # V is carried: an iteration may read what an earlier one has left
 
 A round starts with each accumulator empty, and with an unknown value for each carried variable. Which variables these

@@ -1,4 +1,4 @@
-"""Evaluates what a `for` loop iterates over, its *source*, and finds out whether the body changes it.
+"""Evaluates what a `for` loop iterates over, its *loop source*, and finds out whether the body changes it.
 
 The evaluator computes all items before the loop, whereas Python reads them one by one while the loop runs:
 

@@ -7,12 +7,12 @@
 The number of iterations is unbounded, so the prover treats each as a step of its own. `LoopTranslator` runs the method
 twice, with other code in place of the loop:
 
-1. `LoopHomes` finds the field of the returned state in which each variable ends up, its *home*.
+1. `LoopHomes` finds the field of the returned state in which each variable ends up, its home field.
 2. `_execute_iterations` runs the body from an arbitrary state. Each path through it becomes a step, a `Move`.
 
 In the example, the step for an iteration reads `clock` and `buffer` from their homes, writes their new values there,
 and delivers the message that it appends to `out`. In this file, `at` is the `PartPath` of a part of a variable, and
-`call` is one way through the method's branches. A *probe* is an unknown value for a part, by which its home is found.
+`call` is one way through the method's branches. `loop_homes` defines the home probe of a part.
 A *result list*, such as `out`, collects packets or messages for the returned Step.
 
 The translation works on assumptions that executing the body may refute. It then starts again, in one of three ways:
@@ -72,7 +72,7 @@ class _Roles(NamedTuple):
     """The variables that a loop changes, by what they are needed for."""
 
     lasting: set[str]
-    """Those that have a home or are result lists."""
+    """Those that have a home field or are result lists."""
     live: set[str]
     """Those that an iteration may read: the lasting ones, single numbers and Booleans, and empty sets."""
     flags: dict[PartPath, smt.Term]
@@ -80,7 +80,7 @@ class _Roles(NamedTuple):
 
 
 class LoopTranslator:
-    """Translates the loop on one path. The method runs once to find the homes, and again for the iterations."""
+    """Translates the loop on one path. The method runs once to find the home fields, and again for the iterations."""
 
     def __init__(self, protocol: SymbolicProtocol, location: Location) -> None:
         self.protocol = protocol

@@ -9,9 +9,9 @@ must confirm that a variable follows one of these patterns; reading any other on
 - Iterations add to a number, as in `if late: count += 1`.
 - Iterations add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
 
-After one iteration of the first example, the cell of V(i) is "max(V(k), T(k)) if i == k, else V(i)". Z3 shows that it
-changes only at i == k, so k is the *key* of the write, and putting i for k gives the value after the loop: max(V(i),
-T(i)).
+After one iteration of the first example, the symbol cell of V(i) is "max(V(k), T(k)) if i == k, else V(i)". Z3 shows
+that it changes only at i == k, so k is the *write key*, and putting i for k gives the value after the loop:
+max(V(i), T(i)).
 """
 
 from __future__ import annotations
@@ -28,8 +28,9 @@ from ..values import Branch
 class LoopSummary:
     """Derives the effect of all iterations from one. The `_summarise_*` methods try the patterns of the module.
 
-    `before_loop` has the cells of the initial values. `after_one` has, by variable, the cells after one iteration, in
-    terms of the functions at its start. `stops` is the condition under which the iteration executes `break`.
+    `before_loop` has the symbol cells of the initial values. `after_one` has, by variable, the cells after one
+    iteration, in terms of the functions at its start. `stops` is the condition under which the iteration executes
+    `break`.
     """
 
     def __init__(
@@ -40,7 +41,7 @@ class LoopSummary:
         """The definition of each function before the loop."""
         cells = [cell for variable_cells in after_one.values() for cell in variable_cells]
         self.changing = {cell.symbol: cell for cell in cells if not self._is_unchanged(cell, smt.TRUE)}
-        """The functions that an iteration may change, with their cells."""
+        """The functions that an iteration may change, with their symbol cells."""
         self.keys = {symbol: self._find_write_key(cell) for symbol, cell in self.changing.items()}
         """For each of them, the key of its writes: the position of the axis for each loop variable."""
         self.final = dict(self.initial)
@@ -102,7 +103,7 @@ class LoopSummary:
         return True
 
     def _summarise_keyed_write(self, cell: Cell, written: list[Cell]) -> Term | None:
-        """Return the cell's final value if iterations write their own indexes, or the greatest wins; else None.
+        """Return the symbol cell's final value if iterations write their own indexes, or the greatest wins; else None.
 
         `written` has all changing cells of the same variable. For `for k, t in pairs: top[k] = max(top[k], t)`, the key
         is k and the one `extra` variable is t. With T(i) for the greatest t in a pair (i, t), the result is

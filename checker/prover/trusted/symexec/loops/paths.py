@@ -5,7 +5,7 @@
     while ready := ...:        # path 2 has the guard sender != me, and always reaches it
 
 The prover makes each iteration of such a loop a step of its own. For that, `buffer_loops` must cut a method at its
-loop, which needs paths on which the loop is either certainly reached or not at all. The *guard* of a path is the SMT
+loop, which needs paths on which the loop is either certainly reached or not at all. The guard of a path is the SMT
 formula under which it is taken. A path is found by running the code again from its beginning, with a list of
 *decisions*: the outcomes of its tests so far. `explore_paths` tries all such lists, so the guards cover every case.
 

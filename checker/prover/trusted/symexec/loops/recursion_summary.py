@@ -1,4 +1,4 @@
-"""Describes a recursive function by its *iterations*: the work of one call without its inner call.
+"""Describes a recursive function by its iterations: the work of one call without its inner call.
 
     def acknowledge(n, limit):
         if n == limit: return n, ()

@@ -5,7 +5,7 @@ An array has one int64 or bool for each of the n processes, or one such row. It 
 
     np.array(V)                   V(p) for p             a vector
     np.zeros(n + 1, int)          0, and 0 for p         a padded vector
-    V[mask]                       V(p) for p if mask(p)  a *selection*, which is neither
+    V[mask]                       V(p) for p if mask(p)  a *masked selection*, which is neither
     elementwise(max, V, W)        max(V(p), W(p)) for p
     elementwise(max, V, 0)        max(V(p), 0) for p
 

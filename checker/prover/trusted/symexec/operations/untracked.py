@@ -1,4 +1,4 @@
-"""The operations on *untracked* values: fields of the state that a proof leaves out, such as statistics and histories.
+"""The operations on untracked values: fields of the state that a proof leaves out, such as statistics and histories.
 
     state.stats.delivered += len(out)                # an untracked int plus a number is an untracked int
     state.history.append(("delivered", message))     # nothing happens
@@ -7,7 +7,7 @@
 Leaving them out keeps the SMT formulas of a model small. Nothing is known of an `Untracked` value but its class,
 `kind`, and the names of the `fields` from which it comes. So it accepts only operations that cannot fail, and whose
 result is untracked again. Any other use raises its `error()`, FieldIsUsed, and the translation starts again with that
-field *tracked*, that is, in the formulas. So a field that stays untracked cannot affect a run.
+field tracked, that is, in the formulas. So a field that stays untracked cannot affect a run.
 
 Some operations need a `Guarantee` about the contents, and others break it, as `counts.get(k, 0) + 1` and
 `counts[k] = "none"` do. Either line alone is accepted, but a model with both gets `counts` tracked. The guarantees

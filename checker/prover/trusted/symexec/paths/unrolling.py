@@ -4,9 +4,9 @@
     for p in buffer: buffer.remove(p)       as in Python, each item is read when its iteration begins
     for k in processes: drain(queues[k])    only the iteration for the packet's sender, if the others are idle
 
-An iteration is *idle* if it changes no object and reaches its end. It may assign *scratch* variables, which no other
-iteration and no later code may read. The order of the items is unknown, so the others must be idle both before and
-after the sender's iteration. Any other loop over an unknown number of items is summarised as usual.
+An *idle iteration* changes no object and reaches its end. It may assign *scratch* variables, which no other iteration
+and no later code may read. The order of the items is unknown, so the others must be idle both before and after the
+sender's iteration. Any other loop over an unknown number of items is summarised as usual.
 """
 
 from __future__ import annotations

@@ -8,8 +8,8 @@
         else:                                  Q.append(p)                else:
             Q.append(p); skipped += 1                                         i += 1
 
-A hold-back queue has the packets (*entries*) that a process has received but cannot deliver yet. The loops above are,
-from left to right, a rotating search, a single pass, and a search by index. The prover's symbolic execution can
+A hold-back queue has the packets (waiting entries) that a process has received but cannot deliver yet. The loops above
+are, from left to right, a rotating search, a single pass, and a search by index. The prover's symbolic execution can
 describe "some entry of Q" by a formula, but not these counters and rotations, so the rewriting removes them.
 
 The `while` loops end once all entries were skipped in a row, so they become

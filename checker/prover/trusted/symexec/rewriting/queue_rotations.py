@@ -1,8 +1,9 @@
 """Rewrites the bodies of the loops of `buffer_idioms` that pop entries and append them again, or count those skipped.
 
-The body is made a tree of `if` statements, and a *leaf* is one of its innermost blocks. The *marks* of a leaf are its
-statements that change the counter or put the entry back. They tell whether it *skips* the entry, which stays in the
-queue, or *handles* it. The new loop goes through a copy of the queue, and removes only the entries that it handles.
+The body is made a tree of `if` statements, and a *leaf block* is one of its innermost blocks. The *rotation marks* of a
+leaf are its statements that change the counter or put the entry back. They tell whether it skips the entry, which stays
+in the queue, or *handles* it. The new loop goes through a copy of the queue, and removes only the entries that it
+handles.
 
 In between, the queue has other contents than in Python. So the new code calls `hide_queue` and `show_queue` of
 `library.intrinsics`, between which any use of the queue is refused. `enter_queue` checks the class of the queue, and

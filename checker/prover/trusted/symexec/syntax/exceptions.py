@@ -9,10 +9,10 @@ Outside a `try`, an operation that may raise, such as the look-up `stamps[k]`, r
 error out. Within `evaluator.catching(catch)`, it also reports the class and the condition of its error to the function
 `catch`.
 
-A *trial* executes the first statement of the body in that way, and collects a `Raised` for each error that a handler
-catches. Its effects are then undone. That is exact only if the statement has changed nothing before the look-up, and if
-Python makes the look-up exactly once. Any other look-up remains a proof obligation, as outside a `try`: the proof then
-shows that it never raises. A `raise` statement counts as a look-up that always fails.
+A *trial execution* executes the first statement of the body in that way, and collects a `Raised` for each error that a
+handler catches. Its effects are then undone. That is exact only if the statement has changed nothing before the
+look-up, and if Python makes the look-up exactly once. Any other look-up remains a proof obligation, as outside a `try`:
+the proof then shows that it never raises. A `raise` statement counts as a look-up that always fails.
 """
 
 from __future__ import annotations

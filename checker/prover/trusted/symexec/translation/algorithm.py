@@ -109,7 +109,7 @@ def translate_direct(model: Model) -> SymbolicAlgorithm:
 
 
 def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:
-    """Execute the methods until the shapes are stable, and then encode their results as cells."""
+    """Execute the methods until the shapes are stable, and then encode their results as symbol cells."""
     model_interface.require_supported_model(model)
     layout = _Layout()
     methods = (*METHODS, "internal") if model_interface.overrides(model, "internal") else METHODS
@@ -143,7 +143,7 @@ def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:
 
 
 def _encode_action(evaluator: Evaluator, action: Action, layout: _Layout) -> None:
-    """Encode what an action stores and transmits as cells of the final shapes, and give it its obligations."""
+    """Encode what an action stores and transmits as symbol cells of the final shapes, and give it its obligations."""
     with locate_errors(action.location), evaluator.assuming(action.guard):
         action.cells = list(to_cells(layout.state, action.state, STATE, evaluator.require))
         if action.name == "send":
@@ -201,7 +201,7 @@ def _check_effects(evaluator: Evaluator, action: Action, argument: SymTuple, pac
 
 
 def _extract_single_step(evaluator: Evaluator, result: Value, semantic: bool) -> tuple[Term, SymTuple]:
-    """Merge the Steps that a method returns, its *alternatives*, into a guard and a Step. Only one may be possible."""
+    """Merge the Steps that a method returns, its alternatives, into a guard and a Step. Only one may be possible."""
     has_result, result = sym.split_optional(result)
     steps: list[Branch] = []
     if result is not None:

@@ -1,4 +1,4 @@
-"""Translates a model whose packets carry a list of earlier messages, a *batch*, which `receive` delivers in that order.
+"""Translates a model whose packets carry a list of earlier messages, a batch, which `receive` delivers in that order.
 
 Causal order then rests on the order of lists and dicts, which the evaluator otherwise forgets. The extension
 `OrderedMessages` keeps the order in two places:

@@ -50,7 +50,7 @@ class Transmission(NamedTuple):
 
     @property
     def scalars(self) -> list[Cell]:
-        """The cells of its single numbers and Booleans, as opposed to its vectors and sets."""
+        """The symbol cells of its single numbers and Booleans, as opposed to its vectors and sets."""
         return [cell for cell in self.cells if not cell.symbol.takes]
 
 

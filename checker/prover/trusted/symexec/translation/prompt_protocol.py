@@ -1,7 +1,8 @@
-"""Translates a model under the assumption that it is *prompt*, which gives simpler formulas. The proof then checks it.
+"""Translates a model on the assumption that it is a *prompt model*, which gives simpler formulas.
 
-In a prompt model, `send` transmits its message at once, and `receive` either delivers the packet that it gets or leaves
-it in the network. No process receives its own message, so `if message.sender == me:` is dead code.
+The proof then checks that assumption. In a prompt model, `send` transmits its message at once, and `receive` either
+delivers the packet that it gets or leaves it in the network. No process receives its own message, so
+`if message.sender == me:` is dead code.
 
 `translate_prompt` tries three ways in turn, until one fits the model:
 

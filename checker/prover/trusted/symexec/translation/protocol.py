@@ -8,8 +8,8 @@ shapes, which depend on what the methods store and transmit:
     round 2    the same shapes again                     done
 
 So it repeats the methods, and widens the shapes to cover their results, until nothing changes. Then it encodes the
-state, the packets and the deliveries of each step as cells. The rules that a Step must obey, such as "a packet has this
-process as its sender", become proof obligations.
+state, the packets and the deliveries of each step as symbol cells. The rules that a Step must obey, such as "a packet
+has this process as its sender", become proof obligations.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ def translate_protocol(
 def _translate(
     model: Model, load: str, translate: MethodTranslator, traffic: Traffic, translation: Translation
 ) -> SymbolicProtocol:
-    """Execute the methods until the shapes are stable, and then encode their results as cells."""
+    """Execute the methods until the shapes are stable, and then encode their results as symbol cells."""
     require_supported_model(model)
     protocol = SymbolicProtocol(relays=traffic.second_copies, traffic=traffic, load=load, translation=translation)
     # An empty queue shows its shape only after some steps, and cannot be read until then. So only the errors of the

@@ -16,7 +16,7 @@ process p is a term of the sort PROCESS, and RANK(p) is the number, from 1 to n,
   items of a dict are pairs (key, value). The order of the items is unknown, unless a flag of the collection gives it.
 - A *vector* has one item for each process. A *padded* vector has one more in front, so that 1 to n are its indexes.
 - A *queue* (`ordered`) has an unknown length and a known order: the predicate `ahead` compares two items of a branch.
-- An *untracked* value is left out of the formulas, and the contents of an *unreadable* one are unknown at this point.
+- An untracked value is left out of the formulas, and the contents of an *unreadable* one are unknown at this point.
 
 A symbolic value is an immutable snapshot. The identity of a mutable object is its *site*, which a value names in its
 `origins`; sites have serial numbers in the order of their creation. The current contents are in *heap variables*:

@@ -9,8 +9,8 @@ date, and `write` changes a heap variable. For example:
     row[j] = 1                   # the heap variable of the rows becomes "the changed row if p == k, else the old one"
     M[k][j]                      # `resolve` reads that heap variable at the index k, and finds 1
 
-A change that some name of the object would miss is refused. A *place*, such as "M[...]", says where an object lies in a
-value. Two sites *overlap*, and so may have an object in common, if they share one of their `ancestors`.
+A change that some name of the object would miss is refused. An object place, such as "M[...]", says where an object
+lies in a value. `sites` says when two sites overlap.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ class Heap:
         """The site of each heap variable."""
         self.next_serial = 0  # of the next site
         self._sites_at_place = Counter[str]()
-        """The number of sites so far at each place, which makes the names of heap variables unique."""
+        """The number of sites so far at each object place, which makes the names of heap variables unique."""
         self._once_changed: set[Site] = set()
         """The sites of which a snapshot with changed contents has been made. Such a snapshot is stale when the first
         contents come back, as after `flag = True; ...; flag = False`, so these sites are always read again."""

@@ -91,7 +91,7 @@ def flatten_branch(outer: Branch) -> list[Branch]:
 
 
 def flatten(collections: Value) -> Value:
-    """Flatten a collection of collections, its *rows*, and preserve the order where it is known."""
+    """Flatten a collection of collections, its rows, and preserve the order where it is known."""
     rows = list(sym.branches(collections))  # the item of each of these branches is a row
     # Rows of known length: the result has a known length too, or keeps one item for each process.
     if all(isinstance(row.item, SymTuple) for row in rows):

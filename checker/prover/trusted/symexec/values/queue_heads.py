@@ -5,7 +5,7 @@ them. For the queue `(k, t) for k, t if Q(k, t)`, `queue[0]` is `(k0, t0)` with 
 
     forall k, t with Q(k, t):  Q(k0, t0), and (k0, t0) is (k, t) or is ahead of it
 
-The *key* of an item is the tuple of the values of the bound variables, here (k, t).
+An *item key* is the tuple of the values of the bound variables, here (k, t).
 """
 
 from __future__ import annotations

@@ -2,12 +2,13 @@
 
 Each mutable part of a value has `origins`, which say which object it is: a `Site`, where objects are created, and
 indexes, such as the process of a row. `M = [[0] * n for p in processes]` creates two sites: one for M, and one for all
-its rows, with the index p. A *place* is a string such as "state.M[...]" that says where in a value an object lies.
+its rows, with the index p. An *object place* is a string such as "state.M[...]" that says where in a value an object
+lies.
 
 After a loop, or between two calls of a model's methods, values are replaced by arbitrary ones with new sites, and exact
 identities are lost. That stays sound, because all code that could notice an untracked alias is refused:
 
-- A site is *shared* if one of its objects may have a reference that is not tracked. Changing it is refused.
+- A site is a *shared site* if one of its objects may have a reference that is not tracked. Changing it is refused.
 - The *ancestors* of a site are the site itself and the earlier ones whose objects it may have taken over.
 - Two sites *overlap* if they have an ancestor in common. After a change of one, reading the other is refused.
 """

@@ -9,7 +9,7 @@ messages to it that are in its past. To make every k.t exist, each process is as
 afterwards. tests/prover/test_clocks_derived.py has Z3 derive every axiom from pasts as sets, and test_clocks.py
 evaluates the axioms in real runs.
 
-The *group* of a message is the set of its sender and its destinations. Some algorithms keep a counter for each group.
+A *message group* is the set of a message's sender and its destinations. Some algorithms keep a counter for each group.
 """
 
 from __future__ import annotations

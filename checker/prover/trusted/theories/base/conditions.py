@@ -113,8 +113,8 @@ def instantiation_hints(symbols: frozenset[smt.Symbol], k: Term, t: Term) -> Ite
     nothing, but makes S(k, t) occur.
     """
     for symbol in sorted(symbols):
-        # Only a function that may be indexed by messages: it takes exactly one number, or exactly one *group*, which is
-        # the set of a message's sender and destinations.
+        # Only a function that may be indexed by messages: it takes exactly one number, or exactly one message group,
+        # which is the set of a message's sender and destinations.
         if (symbol.takes.count(smt.INT) == 1 or symbol.takes.count(smt.GROUP) == 1) and smt.BOOL not in symbol.takes:
             # Within a group, an algorithm may number a message by the count of its sender's messages to that group.
             count = axioms.COUNT_IN(k, axioms.COPY_PAST.known(k), message_group(k, t))

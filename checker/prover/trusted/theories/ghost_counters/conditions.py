@@ -1,6 +1,6 @@
 """The verification conditions of a model whose stored numbers count packets, or all the messages of the system.
 
-Such a number is explained by a *ghost counter* (axioms.py), a global count that exists only in the proof. An example is
+Such a number is explained by a ghost counter (axioms.py), a global count that exists only in the proof. An example is
 "the number on the token is the count of all messages sent before it". A conjunct about a packet refers to the counters
 when the packet left (THEN), so it is proved once, at that step. One about a state refers to the current counters (NOW),
 so the steps of other processes must preserve it too. The example also needs token.py: if only the token's holder may

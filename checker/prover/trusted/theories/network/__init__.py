@@ -7,8 +7,8 @@ modules each add those of one topic, with the builder of `hypotheses`. `redundan
   delivered.
 - TRANSMITTED(k, t, d) and ARRIVED(k, t, d) say that k.t has left for d, and that d has received it. KNOWN(q, k) counts
   the messages of k in the causal past of q. A *link* is the channel from one transmitter to one receiver.
-- A model has *second copies* if one message may reach a process in several packets, and *batches* if a packet brings
+- A model has *second copies* if one message may reach a process in several packets, and batches if a packet brings
   earlier messages along.
-- A condition `at_call` assumes only that a handler is called. One `at_step` is about a *step* (`Transition`): a move in
-  the `case` that it delivers a message, or in the case that it delivers none.
+- A condition `at_call` assumes only that a step handler is called. One `at_step` is about a *network step*
+  (`Transition`): a move in the `case` that it delivers a message, or in the case that it delivers none.
 """

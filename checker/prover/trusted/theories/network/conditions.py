@@ -7,7 +7,7 @@ becomes a `Condition`: at this step, the invariant and the formulas `assumed` im
 for Z3. Sibling modules have the conditions about safety, Delivery, crashes, loops, and packets with several messages.
 
 The formulas of the `protocol` are *local*: V(k) is a variable of the process that takes the step. `globalise` rewrites
-them over the functions of the *global* state, which name the owner too: V(ME, k).
+them over the functions of the global state, which name the owner too: V(ME, k).
 
 The theory covers one delivery in each step or iteration of a loop, or a batch; FIFO order among the copies of different
 steps; and `rendezvous`, if all copies leave in `send`. It does not cover:

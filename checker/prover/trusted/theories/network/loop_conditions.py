@@ -8,8 +8,8 @@ finished". A proof of Delivery needs that, so separate inductions show:
 - `termination_conditions` and `timer_conditions`: loops end, and internal steps cease after the last message moves.
 
 A loop is a `Handler` too: its moves with a `next_loop` are iterations, and the others leave the loop. Where a method's
-move has a `next_loop`, the call goes on with that loop. If a handler reads `queue[0]`, its `choices` have variables for
-that *head* of the queue, with a formula that defines them.
+move has a `next_loop`, the call goes on with that loop. If a step handler reads `queue[0]`, its `choices` have
+variables for that *head* of the queue, with a formula that defines them.
 
 A *timer* is an internal step that moves no message. A loop may read the arguments of the call that started it, such as
 the sender of the packet; OUTER_VARIABLES maps each to the name that it has inside an iteration.
@@ -170,7 +170,7 @@ def has_timer(protocol: SymbolicProtocol) -> bool:
 def timer_conditions(builder: ConditionBuilder, steps: Iterable[Transition]) -> Iterator[Condition]:
     """Yield conditions which show that each process takes at most one internal step after the last message moves.
 
-    A message *moves* when it is transmitted or delivered. An internal step that moves none must disable `internal`, and
+    A message moves when it is transmitted or delivered. An internal step that moves none must disable `internal`, and
     no other step that moves none, such as the receipt of a signal, may enable it again.
     """
     protocol, internal = builder.protocol, builder.protocol.handler("internal")

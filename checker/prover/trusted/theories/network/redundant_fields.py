@@ -161,7 +161,7 @@ def _find_unpreserved(protocol: SymbolicProtocol, definitions: dict[Symbol, Term
 
 
 def _compare_with_definitions(move: Move, definitions: dict[Symbol, Term]) -> Iterator[tuple[Cell, Term]]:
-    """Yield each cell of the move that has a definition, with the formula that says that it agrees with it."""
+    """Yield each symbol cell of the move that has a definition, with the formula that says that it agrees with it."""
     for cell in move.cells:
         if cell.symbol in definitions:
             yield cell, smt.eq(cell.value, definitions[cell.symbol])

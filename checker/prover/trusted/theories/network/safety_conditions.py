@@ -1,7 +1,7 @@
 """The verification conditions of CausalOrder for a model with buffers, relays or signals.
 
 The main one says, for each step that delivers, that it is impossible while an earlier message to the same process is
-missing. The *side conditions* say that the model is as the theory assumes: the obligations of its translation hold, and
+missing. The side conditions say that the model is as the theory assumes: the obligations of its translation hold, and
 no copy is transmitted or delivered twice. Integrity follows from them too.
 
 With batches, a packet with message m3 also carries the earlier m1 and m2, and a receiver that has m1 delivers m2 and m3

@@ -4,6 +4,5 @@
 user's properties into the functions of this theory.
 
 The *events* of a process are its sends, deliveries and internal steps, numbered from 1; (q, u) is mostly event u of q.
-A *view* is what ME or the sender of a copy knows. A *barrier* is an event after which messages wait for its whole
-causal past, and the messages in that past are *awaited*.
+A *knowledge view* is what ME or the sender of a copy knows. `axioms` defines barriers and awaited messages.
 """

@@ -1,10 +1,10 @@
 """The axioms for a model that lets a message overtake a part of its causal past.
 
-Under *semantic order*, for example, each event names the earlier event that it depends on, and a message waits only for
+Under semantic order, for example, each event names the earlier event that it depends on, and a message waits only for
 those. If a process sends m1 and then an unrelated m2, a receiver may deliver m2 first, and so know of m1 without having
 delivered it. The base theory (base/axioms.py) excludes that. Here a `View` therefore records deliveries apart from
 knowledge, and DEPENDS records the dependencies. `weak_axioms` returns what Z3 may assume at a step, and `views_after`
-says how the step changes the views.
+says how the step changes the knowledge views.
 
 Some algorithms approximate the dependencies: at certain sends or internal events, the *barriers*, they make later
 messages wait for everything known so far. The messages in the past of a known barrier are *awaited*. If a process sends
@@ -101,15 +101,15 @@ class View(NamedTuple):
         return (*self.past, *self.awaited, self.events, self.delivered)
 
     def after_barrier(self, test: Term) -> View:
-        """Return the view in which the whole past is awaited if the test holds."""
+        """Return the knowledge view in which the whole past is awaited if the test holds."""
         return self._replace(awaited=_combine(lambda a, b: ite(test, a, b), self.past, self.awaited))
 
     def after_event(self, owner: Term) -> View:
-        """Return the view with one more event of this process."""
+        """Return the knowledge view with one more event of this process."""
         return self._replace(events=lambda k: ite(eq(k, owner), plus(self.events(k), 1), self.events(k)))
 
     def after_send(self, sender: Term) -> View:
-        """Return the view after the sender has sent its message NUMBER."""
+        """Return the knowledge view after the sender has sent its message NUMBER."""
         known, seen, covered = self.past
 
         # A message waits for the earlier ones of its sender, and for the awaited ones of the other processes.
@@ -124,7 +124,7 @@ class View(NamedTuple):
         return self._replace(past=past).after_event(sender)
 
     def after_delivery(self, sent: View) -> View:
-        """Return the view after ME has delivered the copy; `sent` is the view just after its send."""
+        """Return the knowledge view after ME has delivered the copy; `sent` is the view just after its send."""
         # ME learns all that the sender knew. Only `seen` at ME itself, and `delivered`, need more than that merge.
         past = _combine(maximum, self.past, sent.past)
         awaited = _combine(maximum, self.awaited, sent.awaited)
@@ -151,7 +151,7 @@ class View(NamedTuple):
         ).after_event(ME)
 
     def axioms(self) -> Iterator[Term]:
-        """Yield the axioms that hold of every view."""
+        """Yield the axioms that hold of every knowledge view."""
         known, seen, _ = self.past
         # Each counter lies between 0 and the count of known messages.
         for part in (self.past, self.awaited):
@@ -173,7 +173,7 @@ class View(NamedTuple):
 
 
 def view_symbols(holder: str) -> list[Symbol]:
-    """Return the uninterpreted functions for the view of a state, or of a copy."""
+    """Return the uninterpreted functions for the knowledge view of a state, or of a copy."""
     # The names and arities in the order of `View.functions`: known, seen and covered for each part, then events.
     sizes = {"known": 1, "last seen": 2, "waited for": 2}
     sizes |= {f"awaited and {name}": size for name, size in sizes.items()} | {"events": 1}
@@ -189,7 +189,7 @@ def _build_view(functions: Sequence[Any]) -> View:
 
 
 STATE_VIEW, COPY_VIEW = _build_view(view_symbols(STATE)), _build_view(view_symbols(CONTROL))
-"""The view of ME before the step, and that of the copy which it receives."""
+"""The knowledge view of ME before the step, and that of the copy which it receives."""
 VIEWS = {STATE: STATE_VIEW, CONTROL: COPY_VIEW}
 
 
@@ -198,7 +198,7 @@ def _define_view(holder: str, view: View) -> dict[Symbol, Term]:
 
 
 def views_after(step: str, barriers: Barriers) -> dict[Symbol, Term]:
-    """Define the view of ME after a step, and that of a copy that it sends, in terms of the views before."""
+    """Define the knowledge view of ME after a step, and that of a copy that it sends, in terms of the views before."""
     if step == "start":
         return {symbol: ZERO if symbol.sort == INT else smt.FALSE for symbol in view_symbols(STATE)}
     if step == "internal":
@@ -297,7 +297,7 @@ def weak_axioms(step: str, load: str) -> list[Term]:
 
 
 def _general_axioms(load: str) -> list[Term]:
-    """Return the axioms about the run as a whole, which mention no view."""
+    """Return the axioms about the run as a whole, which mention no knowledge view."""
     highest, highest_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
     return [
         *base.step_axioms("start", load),  # those of the base theory that do not assume causal order

@@ -201,7 +201,7 @@ class WeakConditions(Theory):
         is_copy = conjunct.holder == CONTROL
         formula = self._assume_fifo(smt.substitute(conjunct.formula, {SENDER: ME}))
         for action in [self.algorithm.send] if is_copy else self.algorithm.actions:
-            # The goal is the conjunct with each view and each variable replaced by its value after the step.
+            # The goal is the conjunct with each knowledge view and each variable replaced by its value after the step.
             after = weak.views_after(action.name, self.plan.barriers)
             after |= definitions_of(action.cells)
             assumed = list(self._step_hypotheses(action))
