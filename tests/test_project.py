@@ -5,6 +5,7 @@ import re
 import subprocess
 import sys
 import tomllib
+from collections import defaultdict
 from pathlib import Path
 
 import pytest
@@ -48,6 +49,27 @@ def test_the_readme_of_the_models_has_each_file_in_one_row():
     rows = [line for line in (folder / "README.md").read_text().splitlines() if line.startswith("|")]
     listed = [path for pattern in re.findall(r"`(\S+\.py)`", "".join(rows)) for path in folder.glob(pattern)]
     assert sorted(listed) == sorted(folder.glob("*.py"))
+
+
+def defined_terms(text):
+    """Yield the words that a source sets in italics, in lower case and in the singular."""
+    for term in re.findall(r"(?<![\w*`)\]])\*([A-Za-z][\w'+-]*(?:\s+[\w'-]+){0,4})\*(?![\w*])", text):
+        words = re.sub(r"[\s-]+", " ", term.lower())
+        yield re.sub(r"(?<=ss|ch|sh)es$|(?<=x)es$|(?<!s)s$", "", re.sub(r"ies$", "y", words))
+
+
+def test_no_term_is_defined_in_two_files():
+    """Left out are the sources that are copied or digested as text, and the one that writes the papers' pages."""
+    left_out = {"wrappers", "injected", "native", "paper_pages.py"}
+    files = defaultdict(set)
+    for path in SOURCES:
+        name = path.relative_to(ROOT)
+        if name.parts[0] in ("checker", "proofs") and left_out.isdisjoint(name.parts):
+            for term in defined_terms(path.read_text("utf-8")):
+                files[term].add(name.as_posix())
+    files["candidate"].discard("checker/search/directed/reductions.py")  # repeats the definition in shrinking.py
+    assert files["order probe"] == {"checker/core/model_calls/code_analysis/__init__.py"}
+    assert {term: sorted(names) for term, names in files.items() if len(names) > 1} == {}
 
 
 def test_a_failed_assertion_in_shared_code_shows_its_values():
