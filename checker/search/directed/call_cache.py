@@ -81,8 +81,8 @@ class SharingRun(Run):
         return self._share((id(self.locals[process]), dests), super()._send_steps, process, dests)
 
     def _receive_steps(self, transit: Transit, local: LocalState | None = None) -> Any:
-        local = local or self.locals[transit.packet.to]
-        return self._share((id(local), id(transit.packet)), super()._receive_steps, transit, local)
+        receiver = local or self.locals[transit.packet.to]
+        return self._share((id(receiver), id(transit.packet)), super()._receive_steps, transit, receiver)
 
     def _after_send(self, local: LocalState, step: Step, message: Message, *options: bool) -> Any:
         return self._share((id(local), id(step), message), after_send, local, step, message, *options)

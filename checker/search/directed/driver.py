@@ -199,5 +199,6 @@ def format_report(result: SeekResult) -> Iterator[str]:
     yield f"  {stats.steps:,} steps taken, {stats.seconds:.1f} s"
     if stats.stopped:
         yield f"  the search ended: {stats.stopped}"
-    if result.violations and (left := [name for name in result.properties if name not in result.violations]):
+    left = [name for name in result.properties if name not in result.violations]
+    if result.violations and left:
         yield f"  left open after {counted(stats.runs, 'run')}: {', '.join(left)}"

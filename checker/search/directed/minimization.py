@@ -8,6 +8,7 @@ without one, the run is *proved smallest*.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from time import perf_counter
@@ -198,15 +199,13 @@ class ShrinkResult(JobResult):
 
     def lines(self) -> Iterator[str]:
         """Yield the report: how much was removed, how much remains, and whether a smaller violation can exist."""
-        violation, after = self.trace.violation, dict(zip(QUANTITIES, self.after, strict=True))
+        violation = self.trace.violation
         assert violation is not None
-        before = dict(zip(QUANTITIES, self.before, strict=True))
-        removed = _format_counts(
-            {unit: before[unit] - after[unit] for unit in QUANTITIES if before[unit] > after[unit]}
-        )
+        before, after = (Counter(dict(zip(QUANTITIES, size, strict=True))) for size in (self.before, self.after))
+        removed = _format_counts(before - after)
         yield f"{self.trace.model}: {self.trace.property_label} is violated: {violation.explanation}"
         yield f"left: {_format_counts(after)}; gone: {removed or 'nothing'} ({self.tried:,} smaller runs tried)"
-        if longer := {unit: after[unit] - before[unit] for unit in QUANTITIES if before[unit] < after[unit]}:
+        if longer := after - before:
             yield f"it has {_format_counts(longer)} more than the run that was given: {ORDER_NOTE}"
         processes, sends, steps = (_format_counts({unit: after[unit]}) for unit in ("processes", "sends", "steps"))
         for quantity, size in (
@@ -226,7 +225,8 @@ class ShrinkResult(JobResult):
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede trace shrink --json`."""
         assert self.trace.violation is not None
-        results = {quantity: self.results.get(quantity, SmallerRunResult(why="not explored")) for quantity in MINIMIZED}
+        results = dict.fromkeys(MINIMIZED, SmallerRunResult(why="not explored")) | self.results
+        reasons = {quantity: None if outcome.holds else outcome.why for quantity, outcome in results.items()}
         return SHRUNK.document(
             model=self.trace.model,
             readings=self.trace.readings,
@@ -236,7 +236,7 @@ class ShrinkResult(JobResult):
             after=dict(zip(QUANTITIES, self.after, strict=True)),
             tried=self.tried,
             proved={quantity: outcome.holds for quantity, outcome in results.items()},
-            reasons={quantity: None if outcome.holds else outcome.why for quantity, outcome in results.items()},
+            reasons=reasons,
             verdict=self.verdict,
             stopped=self.stopped,
             seconds=round(self.seconds, 3),

@@ -116,6 +116,8 @@ def _build_result(
     problem: Problem, search: GuidedSearch, violations: Mapping[str, PropertyResult], counts: _DistinctCounts
 ) -> Result:
     stats = search.statistics
+    verdicts = {name: _leave_open(search, name) for name in map(property_name, problem.properties)}
+    verdicts |= {name: replace(violations[name], name=name) for name in verdicts if name in violations}
     return Result(
         engine="states",
         search="random",
@@ -123,10 +125,7 @@ def _build_result(
         bounds=problem.bounds,
         complete=False,
         stopped=ENDED_EARLY,
-        properties=tuple(
-            replace(violations[name], name=name) if name in violations else _leave_open(search, name)
-            for name in map(property_name, problem.properties)
-        ),
+        properties=tuple(verdicts.values()),
         distinct_states=None,
         transitions=stats.steps,
         depth=stats.depth,

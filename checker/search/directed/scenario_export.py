@@ -18,6 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 from precede.checker.core.causal_past import MessageId, id_of
@@ -25,18 +26,18 @@ from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import UserProperty, property_name, select_properties
+from precede.checker.core.properties import select_properties
 from precede.checker.core.result import SendEvent
 from precede.checker.core.scenario import parse_scenario, scripted_bounds
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.monitor import Monitor
-from precede.checker.core.semantics.violations import LoopMonitor
 from precede.checker.core.trace.data import Delivery, Trace, TracePacket
 from precede.checker.core.trace.lifetimes import in_transit_at_end, update_in_transit
 from precede.checker.core.trace.values import Value, printable
 from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.support.shell import format_command
 from precede.models.references import split_file_reference
+from .intents import build_script, replay_script
 
 MAX_STATES, MAX_SECONDS = 20_000, 10.0
 """Limits for the search that checks whether the model raises an error in another run of the scenario."""
@@ -146,7 +147,7 @@ def derive_arrival_orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
         received = [receipt.message for receipt in receipts if receipt.message in set(sent)]
         if trace.bounds.channel == "fifo":
             order = _fifo_order(received, sent)
-            ordered = order if _obeys_order(receipts, order) else []
+            ordered = order if _consistent_subsequence(receipts, order) == order else []
         else:
             still_in_transit = [message for message in sent if (message, process) in pending]
             ordered = _consistent_subsequence(receipts, received + still_in_transit)
@@ -177,12 +178,6 @@ def _fifo_order(received: list[MessageId], sent: list[MessageId]) -> list[Messag
         up_to_this = [(p, earlier) for p, earlier in sent if p == sender and earlier <= number]
         order.update(dict.fromkeys(up_to_this))
     return list(order)
-
-
-def _obeys_order(receipts: list[Receipt], order: list[MessageId]) -> bool:
-    """Return whether, at each receipt, all messages that `order` puts before that message had arrived."""
-    place = {message: number for number, message in enumerate(order)}
-    return all(arrived.issuperset(order[: place.get(message, 0)]) for message, arrived in receipts)
 
 
 def _collect_receipts(trace: Trace) -> dict[int, list[Receipt]]:
@@ -246,31 +241,18 @@ def _explain_mismatch(trace: Trace, text: str, loaded: LoadedModel) -> str | Non
     scenario = parse_scenario(text, "of the trace")
     bounds = scripted_bounds(scenario, trace.bounds)
     run = Run(ModelCalls(loaded, bounds), bounds, scenario)
+    schedule = trace.schedule[: trace.violated_after]
+    for event in schedule:
+        run.take(event)
     name = trace.violation.property if trace.violation else None
     if name is None or split_file_reference(name):  # there is nothing to check, except that the run is possible
-        for event in trace.schedule[: trace.violated_after]:
-            run.take(event)
         return None
     item = select_properties([name], loaded.model, trace.model)[0]
-    if not _replay_violates(run, trace, item):
+    script, start = build_script(run.calls, bounds, schedule, trace.loop), partial(Run, scenario=scenario)
+    if not replay_script(run.calls, bounds, script, Monitor((item,)), name, trace.loop is not None, start):
         return f"the model {printable(trace.model)} does not violate it in this run"
     if bounds.restarts:  # a restarted model can fail in another run of the scenario, which ends the search
         from ..dispatch import model_check  # loads the engines, which writing a scenario does not need
 
         model_check(Problem(run.calls, bounds, (item,), scenario, limits=Limits(MAX_STATES, MAX_SECONDS)))
     return None
-
-
-def _replay_violates(run: Run, trace: Trace, item: str | UserProperty) -> bool:
-    """Take the trace's steps in `run`; return whether a step, the final state or the loop violates the property."""
-    monitor, loop_monitor = Monitor((item,)), LoopMonitor(property_name(item))
-    violated = monitor.wrong_at_start(run)
-    for number, event in enumerate(trace.schedule[: trace.violated_after]):
-        if number == trace.loop:
-            loop_monitor.observe(run, None)
-        before = dict(run.locals)
-        step = run.take(event)
-        violated |= monitor.wrong_after(run, before, step)
-        if trace.loop is not None and number >= trace.loop:
-            loop_monitor.observe(run, step)
-    return bool(violated) or monitor.is_stuck(run) or (trace.loop is not None and loop_monitor.is_fair_violation(run))
