@@ -10,7 +10,7 @@ If nothing is violated, the result is that of a check without directed runs.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection
 from dataclasses import replace
 from functools import cached_property
 from math import inf
@@ -20,7 +20,7 @@ from precede.checker.core.limits import LimitMonitor, Limits, active_monitor
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
-from precede.checker.core.property_records import DELIVERY, SEND_PROGRESS, list_sought
+from precede.checker.core.property_records import SEND_PROGRESS, list_sought
 from precede.checker.core.result import PropertyResult, Result, Schedule, SendEvent
 from precede.checker.render.report import EFFICIENCY_PROPERTIES
 from precede.checker.support.clock import search_time
@@ -70,8 +70,6 @@ class Sampler:
         """The violations of the paused searches, each with its run if the search could give that."""
         self._found: dict[str, PropertyResult] = {}
         """Those runs and the violating directed runs, shrunk."""
-        self._last_step = inf
-        """After a deep violation: the number of sampled steps at which the check may end."""
         self._announced: set[str] = set()
 
     def run(self, check: Callable[[OnProgress], CheckOutcome], on_progress: OnProgress = None) -> CheckOutcome:
@@ -132,7 +130,7 @@ class Sampler:
         with LimitMonitor(Limits(is_nested=True), None) as watch:
             try:
                 search, stats = self._search, self._search.statistics
-                was_deep = self._last_step < inf
+                was_deep = search.last_step < inf
                 for name in sorted(new):
                     search.adopt(self._properties[name], new[name])
                 self._record(new, watch)
@@ -141,10 +139,8 @@ class Sampler:
                     self._own_work += (1 + len(walk.schedule)) * step_work  # the start counts as a step
                     self._record(walk.violations, watch)
                     text_callback(self._line)(f"{stats.runs:,} directed runs, {stats.steps:,} steps")
-                    if self._last_step < inf and not was_deep:
-                        if stats.steps >= self._last_step:
-                            break
-                    elif self._own_work >= budget:
+                    is_ending = search.last_step < inf and not was_deep
+                    if stats.steps >= search.last_step if is_ending else self._own_work >= budget:
                         break
                 search.free_caches()
             except PrecedeError as error:
@@ -152,15 +148,16 @@ class Sampler:
                     raise _Sampled(error) from None
                 self._has_failed = True  # without a run that shows it, it is left to the exhaustive search
 
-    def _record(self, names: Iterable[str], watch: LimitMonitor) -> None:
+    def _record(self, names: Collection[str], watch: LimitMonitor) -> None:
         """Shrink the violations of these properties. A deep one lets the check end after a few more runs."""
         from .directed.sampling import report_property
-        from .directed.search import STEPS_AFTER_VIOLATION
 
         for name in sorted(names):
             self._found[name] = report_property(self._search, name, watch)
             if name in self._sought and self._search.is_deep(name, watch) and not self._is_violated_in_trial(name):
-                self._last_step = min(self._last_step, self._search.statistics.steps + STEPS_AFTER_VIOLATION)
+                self._search.end_soon()
+        if names and self._search.awaits_wrong_delivery and self._search.last_step < inf:
+            self._announce()
 
     def _is_violated_in_trial(self, name: str) -> bool:
         """Return whether a small search for the choice of the engine has this violation. The others go by a clock."""
@@ -176,13 +173,7 @@ class Sampler:
 
     def _may_end(self) -> bool:
         required = list_sought(self._sought) if self._is_named else self._violated_in_search.keys() & self._sought
-        known = self._list_violations()
-        if self._last_step == inf or not known.keys() >= set(required):
-            return False
-        # A restart that loses state often causes a wrong delivery as well as a missing one. The first decides the exit
-        # code, so the search gets a few seconds to find it.
-        may_hide_wrong_delivery = self._problem.bounds.restarts > 0 and known.keys() == {DELIVERY.name}
-        return self._is_named or self._share.has_done_long_work or not may_hide_wrong_delivery
+        return self._search.last_step < inf and self._list_violations().keys() >= set(required)
 
     def _announce(self) -> None:
         """Show the violations that have become known since the last call."""

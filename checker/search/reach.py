@@ -75,11 +75,6 @@ class WorkShare:
         """The work that directed runs may have had by now, if the search is long."""
         return max(ADVANCE_WORK, min(MAX_ADVANCE_WORK, SAMPLED_SHARE * self._outlook.work), self._earned_work)
 
-    @property
-    def has_done_long_work(self) -> bool:
-        """Whether the search itself has done the work of a few seconds."""
-        return self._work >= LONG_WORK
-
     def count(self, progress: Progress) -> None:
         """Count the work that the running search reports, and decide whether the check is long."""
         calls = self._series.running_calls or self._problem.calls

@@ -6,7 +6,8 @@ It decides no verdict. A run with a violation or an unknown message is taken aga
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import partial
+from functools import reduce
+from operator import attrgetter, or_
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
@@ -14,6 +15,7 @@ from precede.checker.core.causal_past import MessageId, Past, Sent, id_of
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY
 from precede.checker.core.protocols import AtomicDelivery, messages_in
+from precede.checker.core.semantics import StepTaken
 from precede.checker.core.semantics.local_steps import Effect, LocalState, Transit
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Step
@@ -49,13 +51,10 @@ class QuickRun(SharingRun):
     def undelivered(self) -> tuple[tuple[MessageId, int], ...]:
         """Return the same as `Run.undelivered`, but not sorted."""
         live = [p for p, local in self.locals.items() if not local.down]
-        return tuple(
-            (message, p)
-            for p in live
-            if self._owed[p]
-            for message, (_, bit, _) in self._sends.items()
-            if self._owed[p] & bit and (not self.bounds.cuts_sends or any(self._known[q] & bit for q in live))
-        )
+        # With partial sends, only the messages in the causal past of a live process count.
+        counted = reduce(or_, (self._known[p] for p in live), 0) if self.bounds.cuts_sends else -1
+        owed = [(p, self._owed[p] & counted) for p in live if self._owed[p]]
+        return tuple((message, p) for p, mask in owed for message, (_, bit, _) in self._sends.items() if mask & bit)
 
     def _after_send(self, local: LocalState, step: Step, message: Message, *options: bool) -> Effect:
         sender, bit = message.sender, 1 << len(self._sends)
@@ -77,10 +76,10 @@ class QuickRun(SharingRun):
 
     def _apply(self, local: LocalState, process: int, step: Step, packet_past: int) -> Effect:
         """Return the effect of a step. It may also use the messages in the causal past of the packet that it takes."""
-        find_send = partial(self._find_send, process=process, packet_past=packet_past)
-        delivered = list(map(find_send, step.delivered))
-        violated, is_atomic = set(), type(step.delivered) is AtomicDelivery
+        delivered = [self._find_send(message, process, packet_past) for message in step.delivered]
+        is_atomic = type(step.delivered) is AtomicDelivery
         together = sum({bit for _, bit, _ in delivered}) if is_atomic else 0
+        violated = set()
         for _, bit, past in delivered:
             if not self._owed[process] & bit:
                 violated.add(INTEGRITY.name)
@@ -88,12 +87,21 @@ class QuickRun(SharingRun):
                 violated.add(CAUSAL_ORDER.name)
             self._owed[process] &= ~bit
             self._known[process] |= past | bit
-        transits = tuple(
-            Transit(packet, find_send(packet.message)[0] if isinstance(packet, Packet) else None)
-            for packet in sorted(step.packets, key=lambda packet: packet.to)
-        )
-        after = LocalState(step.state, sent=local.sent, last=transits)
-        return Effect(after, transits, tuple(sent.message for sent, _, _ in delivered), frozenset(violated), is_atomic)
+        transits = []
+        for packet in sorted(step.packets, key=attrgetter("to")):
+            sent = self._find_send(packet.message, process, packet_past)[0] if isinstance(packet, Packet) else None
+            transits.append(Transit(packet, sent))
+        after = LocalState(step.state, sent=local.sent, last=tuple(transits))
+        return Effect(after, after.last, tuple(step.delivered), frozenset(violated), is_atomic)
+
+    def _apply_effect(self, step: StepTaken, process: int, effect: Effect) -> StepTaken:
+        """Apply an effect, and report only its deliveries and violations."""
+        self.locals[process] = effect.local
+        for packet, sent, _ in effect.transmitted:
+            self._packet_count += 1
+            self.in_transit[self._packet_count] = Transit(packet, sent, self._packet_count)
+        deliveries = tuple([(message, process) for message in effect.delivered])
+        return StepTaken(step.event, deliveries=deliveries, wrong=effect.violated)
 
     def _find_send(self, message: Message, process: int, packet_past: int) -> tuple[Sent, int, int]:
         """Return the send of a message that a process delivers or transmits. Raises UnknownMessage if it lacks it."""

@@ -26,12 +26,14 @@ from ..failures import replay_failure
 from .call_cache import CachedCalls, SharingRun
 from .quick_run import QuickRun, UnknownMessage, allows_quick_runs
 from .shrinking import Shrinker
-from .walks import OnStep, Walk, draw_biases
+from .walks import OnStep, Walk, draw_biases, list_own_steps
 
 SMALL_SENDS = 2
 """A violation is *deep* if it needs more sends. Others, like a lost packet, are often what the user expects."""
 STEPS_AFTER_VIOLATION = 1_500
 """A search that ends early takes this many more steps, under half a second: one bug often violates two properties."""
+STEPS_AFTER_MISSING_DELIVERY = 20_000
+"""Or this many, with faults: one that loses a message can often cause a wrong delivery, which decides the exit code."""
 ENDED_EARLY = "a violation was found; --property searches for one that is left open"
 
 
@@ -93,11 +95,18 @@ class GuidedSearch:
         self._undecided = dict(self._properties)  # the properties that are not violated yet
         self._sought = list_sought(self._undecided)
         self._shared_steps: dict[Any, Any] = {}
+        self.last_step = inf  # at which the search may end; see `end_soon`
 
     @property
     def is_decided(self) -> bool:
         """Whether every property is violated for which the search would go on."""
         return self._undecided.keys().isdisjoint(self._sought)
+
+    @property
+    def awaits_wrong_delivery(self) -> bool:
+        """Whether `STEPS_AFTER_MISSING_DELIVERY` applies to the violations so far."""
+        exit_codes = map(violation_exit_code, self.statistics.found)
+        return any(self.bounds.faults) and not self.is_decided and VIOLATED not in exit_codes
 
     @property
     def takes_quick_runs(self) -> bool:
@@ -128,17 +137,23 @@ class GuidedSearch:
         return stats
 
     def take_runs(self, runs: float, watch: LimitMonitor, ends_early: bool) -> Iterator[Walk]:
-        """Take the runs of `run` under the caller's monitor, and yield each once it is counted."""
-        stats, last_step = self.statistics, inf
-        while not self.is_decided and stats.runs < runs and stats.steps < last_step and not watch.is_interrupted():
-            walk = self._run_once(watch)
-            if ends_early and any(self._may_end_with(name, watch) for name in sorted(walk.violations)):
-                last_step = min(last_step, stats.steps + STEPS_AFTER_VIOLATION)
-            yield walk
+        """Take the runs of `run` under the caller's monitor, and yield each once it is counted.
 
-    def _may_end_with(self, name: str, watch: LimitMonitor) -> bool:
-        """Return whether a violation is deep, or has the exit code that no other violation would change."""
-        return violation_exit_code(name) == VIOLATED or self.is_deep(name, watch)
+        A violation may end them if it is deep, or has the exit code that no other violation would change.
+        """
+        while not self.is_decided and self.statistics.runs < runs and not watch.is_interrupted():
+            walk = self._run_once(watch)
+            for name in sorted(walk.violations) if ends_early else ():
+                if violation_exit_code(name) == VIOLATED or self.is_deep(name, watch):
+                    self.end_soon()
+            yield walk
+            if ends_early and self.statistics.steps >= self.last_step:
+                return
+
+    def end_soon(self) -> None:
+        """Lower `last_step`, after a violation with which the search may end."""
+        further = STEPS_AFTER_MISSING_DELIVERY if self.awaits_wrong_delivery else STEPS_AFTER_VIOLATION
+        self.last_step = min(self.last_step, self.statistics.steps + further)
 
     def is_deep(self, name: str, watch: LimitMonitor) -> bool:
         """Return whether the violation of a property has more than `SMALL_SENDS` sends, even after shrinking."""
@@ -203,10 +218,11 @@ class GuidedSearch:
 
     def _walk(self, run: Run) -> tuple[Walk, Monitor]:
         """Take the steps that the seed has for the next run. Raises the failure of the model or a property."""
-        rng = Random(f"{self.seed} {self.statistics.runs + 1}")
+        number = self.statistics.runs + 1
+        rng = Random(f"{self.seed} {number}")
         properties = tuple(self._undecided.values())
         monitor = Monitor(properties)
-        walk = Walk(run, monitor, draw_biases(self.bounds, rng), rng, self._on_step)
+        walk = Walk(run, monitor, draw_biases(self.bounds, rng, list_own_steps(self.calls), number), rng, self._on_step)
         try:
             walk.execute()
         except (ImpureModel, UnknownMessage):

@@ -134,6 +134,7 @@ def test_a_failure_of_the_model_in_a_sampled_run_is_reported_with_that_run(tmp_p
 def test_a_check_that_samples_first_has_the_verdict_of_one_that_does_not(at_once, monkeypatch):
     monkeypatch.setattr(walks, "MAX_STEPS", 25)
     monkeypatch.setattr("precede.checker.search.directed.search.STEPS_AFTER_VIOLATION", 50)
+    monkeypatch.setattr("precede.checker.search.directed.search.STEPS_AFTER_MISSING_DELIVERY", 100)
     tally = Counter()
     for seed in range(36):
         monkeypatch.setattr("precede.checker.search.directed.search.SMALL_SENDS", seed % 4 // 3 * 2)  # 0 or 2
@@ -369,7 +370,29 @@ def test_a_real_search_is_paused_again_and_again(at_once, sends, monkeypatch):
 
 
 @pytest.mark.slow
-def test_a_missing_delivery_after_a_restart_does_not_hide_the_wrong_one(tmp_path):
+@pytest.mark.parametrize(
+    ("model", "options", "violated", "exit_code"),
+    [
+        ("SeqWrap", {"sends": 8, "duplicates": 1}, "Integrity", 12),
+        ("Repeat", {"sends": 6, "losses": 1}, "Integrity", 12),
+        ("StableGc", {"sends": 5, "crashes": 1, "partial_sends": True}, "Agreement", 12),
+        ("Snapshot", {"sends": 6, "crashes": 1, "restarts": 1}, "CausalOrder", 12),
+        ("DelayedAck", {"sends": 6}, "CausalOrder", 12),
+        ("Spill", {"sends": 6}, "CausalOrder", 12),
+        ("IdLease", {"sends": 6, "crashes": 1, "restarts": 1}, "Delivery", 11),
+    ],
+)
+def test_directed_runs_end_a_check_whose_bug_needs_a_step_at_one_moment(model, options, violated, exit_code, tmp_path):
     (tmp_path / "fault_bugs.py").write_text(USER_FILES["fault_bugs.py"].read_text())
-    report = run_check(CheckOptions(model=f"{tmp_path}/fault_bugs.py:Snapshot", sends=6, crashes=1, restarts=1))
-    assert (list_violated(report.result), report.exit_code) == (["CausalOrder", "Delivery"], 12)
+    report = run_check(CheckOptions(model=f"{tmp_path}/fault_bugs.py:{model}", **options))
+    assert violated in list_violated(report.result)
+    assert (report.result.search, report.exit_code) == ("directed", exit_code) and report.result.transitions < 25_000
+
+
+@pytest.mark.parametrize(("options", "waits"), [({}, False), ({"crashes": 1}, True)], ids=["plain", "faults"])
+def test_a_missing_delivery_ends_runs_with_faults_only_later(small_model, options, waits, monkeypatch):
+    monkeypatch.setattr("precede.checker.search.directed.search.STEPS_AFTER_MISSING_DELIVERY", 2_000)
+    search = PausedSearch(small_model, sends=3, **options)
+    result = search.run(6_000)
+    assert (result.search, list_violated(result)) == ("directed", ["Delivery"])
+    assert (result.transitions > 2_000, "found so far: Delivery" in search.log.getvalue()) == (waits, waits)

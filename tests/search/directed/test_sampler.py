@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
+from itertools import islice
+from math import inf
 from pathlib import Path
 from random import Random
 
@@ -16,13 +18,13 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.result import FaultEvent
+from precede.checker.core.result import FaultEvent, InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.search.directed.call_cache import CachedCalls
 from precede.checker.search.directed.quick_run import QuickRun, UnknownMessage, allows_quick_runs
 from precede.checker.search.directed.search import GuidedSearch
-from precede.checker.search.directed.walks import Walk, draw_biases
+from precede.checker.search.directed.walks import Moment, Walk, draw_biases, draw_moments, list_own_steps
 from precede.checker.support.errors import ModelError
 from tests.common.fixtures.random_problems import draw_problem, explore_problem
 from tests.common.oracles.reference_explorer import TooManyStates
@@ -33,7 +35,7 @@ FAULTY = Path(__file__).parents[2] / "cases" / "speed" / "deep_faults.py"
 
 def walk(run, seed):
     rng = Random(seed)
-    taken = Walk(run, Monitor(DELIVERIES), draw_biases(run.bounds, rng), rng)
+    taken = Walk(run, Monitor(DELIVERIES), draw_biases(run.bounds, rng, list_own_steps(run.calls), seed), rng)
     taken.execute()
     return taken
 
@@ -76,6 +78,73 @@ def test_each_deep_bug_of_the_benchmarks_is_met_in_the_first_pause(case, violate
 )
 def test_a_deep_bug_that_needs_a_fault_is_met_in_the_first_pause(model, options, violated):
     assert violated in first_violations(f"{FAULTY}:{model}", 8_000, **options)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("model", "options", "violated", "runs"),
+    [
+        ("SeqWrap", {"sends": 8, "duplicates": 1}, "Integrity", 200),
+        ("Repeat", {"sends": 6, "losses": 1}, "Integrity", 200),
+        ("StableGc", {"sends": 5, "crashes": 1, "partial_sends": True}, "Delivery", 400),
+        ("Snapshot", {"sends": 6, "crashes": 1, "restarts": 1}, "CausalOrder", 400),
+        ("DelayedAck", {"sends": 6}, "CausalOrder", 1_000),
+        ("Spill", {"sends": 6}, "CausalOrder", 200),
+        ("IdLease", {"sends": 6, "crashes": 1, "restarts": 1}, "Delivery", 200),
+    ],
+)
+def test_a_bug_that_needs_a_step_at_one_moment_is_met_once_in_so_many_runs(model, options, violated, runs, tmp_path):
+    """Three hits are asked for, so that one lucky seed does not pass."""
+    (tmp_path / "fault_bugs.py").write_text(USER_FILES["fault_bugs.py"].read_text())
+    problem = CheckOptions(model=f"{tmp_path}/fault_bugs.py:{model}", **options).build_problem()
+    calls = CachedCalls(problem.calls.loaded, problem.bounds)
+    hits = (seed for seed in range(3 * runs) if violated in walk(QuickRun(calls, problem.bounds), seed).violations)
+    assert len(list(islice(hits, 3))) == 3
+
+
+@pytest.mark.slow
+def test_prompt_runs_leave_enough_lazy_ones_for_a_wrong_order_in_a_model_with_signals():
+    options = {"reading": "SA-6b", "set": "K=5", "processes": 4, "sends": 6, "property": "CausalOrder"}
+    assert check("sa", search="directed", runs=300, **options).exit_code == 12
+
+
+def test_a_late_moment_is_as_likely_as_an_early_one():
+    bounds, rng = Bounds(3, 8, crashes=1), Random(0)
+    biases = draw_biases(bounds, rng)._replace(sends=8, is_prompt=True, fault=1.0)
+    moments = (moment for _ in range(4_500) for moment in draw_moments(bounds, biases, (), rng))
+    crashes = Counter(moment.sends for moment in moments if moment.action == "crash")
+    assert crashes == pytest.approx(dict.fromkeys(range(9), 500), rel=0.15)
+
+
+def test_some_runs_with_faults_use_only_two_or_three_of_many_processes():
+    sizes = Counter(len(draw_biases(Bounds(8, 6, losses=1), Random(n), (), n).members) for n in range(1_000))
+    assert min(sizes[2], sizes[3]) > 120 and sizes[8] > 500
+
+
+@pytest.mark.parametrize(
+    ("moments", "steps"),
+    [
+        ((), "send receive internal receive " * 2),
+        ((Moment(1, 0, "hold"), Moment(2, 0, "release")), "send send receive receive " + "internal receive " * 2),
+        ((Moment(0, 0, "internal"), Moment(2, inf, "internal")), "send receive send receive internal"),
+        ((Moment(2, 2, "lose"),), "send receive internal receive send receive internal lose"),
+        ((Moment(1, inf, "crash"), Moment(1, 0, "restart")), "send receive internal receive crash restart send"),
+    ],
+    ids=["none", "hold", "internal", "lose", "restart"],
+)
+def test_a_prompt_run_takes_each_step_at_once_unless_a_moment_says_otherwise(moments, steps, tmp_path):
+    """`Spill` sends each message to a broker, which forwards it in an internal step."""
+    (tmp_path / "fault_bugs.py").write_text(USER_FILES["fault_bugs.py"].read_text())
+    bounds, rng = Bounds(2, 2, dests="unicast", losses=1, crashes=1, restarts=1), Random(0)
+    biases = draw_biases(bounds, rng)._replace(
+        sends=2, is_uniform=False, is_prompt=True, warm_up=0, quiet=0, all_catch_up=True, moments=moments
+    )
+    calls = CachedCalls(load_model(f"{tmp_path}/fault_bugs.py:Spill"), bounds)
+    taken = Walk(Run(calls, bounds), Monitor(()), biases._replace(internal_step=0.0), rng)
+    taken.execute()
+    names = {SendEvent: "send", ReceiveEvent: "receive", InternalEvent: "internal"}
+    kinds = [names.get(type(event)) or event.kind for event in taken.schedule]
+    assert kinds[: len(steps.split())] == steps.split()
 
 
 @pytest.mark.slow
