@@ -11,6 +11,8 @@ import pytest
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
+from precede.checker.core.loading.labels import ModuleLabels
+from precede.checker.core.loading.user_code import execute_module
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.models.catalog import CATALOG
@@ -61,6 +63,12 @@ def test_the_module_of_a_model_has_the_loader_that_python_3_15_demands(tmp_path:
         assert "__marks__" in vars(module) and module.__spec__.loader is module.__loader__
         assert module.__loader__.get_source(module.__spec__.name) == Path(module.__file__).read_text("utf-8")
         assert not module.__spec__.has_location  # else an audit would send it to Spark's workers as a module
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_copy_of_a_package_imports_its_modules_without_a_warning() -> None:
+    code = compile("from . import decoder", "__init__.py", "exec")
+    assert execute_module(code, ModuleLabels(), "json__counted", None, "json").decoder is sys.modules["json.decoder"]
 
 
 def with_line(line: str) -> str:

@@ -104,8 +104,11 @@ def execute_module(
         module.__package__ = package
         # Since Python 3.15, formatting a traceback warns of a module without a loader in its spec. The spec has no
         # location, because the module cannot be imported by this name.
-        module.__loader__ = SourceFileLoader(module.__name__, file or "")
-        module.__spec__ = ModuleSpec(module.__name__, module.__loader__)
+        spec_name = module.__name__
+        if package:  # a relative import warns unless the spec lies in the package, also for a copy of its __init__.py
+            spec_name = f"{package}.{spec_name.rpartition('.')[2]}"
+        module.__loader__ = SourceFileLoader(spec_name, file or "")
+        module.__spec__ = ModuleSpec(spec_name, module.__loader__)
         module.__dict__.update(labels.namespace())
         sys.modules[module.__name__] = module
         try:
