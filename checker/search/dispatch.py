@@ -360,7 +360,7 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
         states, calls = _estimate_size(problem, engines)
         may_buffer = may_only_buffer(problem.calls, problem.bounds, problem.properties, None)
         is_small = states < SMALL_PROBLEM_STATES
-        is_left_to_states = is_small or not is_long_search(problem.bounds)  # by the rules below
+        is_left_to_states = is_small or not is_long_search(problem.bounds)  # see `is_faster_than_states`
         has_costly_calls = calls >= MANY_CALLS and not problem.calls.loaded.built_in
         if may_buffer and has_costly_calls and is_left_to_states:
             result = _try_buffers(problem, engines)

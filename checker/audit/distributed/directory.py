@@ -55,6 +55,8 @@ def build_directory(ranges: Ranges) -> Directory:
     first_events, by_last_event = _order_identities(surveys)
     destinations = list(dict.fromkeys(name for survey in surveys for name in survey.destinations))
     too_many = CannotPartition(f"it has more than {MAX_PROCESSES:,} processes")
+    # A survey cuts its lists off just beyond MAX_IDENTITIES, so longer ones may be incomplete. The processes
+    # themselves are counted below, once their names are resolved.
     if max(len(first_events), len(destinations)) > MAX_IDENTITIES:
         raise too_many
     common = _choose_common_values(surveys)

@@ -84,7 +84,10 @@ def flatten_record(record: Record, depth: int = MAX_DEPTH) -> Record:
 
 
 def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int, default: str) -> pa.Table:
-    """Convert entries to an `EVENTS` table. `default` is the execution name for events that have none."""
+    """Convert entries to an `EVENTS` table. `default` is the execution name for events that have none.
+
+    Skipped lines follow the events of their batch, so the rows are not in the order of the lines.
+    """
     parts = [EVENTS.empty_table()]
     for batch in take_batches(entries, BATCH_SIZE):
         records = [record for _, record in batch if isinstance(record, dict)]

@@ -31,9 +31,10 @@ _all_scalars = SCALAR_TYPES.issuperset
 
 
 def is_plain(value: Any, levels: int = MAX_DEPTH) -> bool:
-    """Return whether `value` is at most `levels` levels of tuples and frozensets of scalars: a valid, immutable state.
+    """Return whether `value` is nested tuples and frozensets of scalars, and so is a valid, immutable state.
 
-    This is many times as fast as `copy_value`, because it takes a whole level of the value at a time, in C.
+    It may have so many `levels`, of which the scalars are one. This test is many times as fast as `copy_value`, because
+    it takes a whole level of the value at a time, in C.
     """
     level = [value]
     for _ in range(levels):

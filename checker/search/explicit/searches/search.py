@@ -293,13 +293,17 @@ class Search:
         while True:  # until no step is missing; each pass may have lengthened the state vectors
             rows = pad_states(rows, len(self.initial))
             buffers = self.reset_buffers(len(rows))
+            # Record even the properties that are violated already: the reduced search reads them to rebuild a run.
             buffers.found.mask[0] = 0
             expand_states(self.space.kernel_tables, buffers, rows, rows, numbers)
             if not buffers.missing.row_count[0]:
                 return buffers
             if buffers.missing.length[0]:
                 self.widen(int(buffers.missing.length[0]))
+            # Unlike `self.compute_missing`, this does not stop at an interrupt: the callers need all successors.
             self.space.compute_missing(buffers.missing, lambda: False)
+            # For global properties, depth-first search has states expanded here before it expands them itself. Their
+            # steps are then never missing again, so this is the only chance to check them.
             if self.monitor.active and self.monitor.global_monitor.items:
                 self.monitor.check_new_steps(buffers.missing)
 
