@@ -1,5 +1,4 @@
-// To the search, a dash before a word means "without this word", so a flag such as --sends would find nothing.
-const query = document.querySelector(".md-search__input");
-query.addEventListener("input", () => {
-  query.value = query.value.replace(/(^|\s)--(?=\w)/g, "$1");
-});
+// Mark the short flags in sentences, so that no line ends after their dashes.
+for (const code of document.querySelectorAll(":not(pre) > code")) {
+  code.classList.toggle("flag", /^--.{1,22}$/.test(code.textContent));
+}

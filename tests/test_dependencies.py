@@ -105,5 +105,6 @@ def test_the_newest_versions_work_on_the_newest_python(tmp_path):
 def test_the_lock_file_pins_an_allowed_version_of_every_dependency():
     lines = [line for line in (ROOT / ".ci/constraints.txt").read_text().splitlines() if not line.startswith("#")]
     pinned = {canonicalize_name(each.name): next(iter(each.specifier)).version for each in requirements(lines)}
-    for each in requirements(PROJECT["dependencies"] + PROJECT["optional-dependencies"]["test"]):
+    extras = PROJECT["optional-dependencies"]
+    for each in requirements(PROJECT["dependencies"] + extras["test"] + extras["docs"]):
         assert pinned[canonicalize_name(each.name)] in each.specifier, each

@@ -9,7 +9,6 @@ import re
 import runpy
 import shlex
 import shutil
-import subprocess
 import sys
 import threading
 from contextlib import contextmanager
@@ -169,19 +168,6 @@ def test_the_download_is_at_most_20_megabytes_without_z3_and_has_its_licences(bu
     licences = (built / "licences.txt").read_text("utf-8")
     for name in ("@codemirror/view", "pyodide", "numpy", "networkx", "z3-solver", "click", "rich"):
         assert f"\n==== {name}, " in licences
-
-
-@pytest.mark.slow
-def test_without_npm_a_site_builds_and_says_what_is_missing(tmp_path):
-    pytest.importorskip("mkdocs")
-    shutil.copytree(ROOT / "docs/playground", tmp_path / "docs/playground")
-    (tmp_path / "docs/index.md").write_text("[Play](playground/index.html)")
-    settings = {"site_name": "precede", "hooks": [str(ROOT / "docs/playground/hook.py")]}
-    (tmp_path / "mkdocs.yml").write_text(json.dumps(settings))
-    command = [sys.executable, "-m", "mkdocs", "build", "--strict"]
-    subprocess.run(command, cwd=tmp_path, env=os.environ | {"PATH": ""}, check=True)
-    (page,) = (tmp_path / "site/playground").iterdir()
-    assert "Node.js and npm are not installed" in page.read_text("utf-8")
 
 
 def test_the_pins_name_no_address():

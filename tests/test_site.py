@@ -1,30 +1,38 @@
-"""Tests of the site, built without its playable pages and served on loopback. CI builds the whole site."""
+"""Tests of the site (docs/build_site.py), without its playable pages and served on loopback. CI builds all of it."""
 
+import re
+import runpy
+import subprocess
+import sys
 import threading
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from urllib.parse import quote_plus, urldefrag
 
 import pytest
 
-from tests.common.support.browser import find, requested_urls, texts
+from tests.common.support.browser import console_messages, find, overflows, phone_screen, press, requested_urls, texts
 
 ROOT = Path(__file__).parents[1]
+SCRIPT = ROOT / "docs/build_site.py"
+SEARCH_DIALOG = "[...document.body.children].find((element) => element.shadowRoot)?.shadowRoot"
 pytestmark = pytest.mark.external
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory):
-    """The address of the site."""
-    pytest.importorskip("material", reason="needs the extra docs")
-    from mkdocs.commands.build import build
-    from mkdocs.config import load_config
-
+def built(tmp_path_factory):
+    """The folder of the site's HTML."""
+    pytest.importorskip("zensical", reason="needs the extra docs")
     folder = tmp_path_factory.mktemp("site")
-    config = load_config(str(ROOT / "mkdocs.yml"), site_dir=str(folder), strict=False, hooks=["docs/site_hooks.py"])
-    config.hooks["docs/site_hooks.py"].PLAYABLE.clear()
-    build(config)
-    with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=folder)) as server:
+    subprocess.run([sys.executable, SCRIPT, "--text-only", folder], check=True)
+    return folder / "html"
+
+
+@pytest.fixture(scope="module")
+def site(built):
+    """The address of the site."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=built)) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield f"http://127.0.0.1:{server.server_port}/"
         server.shutdown()
@@ -33,6 +41,7 @@ def site(tmp_path_factory):
 def test_the_home_page_is_the_readme_and_its_links_to_sources_open_as_pages(browser, site):
     browser.get(site)
     assert any(heading.startswith("The four papers") for heading in texts(browser, "h2"))
+    assert texts(browser, 'article a[href="playground/index.html"]') == ["a playground"]
     browser.get(find(browser, 'a[href$="ks_safety.py.html"]')[0].get_attribute("href"))
     assert "safety" in texts(browser, ".highlight .nf")
 
@@ -40,23 +49,80 @@ def test_the_home_page_is_the_readme_and_its_links_to_sources_open_as_pages(brow
 def test_in_a_wide_window_a_tab_leads_to_each_kind_of_playable_page(browser, site):
     browser.get(site)
     tabs = {tab.text: tab.get_attribute("href") for tab in find(browser, ".md-tabs__link")}
-    for title, folder in {"Course": "course", "Example runs": "examples", "Gallery": "gallery"}.items():
+    folders = {"Playground": "playground", "Course": "course", "Example runs": "examples", "Gallery": "gallery"}
+    for title, folder in folders.items():
         assert tabs[title] == f"{site}{folder}/index.html"
     assert tabs["Contents"] == f"{site}contents.html"  # the playground links to it
 
 
-def test_the_search_finds_a_flag_and_nothing_is_loaded_from_another_host(browser, site):
+def search(browser, site, words):
+    """Return the pages that the search finds, best first."""
     from selenium.webdriver.support.wait import WebDriverWait
 
-    requested_urls(browser)
     browser.get(site)
-    find(browser, ".md-search__input")[0].send_keys("--partial-sends")
-    WebDriverWait(browser, 120).until(
-        lambda _: find(browser, '.md-search-result__link[href*="interface.html?h=partial"]')
-    )
+    wait = WebDriverWait(browser, 120).until
+    field = wait(lambda _: browser.execute_script(f"return {SEARCH_DIALOG}?.querySelector('input')"))
+    find(browser, ".md-search__button")[0].click()
+    wait(lambda _: field.is_displayed())
+    field.click()
+    press(browser, words)
+    # Each key starts a search, whose results carry its words.
+    links = f"return [...{SEARCH_DIALOG}.querySelectorAll('a[href]')].map((link) => link.href)"
+    query = f"?h={quote_plus(words)}"
+    found = wait(lambda _: [link for link in browser.execute_script(links) if urldefrag(link).url.endswith(query)])
+    return [link.removeprefix(site).partition("?")[0] for link in found]
+
+
+def test_the_search_finds_a_flag_and_nothing_is_loaded_from_another_host(browser, site):
+    requested_urls(browser)
+    console_messages(browser)
+    assert "reference/model-interface.html" in search(browser, site, "--partial-sends")
     assert [url for url in requested_urls(browser) if not url.startswith((site, "data:"))] == []
+    assert console_messages(browser) == []
+
+
+def test_the_search_leads_to_the_concept_of_a_vector_clock_first(browser, site):
+    assert search(browser, site, "vector clock")[0] == "concepts.html"
+
+
+def test_no_page_or_style_names_a_resource_on_another_host(built):
+    resource = re.compile(r"""(?:src=|<link [^>]*href=|url\(|@import )["']?(?:https?:)?//""")
+    files = [*built.rglob("*.html"), *built.rglob("*.css")]
+    assert len(files) > 100 and [file.name for file in files if resource.search(file.read_text("utf-8"))] == []
+
+
+def test_a_tab_shows_a_file_of_the_repository_in_colour_and_fits_a_phone(browser, site):
+    browser.get(f"{site}one-page.html")
+    find(browser, ".tabbed-labels label")[1].click()
+    python, tla = find(browser, ".tabbed-block")[:2]
+    assert tla.is_displayed() and not python.is_displayed()
+    assert texts(browser, ".tabbed-block code")[1] == (ROOT / "tla/one_page/KS.tla").read_text("utf-8")
+    assert "EXTENDS" in texts(browser, ".tabbed-block .k")
+    assert "--property Minimality" in texts(browser, "code.flag")
+    with phone_screen(browser):
+        assert not overflows(browser, "html")
 
 
 def test_the_reference_of_functions_has_the_interface_of_a_model(browser, site):
     browser.get(f"{site}reference/functions.html")
     assert len(find(browser, 'h2[id="precedemodelsstep"], h2[id="precedemodelsmodel"]')) == 2
+
+
+def test_without_npm_the_playground_is_a_page_that_says_what_is_missing(tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    runpy.run_path(str(SCRIPT))["write_playground"](tmp_path / "playground")
+    (page,) = (tmp_path / "playground").iterdir()
+    assert page.name == "index.html" and "Node.js and npm are not installed" in page.read_text("utf-8")
+
+
+def test_a_link_to_a_missing_playable_page_is_found(tmp_path):
+    (tmp_path / "index.md").write_text("[home](index.md#top), [play](gallery/KS-1.html)")
+    (message,) = runpy.run_path(str(SCRIPT))["find_broken_links"](tmp_path)
+    assert message.endswith("index.md: the link gallery/KS-1.html leads to no file")
+
+
+def test_a_folder_with_other_files_is_refused_and_left_as_it_is(tmp_path):
+    (tmp_path / "markdown").mkdir()
+    ended = subprocess.run([sys.executable, SCRIPT, "--text-only", tmp_path], capture_output=True, text=True)
+    assert ended.returncode == 2 and "name an empty folder" in ended.stderr
+    assert list(tmp_path.rglob("*")) == [tmp_path / "markdown"]

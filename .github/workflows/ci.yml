@@ -31,6 +31,12 @@ jobs:
           java-version: "17"
       - name: Install what .ci/run can install only as root
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends spin redis-server
+      - name: Keep the gallery's cache, in which each run records its own inputs
+        uses: actions/cache@v6
+        with:
+          path: build/gallery
+          key: gallery-${{ github.sha }}
+          restore-keys: gallery-
       - run: .ci/run
 
   sweep:

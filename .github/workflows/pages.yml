@@ -24,12 +24,12 @@ jobs:
         with:
           node-version: "22"
       - run: python -m pip install -c .ci/constraints.txt -e '.[docs]'
-      - name: Build the playground, which mkdocs would leave out if a download failed
+      - name: Build the playground, which the next step would leave out if a download failed
         run: python docs/playground/build.py --no-serve
-      - run: mkdocs build --strict
+      - run: python docs/build_site.py
       - uses: actions/upload-pages-artifact@v5
         with:
-          path: site
+          path: build/site/html
 
   deploy:
     needs: build

@@ -52,7 +52,7 @@ PAPERS = {
 
 WITHOUT_MANUAL = (
     "<main><h1>The manual is not on this server</h1><p>It is in the folder docs of precede's repository, where "
-    "<code>mkdocs build</code> writes a site with both the manual and the playground.</p>"
+    "<code>python docs/build_site.py</code> writes a site with both the manual and the playground.</p>"
     '<p><a href="playground/index.html">Back to the playground</a></p></main>'
 )
 """The target of the playground's link to the manual, if the playground is built alone."""

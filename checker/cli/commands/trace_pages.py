@@ -26,6 +26,8 @@ if TYPE_CHECKING:
     from precede.checker.output.viewer.replay import ModelSource
     from precede.checker.tlc.traces.tla_trace import TlaTrace
 
+GALLERY_TITLE = "Counterexamples and witnesses"
+
 
 @takes_program()
 @click.command()
@@ -95,7 +97,7 @@ def _build_document(
 @click.command()
 @click.argument("files", nargs=-1, type=click.Path(path_type=Path), metavar="[FILE...]")
 @click.option("-o", "--output", required=True, type=click.Path(path_type=Path), metavar="FOLDER", help="The folder.")
-@click.option("--title", default="Counterexamples and witnesses", show_default=True, help="The title of the gallery.")
+@click.option("--title", default=GALLERY_TITLE, show_default=True, help="The title of the gallery.")
 def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
     """Write a gallery: index.html with chapters, a search and a picture of each run, and a page to play each.
 
