@@ -40,8 +40,9 @@ PLAYABLE_COMMANDS = {
 """The arguments of Python that write each folder of playable pages, without that folder."""
 BACK_LINK = '<body>\n<p><a href="../index.html">The precede manual</a></p>'
 
-LINK = re.compile(r"(?<=\]\()(?![a-z]+:|#)[^)#\s]+")
-"""The path of a relative Markdown link."""
+LINK = re.compile(r"(?<=[^[]\]\()(?![a-z]+:|#)[^)#\s]+")
+"""The path of a relative Markdown link. Its text is not empty, since `[](A)` is a formula of TLA+."""
+HTML_LINK = re.compile(r'<(?:a|img) [^>]*?(?:href|src)="(?![a-z]+:|/)([^"#]+)')
 IMAGE = re.compile(r"!\[[^]]*\]\(([^)]+)\)")
 COUNTEREXAMPLE = re.compile(r"\[picture\]\(\S+/counterexamples/(\S+)\.svg\)")
 INCLUDED_FILE = re.compile(r'^( *)--8<-- "(.*)"\n', re.MULTILINE)
@@ -135,16 +136,6 @@ def write_playable_pages(folder: Path) -> None:
         index.write_text(index.read_text("utf-8").replace("<body>", BACK_LINK, 1), "utf-8")
 
 
-def find_broken_links(folder: Path) -> Iterator[str]:
-    """Yield each link to a missing picture or playable page. Zensical checks only the links between Markdown pages."""
-    for page in folder.rglob("*.md"):
-        if _is_source(page.stem):
-            continue
-        for link in LINK.findall(page.read_text("utf-8")):
-            if not (page.parent / link).is_file():
-                yield f"{page}: the link {link} leads to no file"
-
-
 def format_settings() -> str:
     """Return Zensical's settings, with a navigation made of the sections and tables of index.md."""
     # The playable pages have no sidebar in which the rest of a section would show, so each gets a tab of its own.
@@ -169,6 +160,16 @@ def build_html(settings: Path) -> None:
     cli(["build", "--clean", "--strict", "--config-file", str(settings)], standalone_mode=False)
 
 
+def find_broken_links(site: Path) -> Iterator[str]:
+    """Yield each link to a missing picture or playable page. Zensical checks only the links between Markdown pages."""
+    for page in site.rglob("*.html"):
+        if page.relative_to(site).parts[0] in PLAYABLE_TITLES:
+            continue
+        for link in sorted(set(HTML_LINK.findall(page.read_text("utf-8")))):
+            if not (page.parent / link).exists():
+                yield f"{page}: the link {link} leads to no file"
+
+
 def main() -> None:
     """Build the site. A broken link is an error."""
     parser = argparse.ArgumentParser(description="Write the manual to FOLDER/markdown, and its site to FOLDER/html.")
@@ -187,10 +188,12 @@ def main() -> None:
     if not options.text_only:
         write_playground(markdown / "playground")
         write_playable_pages(markdown)
-        if broken := list(find_broken_links(markdown)):
-            sys.exit("\n".join(broken))
     build_html(settings)
-    print(f"any web server can publish the folder {options.folder / 'html'}")
+
+    site = options.folder / "html"
+    if not options.text_only and (broken := list(find_broken_links(site))):
+        sys.exit("\n".join(broken))
+    print(f"any web server can publish the folder {site}")
 
 
 if __name__ == "__main__":

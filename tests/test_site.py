@@ -116,9 +116,9 @@ def test_without_npm_the_playground_is_a_page_that_says_what_is_missing(tmp_path
 
 
 def test_a_link_to_a_missing_playable_page_is_found(tmp_path):
-    (tmp_path / "index.md").write_text("[home](index.md#top), [play](gallery/KS-1.html)")
+    (tmp_path / "index.html").write_text('<a href="index.html#top">[](A)</a> <a href="gallery/KS-1.html">play</a>')
     (message,) = runpy.run_path(str(SCRIPT))["find_broken_links"](tmp_path)
-    assert message.endswith("index.md: the link gallery/KS-1.html leads to no file")
+    assert message.endswith("index.html: the link gallery/KS-1.html leads to no file")
 
 
 def test_a_folder_with_other_files_is_refused_and_left_as_it_is(tmp_path):
