@@ -157,7 +157,10 @@ def build_html(settings: Path) -> None:
 
     lexers.LEXERS["TlaLexer"] = (TlaLexer.__module__, "TLA+", ("tla",), (), ())
     lexers._lexer_cache["TLA+"] = TlaLexer
-    cli(["build", "--clean", "--strict", "--config-file", str(settings)], standalone_mode=False)
+    try:
+        cli(["build", "--clean", "--strict", "--config-file", str(settings)], standalone_mode=False)
+    except RuntimeError as error:  # such as a broken link, which it has printed
+        sys.exit(f"Zensical: {error}")
 
 
 def find_broken_links(site: Path) -> Iterator[str]:
