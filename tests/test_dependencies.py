@@ -102,6 +102,17 @@ def test_the_newest_versions_work_on_the_newest_python(tmp_path):
     output(python, "-m", "pytest", "-n0", "-p", "no:cacheprovider", *files, cwd=tmp_path)
 
 
+@pytest.mark.external
+def test_the_z3_of_each_other_system_decides_all_written_theorems(tmp_path):
+    lines = [line for line in (ROOT / ".ci/constraints.txt").read_text().splitlines() if line.startswith("z3-solver")]
+    (pin,) = (each for each in map(Requirement, lines) if not each.marker.evaluate())
+    output(sys.executable, "-m", "pip", "install", "--target", tmp_path, f"{pin.name}{pin.specifier}", cwd=tmp_path)
+    # Python looks in the current folder first, so the commands import that Z3.
+    version = output(sys.executable, "-c", "import z3; print(z3.get_version_string())", cwd=tmp_path)
+    assert version.strip() in pin.specifier
+    output(sys.executable, "-m", "precede", "prove", "--seeds", "1", cwd=tmp_path)  # 3 if one stays open
+
+
 def test_the_lock_file_pins_an_allowed_version_of_every_dependency():
     lines = [line for line in (ROOT / ".ci/constraints.txt").read_text().splitlines() if not line.startswith("#")]
     pinned = {canonicalize_name(each.name): next(iter(each.specifier)).version for each in requirements(lines)}

@@ -86,10 +86,11 @@ def test_every_system_gets_one_locked_version_of_all_but_three_packages():
     }
 
 
-def test_linux_keeps_the_z3_with_which_the_proofs_were_recorded():
-    """When uv regenerates the lock file, it may give every system the version of macOS."""
+def test_every_system_but_linux_on_arm_is_tested_with_the_z3_that_users_get():
+    """When uv regenerates the lock file, it may give every system the version of Linux on ARM."""
     locked = [Requirement(line) for line in LOCK.read_text("utf-8").splitlines() if line.startswith("z3-solver")]
-    assert [*map(str, (pin.specifier for pin in select(locked, "Debian 12, x86-64", "3.11")))] == ["==4.16.0.0"]
+    pins = {system: str(pin.specifier) for system in SYSTEMS for pin in select(locked, system, "3.11")}
+    assert pins == dict.fromkeys(SYSTEMS, "==5.5.0.0") | {"Debian 12, ARM": "==4.15.4.0"}
 
 
 def test_the_build_backend_refuses_an_older_python_before_it_imports_what_that_lacks():
