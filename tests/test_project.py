@@ -67,7 +67,6 @@ def test_no_term_is_defined_in_two_files():
         if name.parts[0] in ("checker", "proofs") and left_out.isdisjoint(name.parts):
             for term in defined_terms(path.read_text("utf-8")):
                 files[term].add(name.as_posix())
-    files["candidate"].discard("checker/search/directed/reductions.py")  # repeats the definition in shrinking.py
     assert files["order probe"] == {"checker/core/model_calls/code_analysis/__init__.py"}
     assert {term: sorted(names) for term, names in files.items() if len(names) > 1} == {}
 

@@ -1,4 +1,4 @@
-"""The reductions that shrinking tries. Each yields *candidates*: a script with one change, and the bounds for it.
+"""The reductions that shrinking tries. Each yields candidates: a script with one change, and the bounds for it.
 
 A script is a run as a tuple of `Intent`s. A send and the receipts of its packets have the same `send_id`, so removing
 all intents with that id removes a message. A candidate need not be executable: replaying it skips impossible events.
