@@ -120,7 +120,8 @@ class Sampler:
         series.extension_seconds += (seconds := search_time() - paused)
         series.sampling_seconds += seconds
         if not self._has_failed and not self._search.is_decided:
-            self._share.renew_outlook(progress.engine, self._line.log if self._line else lambda text: None)
+            log = self._line.log if self._line else lambda text: None
+            self._share.renew_outlook(progress.engine, self._search.statistics.most_sends, log)
 
     def _sample(self, budget: float) -> None:
         """Adopt the search's violations. Take runs up to the work `budget`, or a few more after a first deep one."""

@@ -86,8 +86,11 @@ class WorkShare:
         if not self.is_long:
             self.is_long = is_next_bound_long(self._series) if self._is_auto else self._has_become_long(progress.engine)
 
-    def renew_outlook(self, engine: str, log: Callable[[str], None]) -> None:
-        """Estimate the search by `engine` whenever its work has doubled. `log` is told if it has become hopeless."""
+    def renew_outlook(self, engine: str, sends: int, log: Callable[[str], None]) -> None:
+        """Estimate the search by `engine` whenever its work has doubled. `log` is told if it has become hopeless.
+
+        `sends` is the most that any directed run has had. A model with a quota never gets to the bound.
+        """
         if not engine or self._is_auto or self._work < self._next_estimate_work:
             return
         self._next_estimate_work = 2 * self._work
@@ -95,7 +98,7 @@ class WorkShare:
         # A further small search makes the estimate less cautious, which is of no use once the search is hopeless.
         affordable = 0 if old.obstacle else min(MAX_ADVANCE_WORK, TIME_SHARE * old.work)
         self._allowance = max(self._allowance, TIME_SHARE * self._work, affordable)
-        self._outlook = estimate_outlook(self._problem, self._series, engine, self._allowance)
+        self._outlook = estimate_outlook(self._problem, self._series, engine, sends, self._allowance)
         if self._outlook.obstacle and not old.obstacle:
             log(f"{self._outlook.obstacle}, so directed runs get nine tenths of the work; --search bfs gives them none")
 
@@ -128,24 +131,24 @@ def is_next_bound_long(series: Series) -> bool:
     return bool(finished) and predict_work(finished, len(finished) + 1) >= LONG_WORK / 3
 
 
-def estimate_outlook(problem: Problem, series: Series, engine: str, allowance: float) -> Outlook:
-    """Estimate the whole search by `engine` from smaller ones.
+def estimate_outlook(problem: Problem, series: Series, engine: str, sends: int, allowance: float) -> Outlook:
+    """Estimate the search by `engine` of all runs with so many `sends`, from smaller searches.
 
     Each may take the work `allowance`. A wrong "hopeless" would make a check ten times slower, so the estimate must be
     too large even at the low end of its error.
     """
     sizes = _measure_small_searches(problem, series, engine, allowance)
-    if len(sizes) < MIN_SMALL_SEARCHES or not grows_regularly(sizes, COSTS[engine]):
+    if not MIN_SMALL_SEARCHES <= len(sizes) < sends or not grows_regularly(sizes, COSTS[engine]):
         return Outlook()
-    error = error_factor(len(sizes), series.max_sends) / BASE_ERROR
-    least = SearchSize(*(count / error for count in extrapolate_size(sizes, series.max_sends)))
+    error = error_factor(len(sizes), sends) / BASE_ERROR
+    least = SearchSize(*(count / error for count in extrapolate_size(sizes, sends)))
     least_work = weigh_counts(problem.calls, *least)
     if (limit := _find_exceeded_limit(problem, series, least, HOPELESS_FACTOR)) is None:
         return Outlook(least_work)
-    larger = range(len(sizes) + 1, series.max_sends)
-    fitting = (sends for sends in larger if not _find_exceeded_limit(problem, series, extrapolate_size(sizes, sends)))
-    sends = max(fitting, default=len(sizes))
-    return Outlook(least_work, f"the search cannot explore all runs within {limit} (--sends {sends} is within reach)")
+    larger = range(len(sizes) + 1, sends)
+    fitting = (bound for bound in larger if not _find_exceeded_limit(problem, series, extrapolate_size(sizes, bound)))
+    advice = f"--sends {max(fitting, default=len(sizes))} is within reach"
+    return Outlook(least_work, f"the search is not expected to end within {limit} ({advice})")
 
 
 def _measure_small_searches(problem: Problem, series: Series, engine: str, allowance: float) -> list[SearchSize]:

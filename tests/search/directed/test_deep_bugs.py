@@ -279,7 +279,19 @@ def test_the_runs_get_nine_tenths_of_the_work_if_the_search_is_hopeless(at_once,
     stats = search.sampler._search.statistics
     work = (stats.steps + stats.runs) * early_sampling.QUICK_STEP_WORK
     assert work == pytest.approx(900 if reason else 200, abs=80)
-    assert f"cannot explore all runs within {reason}" in search.log.getvalue() if reason else not search.log.getvalue()
+    assert f"not expected to end within {reason}" in search.log.getvalue() if reason else not search.log.getvalue()
+
+
+def test_a_search_is_not_hopeless_if_a_quota_keeps_the_model_below_the_bound(at_once, tmp_path):
+    (tmp_path / "quota.py").write_text(
+        "from precede.models.rst import RST\n"
+        "class Quota(RST):\n"
+        "    def send(self, state, message):\n"
+        "        return super().send(state, message) if message.number <= 2 else None\n"
+    )
+    search = PausedSearch(f"{tmp_path}/quota.py:Quota", channel="fifo", properties=("CausalOrder",), sends=12)
+    search.run(1, 101)
+    assert (search.sampler._search.statistics.most_sends, search.log.getvalue()) == (6, "")
 
 
 @pytest.mark.parametrize(
