@@ -374,7 +374,18 @@ class SignalListener:
         """What makes the running native call return; None outside `cancel_on_signal`."""
         self._reader, self.wakeup_socket = socket.socketpair()
         self.wakeup_socket.setblocking(False)
-        threading.Thread(target=self._listen, name="precede-signals", daemon=True).start()
+        self._thread = threading.Thread(target=self._listen, name="precede-signals", daemon=True)
+        self._thread.start()
+
+    def close(self) -> None:
+        """End the thread."""
+        import socket
+
+        if self._thread.is_alive():  # a forked child has no such thread, and must not end that of its parent
+            self.wakeup_socket.shutdown(socket.SHUT_RDWR)  # closing would not do: such a child holds the socket too
+            self._thread.join()
+        self.wakeup_socket.close()
+        self._reader.close()
 
     def _listen(self) -> None:
         while received := self._reader.recv(1):
@@ -386,6 +397,13 @@ class SignalListener:
 
 
 _get_listener = cache(SignalListener)
+
+
+def stop_listener() -> None:
+    """End the thread of `cancel_on_signal`, which rules out a fork, until its next block. Call this outside one."""
+    if _can_handle_signals() and _get_listener.cache_info().currsize:
+        _get_listener().close()
+        _get_listener.cache_clear()
 
 
 @contextmanager

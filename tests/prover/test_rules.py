@@ -1,6 +1,8 @@
 """`prove` proves the delivery rule of a model whose buffer is an obstacle, and compares the model with that rule."""
 
+import os
 import re
+import threading
 from pathlib import Path
 
 import pytest
@@ -11,12 +13,14 @@ from precede.checker.prover.invariants.base.strategy import CausalPastStrategy, 
 from precede.checker.prover.invariants.network import strategy as network
 from precede.checker.prover.invariants.network.sampling import COMPARED_RUNS, RUNS
 from precede.checker.prover.invariants.outcome import Outcome
-from precede.checker.prover.invariants.rule import driver
+from precede.checker.prover.invariants.rule import conformance, driver
 from precede.checker.prover.invariants.rule.buffer_search import observe_runs
 from precede.checker.prover.invariants.rule.result import RuleResult
 from precede.checker.prover.invariants.rule.wrapping import build_rule, with_model
+from precede.checker.prover.long_runs import background
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.prover.trusted.symexec.translation.handlers import Traffic
+from precede.checker.support.portable import use_workers
 from tests.common.support.model_proofs import has_late_counterexample, record_unproved_queries
 
 CASES = Path(__file__).parents[1] / "cases" / "prove" / "rules"
@@ -63,6 +67,20 @@ def test_few_runs_are_sampled_only_if_the_keys_of_a_buffer_do_not_give_the_sende
     protocol = translate_indirect(problem.calls.model, "broadcast", Traffic(False), needs_loops=True)
     monkeypatch.setattr(network, "sample_protocol", lambda loaded, protocol, bounds, progress, runs, *_: runs)
     assert network.NetworkStrategy(problem, protocol, print).sample_runs() == runs
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
+def test_a_worker_makes_the_same_long_comparisons_although_z3_has_run(monkeypatch):
+    with use_workers(1):
+        expected = prove_only_rule("n_bss.py").as_json()["rule"]
+    # Earlier tests may have left idle threads, so only the one that listens during Z3's queries counts.
+    monkeypatch.setattr(background, "can_fork", lambda: "precede-signals" not in str(threading.enumerate()))
+    monkeypatch.setattr(conformance, "run_long", None)
+    assert not background.can_fork()
+    with use_workers(2):
+        assert prove_only_rule("n_bss.py").as_json()["rule"] == expected
+    assert expected["agrees"] and len(expected["long_runs"]) == 4
 
 
 @pytest.mark.slow

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple, cast
 
 from precede.checker.core.model_calls.values import copy_value
@@ -20,6 +20,7 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import Event, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
+from precede.checker.support.signals import stop_listener
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
 from precede.models import Message, Model, Packet, Step
@@ -132,34 +133,54 @@ def _freeze_packets(step: Step) -> object:
     return {packet.to: extract_contents(packet.control) for packet in step.packets}
 
 
-def compare_with_rule(problem: Problem, paired: PairedModel, searches: Searches, result: RuleResult) -> None:
-    """Enter in the result how far the model agrees with its rule, or a run in which they differ."""
-    differences: list[str] = []
+class RuleComparison:
+    """Compares a model with its rule. Its long runs begin at once, on a second processor if there is one."""
 
-    def agrees(state: PairedState) -> bool:
-        differences.extend(filter(None, [state.difference]))
+    def __init__(self, problem: Problem, paired: PairedModel, searches: Searches) -> None:
+        self._searches = searches
+        self._differences: list[str] = []
+        agreement = UserProperty("agreement with the rule", "state", frozenset({"state"}), self._agrees)
+        self._problem = replace(with_model(problem, paired, problem.bounds.without_faults()), properties=(agreement,))
+        if searches.can_simulate():
+            stop_listener()  # the attempt to prove the whole model has started it
+            searches.background.start(self._problem, searches.effort)
+
+    def _agrees(self, state: PairedState) -> bool:
+        if state.difference:
+            self._differences.append(state.difference)
         return state.difference is None
 
-    agreement = UserProperty("agreement with the rule", "state", frozenset({"state"}), agrees)
-    problem = with_model(problem, paired, problem.bounds.without_faults())
-    checked = searches.model_check(problem, [agreement])
-    if checked.result.verdict == Verdict.VIOLATED:
-        assert checked.trace
-        run = Run(problem.calls, problem.bounds)
-        for event in checked.trace.schedule:
-            run.take(event)
-        text = next(state.difference for state in run.states.values() if state.difference)
-        result.difference = Difference(text, problem.bounds.processes, list(_describe(checked.trace.schedule)))
-        return
-    raise_if_interrupted(checked.result.stopped)
-    if checked.result.verdict != Verdict.HOLDS:
-        raise TimeoutError
-    result.agrees_within = problem.bounds
-    if searches.can_simulate():
-        runs = run_long(problem.calls, [agreement], searches.effort, searches.report_progress)
+    def finish(self, result: RuleResult) -> None:
+        """Enter in the result how far the model agrees with its rule, or a run in which they differ."""
+        self._compare_within_bound(result)
+        if not result.difference and self._searches.can_simulate():
+            self._compare_in_long_runs(result)
+
+    def _compare_within_bound(self, result: RuleResult) -> None:
+        problem = self._problem
+        checked = self._searches.model_check(problem, problem.properties)
+        if checked.result.verdict == Verdict.VIOLATED:
+            assert checked.trace
+            run = Run(problem.calls, problem.bounds)
+            for event in checked.trace.schedule:
+                run.take(event)
+            text = next(state.difference for state in run.states.values() if state.difference)
+            result.difference = Difference(text, problem.bounds.processes, list(_describe(checked.trace.schedule)))
+            return
+        raise_if_interrupted(checked.result.stopped)
+        if checked.result.verdict != Verdict.HOLDS:
+            raise TimeoutError
+        result.agrees_within = problem.bounds
+
+    def _compare_in_long_runs(self, result: RuleResult) -> None:
+        problem, searches = self._problem, self._searches
+        runs = searches.background.wait_for_clean_runs(problem.properties)
+        if runs is None:
+            runs = run_long(problem.calls, problem.properties, searches.effort, searches.report_progress)
         result.long_runs = [run for run in runs.runs if not run.violated]
         if runs.violation:
-            result.difference = Difference(differences[0], runs.violating_run.processes, list(_describe(runs.schedule)))
+            events = list(_describe(runs.schedule))
+            result.difference = Difference(self._differences[0], runs.violating_run.processes, events)
 
 
 def _describe(schedule: Iterable[Event]) -> Iterator[str]:

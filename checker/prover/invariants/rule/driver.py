@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from dataclasses import replace
 
 from precede.checker.core.limits import poll_stuck_calls
@@ -28,7 +28,7 @@ from ..outcome import Outcome
 from ..searches import Searches
 from ..theorem import TIMED_OUT, prove_model
 from .buffer_search import Field, name_field, observe_runs
-from .conformance import PairedModel, compare_with_rule
+from .conformance import PairedModel, RuleComparison
 from .result import RuleResult
 from .wrapping import build_rule, with_model, wrap_model
 
@@ -46,7 +46,8 @@ def prove_rule(
     deadline = None if seconds is None else started + seconds - outcome.seconds
     searches = Searches(outcome, effort, deadline, lambda text: on_text(f"the delivery rule: {text}"))
     try:
-        with nullcontext() if seconds is None else poll_stuck_calls(lambda _: searches.seconds_left()):
+        time_limit = nullcontext() if seconds is None else poll_stuck_calls(lambda _: searches.seconds_left())
+        with time_limit, closing(searches.background):
             _prove_and_compare(searches, hints)
     except (TimeoutError, KeyboardInterrupt) as stop:
         outcome.stopped = TIMED_OUT if isinstance(stop, TimeoutError) else INTERRUPTED
@@ -97,6 +98,10 @@ def _prove_and_compare(searches: Searches, hints: Sequence[UserProperty]) -> Non
     # On a FIFO channel, the buffer gets each sender's packets in order. The comparison shows whether it keeps that.
     is_fifo = problem.bounds.channel.startswith("fifo")
     bounds = replace(problem.bounds, channel="fifo-delivery") if is_fifo else problem.bounds
+    # A statistic may count what the rule never sees, such as the packets that have waited.
+    statistics = {path for path in seen.initial if _name_in_formulas(path) in bookkeeping.untracked}
+    skipped = seen.unsteady | statistics | {buffer}
+    comparison = RuleComparison(problem, wrap_model(PairedModel, model, rule, is_fifo, frozenset(skipped)), searches)
     proof = prove_model(
         replace(with_model(problem, rule, bounds), properties=_list_properties(problem)), hints, seeds=outcome.seeds,
         effort=searches.effort, seconds=searches.seconds_left(), on_text=searches.on_text, tests_open=False,
@@ -107,11 +112,8 @@ def _prove_and_compare(searches: Searches, hints: Sequence[UserProperty]) -> Non
     if not proof.proved or proof.violated or proof.stopped:
         return
     result.proof, result.direct_model = proof, advise_direct_model(problem, buffer, seen)
-    # A statistic may count what the rule never sees, such as the packets that have waited.
-    statistics = {path for path in seen.initial if _name_in_formulas(path) in bookkeeping.untracked}
-    skipped = seen.unsteady | statistics | {buffer}
     result.skipped = sorted(name_field(model, path) for path in skipped - {buffer})
-    compare_with_rule(problem, wrap_model(PairedModel, model, rule, is_fifo, frozenset(skipped)), searches, result)
+    comparison.finish(result)
 
 
 def _name_in_formulas(path: Field) -> str:
