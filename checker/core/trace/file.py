@@ -30,42 +30,42 @@ LINE_WIDTH = 120
 
 def trace_to_json(trace: Trace) -> dict[str, Any]:
     """Return the trace as a JSON object in the format `TRACE`."""
-    document = TRACE.document(
-        tool=trace.tool,
-        source=trace.source,
-        digest=trace.digest,
-        model=trace.model,
-        title=trace.title,
-        readings=trace.readings,
-        settings=dict(trace.settings),
-        bounds=trace.bounds.as_json(),
-        scenario=None if trace.scenario is None else {"name": trace.scenario[0], "text": trace.scenario[1]},
-    )
+    fields: dict[str, Any] = {
+        "tool": trace.tool,
+        "source": trace.source,
+        "digest": trace.digest,
+        "model": trace.model,
+        "title": trace.title,
+        "readings": trace.readings,
+        "settings": dict(trace.settings),
+        "bounds": trace.bounds.as_json(),
+        "scenario": None if trace.scenario is None else {"name": trace.scenario[0], "text": trace.scenario[1]},
+    }
     # The order of these statements is that of the fields in the file.
     if trace.program:
-        document["program"] = _program_to_json(trace.program)
+        fields["program"] = _program_to_json(trace.program)
     if trace.names:
-        document["names"] = _names_to_json(trace.names)
+        fields["names"] = _names_to_json(trace.names)
     if trace.compared:
-        document["compared"] = list(trace.compared)
+        fields["compared"] = list(trace.compared)
     if trace.removed_step is not None:
-        document["removed_step"] = trace.removed_step
+        fields["removed_step"] = trace.removed_step
     if trace.sides:
-        document["sides"] = list(trace.sides)
-    document["violation"] = None if trace.violation is None else _violation_to_json(trace.violation)
+        fields["sides"] = list(trace.sides)
+    fields["violation"] = None if trace.violation is None else _violation_to_json(trace.violation)
     if trace.failure:
-        document["failure"] = _record_to_json(trace.failure)
+        fields["failure"] = _record_to_json(trace.failure)
     if trace.reasons:
-        document["reasons"] = list(map(_reason_to_json, trace.reasons))
+        fields["reasons"] = list(map(_reason_to_json, trace.reasons))
     if trace.lost_dependency:
-        document["lost_dependency"] = _record_to_json(trace.lost_dependency)
+        fields["lost_dependency"] = _record_to_json(trace.lost_dependency)
     if trace.explanation_error:
-        document["explanation_error"] = trace.explanation_error
-    document["initial"] = [{"process": p, "state": state} for p, state in enumerate(trace.initial, 1)]
-    document["steps"] = [_step_to_json(number, step) for number, step in enumerate(trace.steps, 1)]
+        fields["explanation_error"] = trace.explanation_error
+    fields["initial"] = [{"process": p, "state": state} for p, state in enumerate(trace.initial, 1)]
+    fields["steps"] = [_step_to_json(number, step) for number, step in enumerate(trace.steps, 1)]
     if trace.listing:
-        document["listing"] = _record_to_json(trace.listing)
-    return document
+        fields["listing"] = _record_to_json(trace.listing)
+    return TRACE.document(**fields)
 
 
 def _program_to_json(recording: Recording) -> dict[str, Any]:
