@@ -353,12 +353,12 @@ def test_the_time_limit_names_the_call_that_it_has_broken_off(held, sends, tmp_p
     lines = (CASES / "deep.py").read_text().splitlines()
     loop = lines.index("        out = []")
     lines.insert(loop, f"        while len(s['held']) > {held}: pass")
-    (tmp_path / "loops.py").write_text("\n".join(lines))
-    model = f"{tmp_path}/loops.py:Right"
+    (tmp_path / "spinning.py").write_text("\n".join(lines))
+    model = f"{tmp_path}/spinning.py:Right"
     options = CheckOptions(model=model, sends=sends, time_limit=LONG_TIME, answer_limit=LONG_TIME, workers=1)
-    with use_up_time_in_loop("loops.py", loop + 1):
+    with use_up_time_in_loop("spinning.py", loop + 1):
         result = run_check(options).result
-    place = f"the last call of the model was broken off ({tmp_path}/loops.py, line {loop + 1})"
+    place = f"the last call of the model was broken off ({tmp_path}/spinning.py, line {loop + 1})"
     assert (result.auto_stopped or result.stopped).endswith(f"the time limit of {LONG_TIME} s was reached; {place}")
 
 
