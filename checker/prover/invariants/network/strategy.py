@@ -68,7 +68,7 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         runs: Sequence[tuple[int, int]] = RUNS
         if protocol.traffic.second_copies:
             runs = RELAY_RUNS
-        elif self._delivers_unknown_sender():  # no samples can give a proof, and a few show where the induction fails
+        elif self._delivers_unknown_sender():  # no guess can give a proof, and a few runs show where it fails
             runs = COMPARED_RUNS
         try:
             return sample_protocol(
