@@ -15,7 +15,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.departures import readings_suffix
 from precede.checker.core.external import ExternalProgram
 from precede.checker.core.job_result import JobResult
-from precede.checker.core.limits import LimitMonitor
+from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import violation_exit_code
@@ -27,7 +27,6 @@ from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.formats import SEEK
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, verdict_exit_code
-from ..explicit import Limits
 from .minimization import record_found_run
 from .search import Discovery, GuidedSearch, SearchStatistics
 from .shrinking import Shrinker

@@ -1,4 +1,4 @@
-"""Intents: descriptions of events that stay valid when shrinking or mutation removes other events from a run.
+"""Intents: descriptions of events that stay valid when shrinking removes other events from a run.
 
 Take the run "P sends a, P sends b, Q receives P's message 2". Without the first send, b is message 1, and the receipt
 names a message that does not exist. Its intent says "Q receives the packet of that send" instead, and still works.
@@ -7,19 +7,18 @@ names a message that does not exist. Its intent says "Q receives the packet of t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import MessageId, id_of
-from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import DELIVERY
 from precede.checker.core.result import Event, FaultEvent, ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics import ImpossibleStep, Run, StepTaken
 from precede.checker.core.semantics.local_steps import Copy, Transit
 from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.semantics.violations import LoopMonitor
-from precede.checker.support.errors import ConfigurationError, ModelError
 
 
 class Intent(NamedTuple):
@@ -47,10 +46,9 @@ class ViolatingRun(NamedTuple):
     loop: int | None = None
 
 
-def build_script(calls: ModelCalls, bounds: Bounds, schedule: Schedule, loop: int | None = None) -> Script:
-    """Convert the events of a run to intents. Raises ImpossibleStep if an event cannot happen."""
-    run = Run(calls, bounds)
-    send_ids: dict[MessageId, int] = {}  # the sends are numbered from 0
+def build_script(run: Run, schedule: Schedule, loop: int | None = None) -> Script:
+    """Take the events in the fresh `run`, and return them as intents. Raises ImpossibleStep if one cannot happen."""
+    send_ids: dict[MessageId, int] = {}  # the position of each send
     script = []
     for position, event in enumerate(schedule):
         in_transit, step = list(run.in_transit.values()), run.take(event)
@@ -60,38 +58,21 @@ def build_script(calls: ModelCalls, bounds: Bounds, schedule: Schedule, loop: in
             occurrence = transit.index_in(_matching_packets(in_transit, transit.copy, transit.packet.sender))
             intent = intent._replace(send_id=send_id, sender=transit.packet.sender, occurrence=occurrence)
         elif step.message is not None:
-            intent = intent._replace(send_id=send_ids.setdefault(id_of(step.message), len(send_ids)))
+            send_ids[id_of(step.message)] = position
+            intent = intent._replace(send_id=position)
         script.append(intent)
     return tuple(script)
 
 
-def replay_script(
-    calls: ModelCalls,
-    bounds: Bounds,
-    script: Iterable[Intent],
-    monitor: Monitor,
-    property: str,
-    lasso: bool = False,
-    start: Callable[[ModelCalls, Bounds], Run] = Run,
-) -> ViolatingRun | None:
-    """Execute a script up to the first violation of `property`; return None if there is none.
+def replay_script(run: Run, script: Script, item: str | UserProperty, lasso: bool = False) -> ViolatingRun | None:
+    """Execute a script in the fresh `run`, up to the first violation of the property `item`; None if there is none.
 
     An intent that is impossible when its turn comes is skipped. If the script is a `lasso`, its loop must return to the
     state in which it began.
     """
-    try:
-        resolver = IntentResolver(start(calls, bounds))
-        if lasso:
-            return _replay_lasso(resolver, script, LoopMonitor(property))
-        return _replay_until_violation(resolver, script, monitor, property)
-    except (ModelError, ConfigurationError):
-        return None
-
-
-def _replay_until_violation(
-    resolver: IntentResolver, script: Iterable[Intent], monitor: Monitor, property: str
-) -> ViolatingRun | None:
-    run = resolver.run
+    resolver, monitor, property = IntentResolver(run), Monitor((item,)), property_name(item)
+    if lasso:
+        return _replay_lasso(resolver, script, LoopMonitor(property))
     if property in monitor.wrong_at_start(run):
         return resolver.executed_run()
     for intent in script:
@@ -104,7 +85,7 @@ def _replay_until_violation(
     return None
 
 
-def _replay_lasso(resolver: IntentResolver, script: Iterable[Intent], monitor: LoopMonitor) -> ViolatingRun | None:
+def _replay_lasso(resolver: IntentResolver, script: Script, monitor: LoopMonitor) -> ViolatingRun | None:
     loop_start = None
     for intent in script:
         if intent.in_loop and loop_start is None:
@@ -123,9 +104,7 @@ class IntentResolver:
     def __init__(self, run: Run) -> None:
         self.run = run
         self.script: list[Intent] = []
-        # Both by the `send_id` of each executed send:
-        self._messages: dict[int, MessageId] = {}  # the message that it has become in this run
-        self._new_ids: dict[int, int] = {}  # its id in `script`, which numbers only the executed sends
+        self._messages: dict[int, MessageId] = {}  # by `send_id`: the message that a send has become in this run
 
     def resolve(self, intent: Intent) -> Event | None:
         """Return the event for this intent in the current run; None if its packet is not in transit."""
@@ -147,10 +126,8 @@ class IntentResolver:
         """Record that the run has just executed this intent."""
         if isinstance(intent.event, SendEvent) and intent.send_id is not None:
             process = intent.event.process
-            self._new_ids[intent.send_id] = len(self._messages)
             self._messages[intent.send_id] = process, self.run.locals[process].sent
-        new_id = None if intent.send_id is None else self._new_ids[intent.send_id]
-        self.script.append(intent._replace(send_id=new_id))
+        self.script.append(intent)
 
     def try_execute(self, intent: Intent) -> StepTaken | None:
         """Execute and record the intent; return None if it is impossible now."""

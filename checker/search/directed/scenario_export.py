@@ -18,21 +18,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from functools import partial
-from typing import NamedTuple
 
 from precede.checker.core.causal_past import MessageId, id_of
 from precede.checker.core.limits import Limits
-from precede.checker.core.loading import LoadedModel, load_model
+from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import select_properties
 from precede.checker.core.result import SendEvent
 from precede.checker.core.scenario import parse_scenario, scripted_bounds
 from precede.checker.core.semantics import Run
-from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.trace.data import Delivery, Trace, TracePacket
 from precede.checker.core.trace.lifetimes import in_transit_at_end, update_in_transit
+from precede.checker.core.trace.replay import load_trace_model
 from precede.checker.core.trace.values import Value, printable
 from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.support.shell import format_command
@@ -41,6 +39,9 @@ from .intents import build_script, replay_script
 
 MAX_STATES, MAX_SECONDS = 20_000, 10.0
 """Limits for the search that checks whether the model raises an error in another run of the scenario."""
+
+Receipts = dict[MessageId, set[MessageId]]
+"""The messages that one process has received, in that order, each with those that had arrived before it."""
 
 
 def format_scenario(trace: Trace, file: str = "FILE") -> str:
@@ -58,16 +59,6 @@ def format_scenario(trace: Trace, file: str = "FILE") -> str:
     for process, order in derive_arrival_orders(prefix).items():
         lines.append(f"arrive at {process}: {', '.join(names[id] for id in order)}")
     return "\n".join(lines) + "\n"
-
-
-def reading_arguments(trace: Trace) -> list[str]:
-    """Return the model's readings (chosen interpretations of its paper's ambiguous steps) as `--reading` values."""
-    return [f"{id}{letter}" for id, letter in sorted(trace.readings.items())]
-
-
-def setting_arguments(trace: Trace) -> list[str]:
-    """Return the model's parameters as values for `--set`, omitting empty lists, which are the default."""
-    return [f"{name}={_format_setting(value)}" for name, value in sorted(trace.settings.items()) if value != []]
 
 
 def _format_header(trace: Trace, file: str) -> Iterator[str]:
@@ -107,10 +98,11 @@ def _check_options(trace: Trace) -> Iterator[str]:
         yield "--partial-sends"
     if trace.violation is not None:
         yield from ("--property", trace.violation.property)
-    for reading in reading_arguments(trace):
-        yield from ("--reading", reading)
-    for setting in setting_arguments(trace):
-        yield from ("--set", setting)
+    for id, letter in sorted(trace.readings.items()):
+        yield from ("--reading", f"{id}{letter}")
+    for name, value in sorted(trace.settings.items()):
+        if value != []:  # an empty list is the default
+            yield from ("--set", f"{name}={_format_setting(value)}")
 
 
 def _format_sends(trace: Trace, names: dict[MessageId, str]) -> Iterator[str]:
@@ -126,13 +118,6 @@ def _format_sends(trace: Trace, names: dict[MessageId, str]) -> Iterator[str]:
             delivered.setdefault(at, {})[id] = None
 
 
-class Receipt(NamedTuple):
-    """A received message, and the messages that had arrived at the same process before it."""
-
-    message: MessageId
-    arrived: frozenset[MessageId]
-
-
 def derive_arrival_orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
     """Return for each process an order of arrival that the run obeys.
 
@@ -144,7 +129,7 @@ def derive_arrival_orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
     orders = {}
     for process, receipts in _collect_receipts(trace).items():
         sent = [id_of(message) for message in sends if process in message.dests]
-        received = [receipt.message for receipt in receipts if receipt.message in set(sent)]
+        received = [message for message in receipts if message in sent]
         if trace.bounds.channel == "fifo":
             order = _fifo_order(received, sent)
             ordered = order if _consistent_subsequence(receipts, order) == order else []
@@ -156,15 +141,11 @@ def derive_arrival_orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
     return dict(sorted(orders.items()))
 
 
-def _consistent_subsequence(receipts: list[Receipt], wanted: list[MessageId]) -> list[MessageId]:
+def _consistent_subsequence(receipts: Receipts, wanted: list[MessageId]) -> list[MessageId]:
     """Return a subsequence of `wanted` in which each message was received after all earlier ones had arrived."""
-    arrived_before: dict[MessageId, frozenset[MessageId]] = {}
-    for message, arrived in receipts:
-        # Of a message that is received several times, keep what had arrived before each of its receipts.
-        arrived_before[message] = arrived_before.get(message, arrived) & arrived
     ordered: list[MessageId] = []
     for message in dict.fromkeys(wanted):
-        if message not in arrived_before or arrived_before[message].issuperset(ordered):
+        if message not in receipts or receipts[message].issuperset(ordered):
             ordered.append(message)
     return ordered
 
@@ -180,8 +161,8 @@ def _fifo_order(received: list[MessageId], sent: list[MessageId]) -> list[Messag
     return list(order)
 
 
-def _collect_receipts(trace: Trace) -> dict[int, list[Receipt]]:
-    receipts: dict[int, list[Receipt]] = {}
+def _collect_receipts(trace: Trace) -> dict[int, Receipts]:
+    receipts: dict[int, Receipts] = {}
     delivered: dict[int, set[MessageId]] = {}
     in_transit: dict[int, TracePacket] = {}
     held: tuple[Delivery, ...] = ()  # this and the next: after the previous step
@@ -191,7 +172,8 @@ def _collect_receipts(trace: Trace) -> dict[int, list[Receipt]]:
         if step.kind == "receive" and process is not None and step.id is not None:
             arrived = _waiting_messages(trace, waits, in_transit, process) | delivered.get(process, set())
             arrived |= {id for id, to in held if to == process}
-            receipts.setdefault(process, []).append(Receipt(step.id, frozenset(arrived)))
+            # Of a message that is received several times, keep what had arrived before each of its receipts.
+            receipts.setdefault(process, {}).setdefault(step.id, arrived).intersection_update(arrived)
         for id, to in step.delivered:
             delivered.setdefault(to, set()).add(id)
         update_in_transit(in_transit, step)
@@ -227,8 +209,7 @@ def require_reproduced(trace: Trace, text: str, model: str | None = None) -> Non
             raise UsageError(f"a scenario runs the whole model and cannot show this violation: {source}")
         return
     try:
-        loaded = load_model(model or trace.model, reading_arguments(trace), setting_arguments(trace))
-        reason = _explain_mismatch(trace, text, loaded)
+        reason = _explain_mismatch(trace, text, load_trace_model(trace, model))
     except PrecedeError as error:
         reason = str(error)
     if reason is not None:
@@ -240,19 +221,16 @@ def _explain_mismatch(trace: Trace, text: str, loaded: LoadedModel) -> str | Non
     """Return why the recorded run does not reproduce the violation under the scenario; None if it does."""
     scenario = parse_scenario(text, "of the trace")
     bounds = scripted_bounds(scenario, trace.bounds)
-    run = Run(ModelCalls(loaded, bounds), bounds, scenario)
-    schedule = trace.schedule[: trace.violated_after]
-    for event in schedule:
-        run.take(event)
+    calls = ModelCalls(loaded, bounds)
+    script = build_script(Run(calls, bounds, scenario), trace.schedule[: trace.violated_after], trace.loop)
     name = trace.violation.property if trace.violation else None
     if name is None or split_file_reference(name):  # there is nothing to check, except that the run is possible
         return None
     item = select_properties([name], loaded.model, trace.model)[0]
-    script, start = build_script(run.calls, bounds, schedule, trace.loop), partial(Run, scenario=scenario)
-    if not replay_script(run.calls, bounds, script, Monitor((item,)), name, trace.loop is not None, start):
+    if not replay_script(Run(calls, bounds, scenario), script, item, lasso=trace.loop is not None):
         return f"the model {printable(trace.model)} does not violate it in this run"
     if bounds.restarts:  # a restarted model can fail in another run of the scenario, which ends the search
         from ..dispatch import model_check  # loads the engines, which writing a scenario does not need
 
-        model_check(Problem(run.calls, bounds, (item,), scenario, limits=Limits(MAX_STATES, MAX_SECONDS)))
+        model_check(Problem(calls, bounds, (item,), scenario, limits=Limits(MAX_STATES, MAX_SECONDS)))
     return None

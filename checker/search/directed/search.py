@@ -165,8 +165,7 @@ class GuidedSearch:
             self.shrunk[name] = schedule = self.statistics.found[name].schedule
             if self._scenario is None:  # a smaller run would not follow it
                 item = self._properties[name]
-                shrinker = Shrinker(self.calls.loaded, item, watch.is_interrupted, keeps_processes=True)
-                shrinker.reuse_calls(self.calls)
+                shrinker = Shrinker(self.calls.loaded, item, watch.is_interrupted, fixed_calls=self.calls)
                 with self.calls.marks_apart():
                     self.shrunk[name] = shrinker.shrink(shrinker.replay(self.bounds, schedule)).schedule
         return self.shrunk[name]
@@ -191,7 +190,9 @@ class GuidedSearch:
         """Take the next run, and record its violations."""
         stats = self.statistics
         seeks_repetition = INTEGRITY.name not in self._properties and not stats.repeated_delivery
-        walk, monitor = self._walk_quickly(seeks_repetition) or self._walk_fully()
+        walk = self._walk_quickly(seeks_repetition)
+        if walk is None:
+            walk = self._walk(SharingRun(self.calls, self.bounds, self._scenario, self._shared_steps))
         stats.runs += 1  # not before: a run that is broken off does not count
         for name, steps in sorted(walk.violations.items()):
             del self._undecided[name]
@@ -199,30 +200,26 @@ class GuidedSearch:
         if walk.repeats_after and seeks_repetition:
             replay, schedule = Run(self.calls, self.bounds, self._scenario), tuple(walk.schedule[: walk.repeats_after])
             stats.repeated_delivery = replay_and_explain(replay, INTEGRITY.name, schedule).explanation
-        self._count_events(walk, monitor)
+        self._count_events(walk)
         return walk
 
-    def _walk_quickly(self, seeks_repetition: bool) -> tuple[Walk, Monitor] | None:
+    def _walk_quickly(self, seeks_repetition: bool) -> Walk | None:
         """Take the next run as a `QuickRun`. Return None if it cannot be one, or has anything to report."""
         if not self.takes_quick_runs:
             return None
         try:
-            walk, monitor = self._walk(QuickRun(self.calls, self.bounds))
+            walk = self._walk(QuickRun(self.calls, self.bounds))
         except UnknownMessage:
             return None
-        return None if walk.violations or (walk.repeats_after and seeks_repetition) else (walk, monitor)
+        return None if walk.violations or (walk.repeats_after and seeks_repetition) else walk
 
-    def _walk_fully(self) -> tuple[Walk, Monitor]:
-        """Take the next run with the reference semantics."""
-        return self._walk(SharingRun(self.calls, self.bounds, self._scenario, self._shared_steps))
-
-    def _walk(self, run: Run) -> tuple[Walk, Monitor]:
+    def _walk(self, run: Run) -> Walk:
         """Take the steps that the seed has for the next run. Raises the failure of the model or a property."""
         number = self.statistics.runs + 1
         rng = Random(f"{self.seed} {number}")
         properties = tuple(self._undecided.values())
-        monitor = Monitor(properties)
-        walk = Walk(run, monitor, draw_biases(self.bounds, rng, list_own_steps(self.calls), number), rng, self._on_step)
+        biases = draw_biases(self.bounds, rng, list_own_steps(self.calls), number)
+        walk = Walk(run, Monitor(properties), biases, rng, self._on_step)
         try:
             walk.execute()
         except (ImpureModel, UnknownMessage):
@@ -230,11 +227,11 @@ class GuidedSearch:
         except (ModelError, PropertyError) as error:
             schedule = tuple(walk.schedule)
             raise replay_failure(self.calls, self.bounds, self._scenario, properties, schedule, error) from None
-        return walk, monitor
+        return walk
 
-    def _count_events(self, walk: Walk, monitor: Monitor) -> None:
+    def _count_events(self, walk: Walk) -> None:
         """Add a run's events to the statistics, and the instances of the properties that it has checked."""
-        stats = self.statistics
+        stats, monitor = self.statistics, walk.monitor
         events = EventCounts(len(walk.senders), walk.deliveries, len(walk.schedule))
         stats.sends += events.sends
         stats.deliveries += events.deliveries

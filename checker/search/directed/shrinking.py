@@ -8,8 +8,9 @@ result is locally minimal: no single reduction makes it smaller. `minimization` 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache, partial
 from itertools import islice
 from typing import NamedTuple
 
@@ -18,8 +19,8 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import SEND_PROGRESS
 from precede.checker.core.result import FaultEvent, Schedule, SendEvent
-from precede.checker.core.semantics.monitor import Monitor
-from precede.checker.support.errors import ConfigurationError, PrecedeError
+from precede.checker.core.semantics import Run
+from precede.checker.support.errors import ConfigurationError, ModelError, PrecedeError
 from .call_cache import CachedCalls
 from .intents import Script, ViolatingRun, build_script, replay_script
 from .quick_run import QuickRun, allows_quick_runs
@@ -48,21 +49,16 @@ class Shrinker:
     item: str | UserProperty
     should_stop: Callable[[], bool] = lambda: False
     on_text: Callable[[str], None] = lambda text: None
-    keeps_processes: bool = False
+    fixed_calls: CachedCalls | None = None  # if given, all candidates use these, and so keep their processes
 
     def __post_init__(self) -> None:
         self.property = property_name(self.item)
-        self.monitor = Monitor((self.item,))
         self.tried = 0  # the number of candidates replayed
-        self._calls: dict[Bounds, CachedCalls] = {}
-
-    def reuse_calls(self, calls: CachedCalls) -> None:
-        """Take the answers for the bounds of `calls` from there."""
-        self._calls[calls.bounds] = calls
+        self._calls_for = cache(partial(CachedCalls, self.loaded))
 
     def replay(self, bounds: Bounds, schedule: Schedule, loop: int | None = None) -> ViolatingRun:
         """Replay a run up to its first violation. Raises NoViolation, or ImpossibleStep if an event cannot happen."""
-        script = build_script(self._calls_for(bounds), bounds, schedule, loop)
+        script = build_script(Run(self.fixed_calls or self._calls_for(bounds), bounds), schedule, loop)
         current = self._replay_script(bounds, script, lasso=loop is not None)
         if current is None:
             raise NoViolation(f"{self.property} is not violated in this run")
@@ -96,7 +92,7 @@ class Shrinker:
 
     def _try_candidate(self, current: ViolatingRun, bounds: Bounds, script: Script) -> ViolatingRun | None:
         """Return the candidate's run if it violates the property and is smaller than `current`."""
-        if self.keeps_processes and bounds.processes != current.bounds.processes:
+        if self.fixed_calls and bounds.processes != current.bounds.processes:
             return None
         self.tried += 1
         processes, sends, steps, *_ = measure_run(current)
@@ -106,19 +102,15 @@ class Shrinker:
 
     def _replay_script(self, bounds: Bounds, script: Script, lasso: bool) -> ViolatingRun | None:
         try:
-            calls = self._calls_for(bounds)
+            calls = self.fixed_calls or self._calls_for(bounds)
         except PrecedeError:  # the model may refuse this number of processes
             return None
-        replay = partial(replay_script, calls, bounds, script, self.monitor, self.property, lasso)
-        # Most candidates violate nothing, which a quick run shows sooner.
-        if not lasso and allows_quick_runs(calls, [self.item]) and replay(start=QuickRun) is None:
-            return None
-        return replay()
-
-    def _calls_for(self, bounds: Bounds) -> CachedCalls:
-        if bounds not in self._calls:
-            self._calls[bounds] = CachedCalls(self.loaded, bounds)
-        return self._calls[bounds]
+        with suppress(ModelError, ConfigurationError):
+            # Most candidates violate nothing, which a quick run shows sooner.
+            is_quick = not lasso and allows_quick_runs(calls, [self.item])
+            if not is_quick or replay_script(QuickRun(calls, bounds), script, self.item):
+                return replay_script(Run(calls, bounds), script, self.item, lasso)
+        return None
 
 
 def measure_run(current: ViolatingRun) -> RunSize:

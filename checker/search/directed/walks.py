@@ -205,8 +205,8 @@ class Walk:
         bounds = run.bounds
         if run.scenario is not None:  # it says who sends, and how often
             biases = biases._replace(sends=bounds.sends, members=tuple(run.processes))
-        self.run = run
-        self._monitor, self._biases, self._rng, self._on_step = monitor, biases, rng, on_step
+        self.run, self.monitor = run, monitor
+        self._biases, self._rng, self._on_step = biases, rng, on_step
         self._max_steps = MAX_STEPS + bounds.sends * bounds.processes
         self._has_internal_steps = "internal" in list_own_steps(run.calls)
         self._moments = list(biases.moments)  # those that have yet to happen
@@ -420,14 +420,14 @@ class Walk:
         self.deliveries += len(step.deliveries)
         if self.repeats_after is None and INTEGRITY.name in step.wrong:
             self.repeats_after = len(self.schedule)
-        for name in self._monitor.wrong_after(self.run, before, step):
+        for name in self.monitor.wrong_after(self.run, before, step):
             self.violations.setdefault(name, len(self.schedule))
         if self._on_step is not None:
             self._on_step(self.run, before, step)
         return True
 
     def _check_delivery(self) -> None:
-        if DELIVERY.name not in self.violations and self._monitor.is_stuck(self.run):
+        if DELIVERY.name not in self.violations and self.monitor.is_stuck(self.run):
             self.violations[DELIVERY.name] = len(self.schedule)
 
     def _choose_alternative(self, alternatives: Sequence[int]) -> int:

@@ -205,7 +205,7 @@ def test_only_the_reference_semantics_can_say_that_a_model_fails(refuses_all, mo
     if refuses_all:
         monkeypatch.setattr(QuickRun, "_find_send", refuse)
     else:
-        monkeypatch.setattr(GuidedSearch, "_walk_fully", refuse)
+        monkeypatch.setattr("precede.checker.search.directed.search.SharingRun", refuse)
     statistics = GuidedSearch(loaded, bounds, ("CausalOrder", "Delivery")).run(50)
     assert (statistics.runs, statistics.found) == (50, {})
 

@@ -22,7 +22,7 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import select_properties
 from precede.checker.core.result import Counterexample, FaultEvent, InternalEvent, ReceiveEvent
-from precede.checker.core.semantics.monitor import Monitor
+from precede.checker.core.semantics import Run
 from precede.checker.core.trace import Trace, read_trace, record_trace, write_trace
 from precede.checker.core.trace.file import serialize_trace
 from precede.checker.core.trace.replay import load_trace_model, replay
@@ -56,7 +56,7 @@ def find_violation(model: str, reading: str, property: str, processes: int, send
 def follow_schedule(loaded, bounds, schedule, property):
     """Convert a schedule to the shrinker's script and replay it, asserting that this gives the same events."""
     calls = ModelCalls(loaded, bounds)
-    run = replay_script(calls, bounds, build_script(calls, bounds, schedule), Monitor((property,)), property)
+    run = replay_script(Run(calls, bounds), build_script(Run(calls, bounds), schedule), property)
     assert run is not None and run.schedule == schedule[: len(run.schedule)], "intents mean the events they are made of"
     assert run.schedule == schedule or property == "Delivery", "a search may notice late that nothing moves any more"
     return run
