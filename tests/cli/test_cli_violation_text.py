@@ -29,7 +29,7 @@ def printed(command: str, capsys, code: int = 12) -> str:
 @pytest.mark.slow
 def test_the_parts_of_a_violation_come_in_order_and_fit_80_columns(capsys):
     text = printed(f"{BROKEN} --processes 5", capsys)
-    parts = ["violated: CausalOrder", "although", "SENT", "process 5\n", "✗", f"precede {BROKEN} --processes 5 --open"]
+    parts = ["violated: CausalOrder", "although", "process 5\n", "✗", "SENT", f"precede {BROKEN} --processes 5 --open"]
     places = [text.index(part) for part in parts]
     assert places == sorted(places) and places[0] == 0 and text.endswith("precede trace show run.json --step 4\n")
     assert max(map(len, text.splitlines())) <= 80
@@ -45,7 +45,7 @@ def test_a_bar_ends_when_its_message_need_not_wait_any_longer(capsys):
 @pytest.mark.slow
 def test_notices_follow_the_run_and_keep_their_commands_whole(capsys):
     text = printed("check ks-lookahead --reading KS-3a --property CausalOrder", capsys)
-    verdict, sentence, _, diagram, *_ = text.split("\n\n")
+    verdict, sentence, diagram, *_ = text.split("\n\n")
     assert verdict.endswith("self-addressed messages") and "although" in sentence and "✗" in diagram
     assert "\nreading: KS-2b" in text and "\n  precede check ks-lookahead --reading KS-2a\n" in text
     assert max(map(len, text.splitlines())) <= 80

@@ -87,16 +87,16 @@ class _HeldNotices:
             return
         self._last_record = record
         try:
-            print(handler.format(record), file=held)
+            held.write(f"{handler.format(record)}\n")
         except Exception as error:  # `logging` does not pass such an error on to its caller either
-            print(f"logging error in line {record.lineno}: {error}", file=held)
+            held.write(f"logging error in line {record.lineno}: {error}\n")
 
     def _show_warning(self, message: Warning | str, category: type[Warning], *place: Any, **options: Any) -> None:
         held = _find_held_output()
         if held is None:
             self._show_before(message, category, *place, **options)
         else:
-            print(f"{category.__name__}: {message}", file=held)
+            held.write(f"{category.__name__}: {message}\n")
 
 
 _notices = _HeldNotices()
