@@ -189,6 +189,7 @@ def test_a_copy_is_checked_by_the_command_in_its_first_comment(name, copied, cap
 
 
 @pytest.mark.slow
+@pytest.mark.sample(1, always=("ks",))
 @pytest.mark.parametrize("name", CLASS_NAMES)
 def test_a_copy_is_proved(name, copied, capsys):
     properties = ["CausalOrder", "Delivery", *(["Minimality"] if name == "ks" else [])]

@@ -19,6 +19,7 @@ VARIANTS = {
 
 
 @pytest.mark.slow
+@pytest.mark.sample(16)
 @pytest.mark.parametrize("name", VARIANTS)
 def test_every_coding_style_is_translated_and_agrees_with_python(name):
     assert count_compared_calls(VARIANTS[name]) > 20

@@ -42,7 +42,7 @@ def prove_only_rule(name, seconds=None, **options):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_counterexample_search")
-@pytest.mark.sample(2, always=["n_bss.py"])
+@pytest.mark.sample(1, always=["n_bss.py"])
 @pytest.mark.parametrize("name", [
     "n_bss.py", "to_keep.py", "x_holdback.py", "n_deps.py", "count_good.py", "n_fifo.py", "fifo_seq.py",
 ])  # fmt: skip

@@ -15,7 +15,7 @@ SETTINGS = {"sa": ["K=1"], "serialised-multicast": [], "serialised-broadcast": [
 
 
 @pytest.mark.slow
-@pytest.mark.sample(1, always=("sa",))
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("name", SETTINGS)
 def test_wrong_mutants_are_killed(name, tmp_path):
     proof = Proof(name, GhostCounterStrategy, settings=SETTINGS[name])

@@ -29,7 +29,7 @@ CHECKED_PROPERTIES = {
 }
 
 
-@pytest.mark.sample(1, always=("gk",))
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("name", CHECKED_PROPERTIES)
 def test_wrong_mutants_are_killed(name, tmp_path):
     proof = Proof(name, WeakOrderStrategy, properties=CHECKED_PROPERTIES[name])

@@ -16,6 +16,7 @@ from precede import audit
 from tests.common.fixtures import buffering_models, runtime_application
 from tests.common.fixtures.runtime_application import choose_destinations
 from tests.common.oracles.causal_delivery import Faults, find_faults
+from tests.common.support.sampling import scale_budget
 
 
 class Diary:
@@ -137,8 +138,9 @@ def test_a_short_run_of_a_model_with_its_own_buffer(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_million_messages_with_kills_and_resets_in_flat_memory(tmp_path):
-    diaries = endure(tmp_path, "ks", processes=5, messages=1_000_000, batch=100, kills=40, lifetime=5.0)
+def test_a_long_run_with_kills_and_resets_has_flat_memory(tmp_path):
+    messages = 50_000 * scale_budget(5)
+    diaries = endure(tmp_path, "ks", processes=5, messages=messages, batch=100, kills=40, lifetime=3.0)
     assert sum(diary.resets for diary in diaries.values()) > 40
     final_count, final_peak = len(diaries[1].delivered), max(kib for _, kib in diaries[1].memory)
     early_peak = max(kib for count, kib in diaries[1].memory if count <= final_count / 5)

@@ -14,11 +14,11 @@ ROOT = Path(__file__).parents[3]
 DURATIONS_FILE = ROOT / "tests" / "durations.txt"
 """Lines of seconds and the id of a test that has passed. `.ci/release.py --record` writes them."""
 
-UNRECORDED_SECONDS = 0.5
-"""Quicker tests are not recorded, and a test without a record counts as this long. So CI runs every new test."""
+QUICK_SECONDS = 0.25
+"""A test whose record is longer belongs to the sweep even without a mark.
 
-QUICK_SECONDS = 0.5
-"""A test whose record is longer belongs to the sweep even without a mark."""
+Quicker tests are not recorded, and a test without a record counts as this long. So CI runs every new test.
+"""
 
 STALE_IDS = pytest.StashKey[list[str]]()
 """The ids in `DURATIONS_FILE` that name no test any more."""
@@ -52,7 +52,7 @@ def read_durations(file: Path = DURATIONS_FILE) -> dict[str, float]:
 
 def write_durations(durations: Mapping[str, float], file: Path = DURATIONS_FILE) -> None:
     """Write the seconds of these tests in the order of their ids, except the quickest and ids with a local path."""
-    tests = sorted(test for test in durations if durations[test] >= UNRECORDED_SECONDS and str(ROOT) not in test)
+    tests = sorted(test for test in durations if durations[test] > QUICK_SECONDS and str(ROOT) not in test)
     file.write_text("".join(f"{durations[test]:.1f} {test}\n" for test in tests), "utf-8")
 
 
@@ -112,7 +112,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     would run alone for minutes.
     """
     recorded = read_durations(config.rootpath / DURATIONS_FILE.relative_to(ROOT))
-    seconds = {item.nodeid: recorded.get(item.nodeid, UNRECORDED_SECONDS) for item in items}
+    seconds = {item.nodeid: recorded.get(item.nodeid, QUICK_SECONDS) for item in items}
     if (budget := config.getoption("--budget")) is not None:
         chosen = {item.nodeid for item in items if item.get_closest_marker("every_change")}
         others = {test: seconds[test] for test in seconds.keys() - chosen}
