@@ -11,7 +11,7 @@ import shlex
 import shutil
 import sys
 import threading
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -168,6 +168,13 @@ def test_the_download_is_at_most_20_megabytes_without_z3_and_has_its_licences(bu
     licences = (built / "licences.txt").read_text("utf-8")
     for name in ("@codemirror/view", "pyodide", "numpy", "networkx", "z3-solver", "click", "rich"):
         assert f"\n==== {name}, " in licences
+
+
+def test_advice_repeats_the_command_as_it_was_typed():
+    with closing(terminal.Terminal({"circle.py": CIRCLE})) as opened:
+        output = opened.run(["check", "circle.py", "--sends", "1"])
+    assert "\n  precede check circle.py --sends 1 --trace run.json\n" in output.text
+    assert output.result["verdict"] == "violated"
 
 
 def test_the_pins_name_no_address():

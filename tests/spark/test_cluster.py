@@ -61,7 +61,7 @@ def run_command(code: int, *arguments: object) -> str:
 @pytest.mark.parametrize("top", ["hdfs"], indirect=True)
 def test_a_study_gives_the_same_measurements_as_one_process(on_cluster: list[str], top: StoragePath) -> None:
     command = ["study", "jang", "--base-only", "--scale", "0.001", "--seeds", "1", "--out", top / "study", *on_cluster]
-    assert "30 points, 30 of them run now" in run_command(0, *command)
+    assert "40 points, 40 of them run now" in run_command(0, *command)
     settings, rows, _ = load_rows(top / "study")
     columns = ("key", "bytes", "wait", "deliveries")
     for row, local_row in zip(rows.rows, map(run_point, settings.points()), strict=True):

@@ -18,7 +18,10 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
+import click
+
 from precede.checker import cli
+from precede.checker.cli.help.pages import ARGUMENTS
 from precede.checker.support.progress import CLEAR
 from precede.checker.support.shell import format_command
 
@@ -103,6 +106,20 @@ def replace_attribute(owner: object, name: str, value: object) -> Iterator[None]
         setattr(owner, name, original)
 
 
+@contextmanager
+def show_as_typed(arguments: Sequence[str]) -> Iterator[None]:
+    """Let advice that repeats the command show these arguments, and not those that the playground has added."""
+    parse = cli.cli.parse_args
+
+    def parse_and_rename(context: click.Context, words: list[str]) -> list[str]:
+        rest = parse(context, words)
+        context.meta[ARGUMENTS] = list(arguments)
+        return rest
+
+    with replace_attribute(cli.cli, "parse_args", parse_and_rename):
+        yield
+
+
 class Terminal:
     """A working folder with these files. Without `columns`, the text is as wide as in a pipe."""
 
@@ -136,6 +153,7 @@ class Terminal:
             redirect_stdout(report),
             redirect_stderr(ErrorStream(report, self.show_progress)),
             replace_attribute(webbrowser, "open", self._take_page),
+            show_as_typed(arguments),
         ):
             code = cli.run(words)
         result = json.loads(result_file.read_text("utf-8")) if result_file.is_file() else {}
