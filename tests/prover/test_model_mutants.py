@@ -44,7 +44,7 @@ def test_wrong_mutants_of_a_direct_model_are_killed_and_its_rewritings_are_prove
     assert find_surviving_mutants(proof, model, tmp_path, 6) == {}
 
 
-@pytest.mark.sample(1)
+@pytest.mark.sample(1, always=("cykas",))
 @pytest.mark.parametrize("name", PROTOCOLS)
 def test_wrong_mutants_of_a_protocol_are_killed(name, tmp_path):
     proof = Proof(name, **PROTOCOLS[name])
