@@ -67,7 +67,7 @@ def test_a_study_gives_the_same_measurements_as_one_process(on_cluster: list[str
     for row, local_row in zip(rows.rows, map(run_point, settings.points()), strict=True):
         assert [row[name] for name in columns] == [local_row[name] for name in columns]
     assert len(list_entries(top / "study" / "figures", "*")) == 6
-    assert "30 kept from before" in run_command(0, *command)
+    assert "40 kept from before" in run_command(0, *command)
 
 
 @pytest.mark.parametrize("top", ["hdfs"], indirect=True)
