@@ -139,7 +139,6 @@ def test_the_change_holds(problem):
     assert result.holds, result
 
 
-@pytest.mark.sample(4)
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):
     edit, problem, broken = BUGS[bug]
