@@ -197,6 +197,8 @@ def test_the_command_prints_writes_and_traces_a_difference(capsys, tmp_path):
     assert [step["label"] for step in json.loads(trace.read_text())["steps"]] == steps
     assert run(["trace", "show", str(trace)]) == 0
     assert "found by precede compare" in capsys.readouterr().out
+    assert run(["trace", "replay", str(trace)]) == 2
+    assert capsys.readouterr().err == "precede: this needs a run of one model, but the trace is a comparison of two\n"
     assert run([*arguments[:5]]) == 0
     out = capsys.readouterr().out
     assert re.search(r"^  facts +not applicable$", out, re.MULTILINE) and "deliveries, B more, 3 steps" in out

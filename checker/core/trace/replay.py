@@ -204,6 +204,8 @@ def load_trace_model(trace: Trace, model: str | ExternalProgram | None = None) -
         raise UsageError("the run is that of a program, but this file lacks its answers: use the original trace")
     if isinstance(model, ExternalProgram):
         raise UsageError(f"--program: the trace is of {printable(trace.model)[:200]!r}, not of a program")
+    if model is None and trace.compared_models:
+        raise UsageError("this needs a run of one model, but the trace is a comparison of two")
     if model is None and not _BUILT_IN_NAME.fullmatch(trace.model):
         raise UsageError(
             f"the trace is of a model of your own, {printable(trace.model)[:200]!r}; code is not run because a file "
