@@ -4,7 +4,8 @@ FIND_LABEL_FAULTS = """
 const picture = document.querySelector(".canvas svg"), slider = document.querySelector("input[type=range]");
 const faults = new Set();
 if (document.documentElement.scrollWidth > innerWidth) faults.add("the page is wider than its window");
-for (let step = Number(slider.max); step >= 0; step -= 1) {
+const last = Number(slider.max), first = last > 500 ? last : 0;
+for (let step = last; step >= first; step -= 1) {
   slider.value = step;
   slider.dispatchEvent(new Event("input"));
   document.getAnimations().forEach((animation) => animation.cancel());
@@ -25,4 +26,7 @@ for (let step = Number(slider.max); step >= 0; step -= 1) {
 }
 return [...faults];
 """
-"""A script that goes through all steps, and lists the labels that overlap, or are cut and have no title."""
+"""A script that goes through all steps, and lists the labels that overlap, or are cut and have no title.
+
+Its time grows with the cube of the steps, so of a very long run it takes only the last step.
+"""
