@@ -148,8 +148,8 @@ class NetworkSearch(InvariantSearch):
                     break
             if follows:
                 return conjuncts
-        # If Z3 has refuted what holds for three and four processes, its counterexample may have only two.
-        return self._extend_for_two_processes(condition, conjuncts or (), local) if follows is False else None
+        # What holds for three and four processes may fail for two, whether or not Z3 has found that counterexample.
+        return self._extend_for_two_processes(condition, conjuncts or (), local)
 
     def _extend_for_two_processes(
         self, condition: Condition, chosen: Sequence[Conjunct], local: Sequence[Conjunct]
