@@ -106,5 +106,6 @@ ILL_TYPED = "Invariant TypeOK is violated"
 )
 def test_plain_tlc_finds_a_planted_mistake(name, right, wrong, error, copied):
     plant(copied, right, wrong)
-    command = ["java", "-XX:+UseParallelGC", "-cp", find_jar(), "tlc2.TLC", copied]
+    # TLC otherwise checks liveness by the clock, and on a slow machine finds a missing delivery before the deadlock.
+    command = ["java", "-XX:+UseParallelGC", "-cp", find_jar(), "tlc2.TLC", "-lncheck", "final", copied]
     assert f"Error: {error}" in subprocess.run(command, capture_output=True, text=True, timeout=300).stdout
