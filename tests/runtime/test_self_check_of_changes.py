@@ -143,6 +143,8 @@ def test_the_change_holds(problem):
 def test_a_planted_bug_is_found(bug, monkeypatch):
     edit, problem, broken = BUGS[bug]
     monkeypatch.setattr(*edit_method(*edit))
+    # Only the verdict counts here. Recording each line of this model for the report takes ten times as long.
+    monkeypatch.setattr("precede.checker.core.explanation.reasons.add_explanations", lambda trace, *_: trace)
     if broken is nothing_undeliverable:
         monkeypatch.setattr(*edit_method(*AS_WITH_AN_OLD_PEER))
     if broken is StateLost:
