@@ -29,8 +29,9 @@ from tests.common.support.sampling import EFFORT, SEED  # noqa: E402
 from tests.common.support.tiers import read_durations, write_durations  # noqa: E402
 
 PYTEST = (sys.executable, "-m", "pytest", "-q", "-m", "", "-p", "no:cacheprovider")
-INHERITED = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "PYTHONOPTIMIZE"))}
-"""The others could leave out tests or assertions."""
+DROPPED_PREFIXES = ("PYTEST_", "PYTHONOPTIMIZE", "PYTHONDONTWRITEBYTECODE")
+"""These variables could leave out tests or assertions, or make each command compile its modules again."""
+INHERITED = {name: value for name, value in os.environ.items() if not name.startswith(DROPPED_PREFIXES)}
 ENVIRONMENT = INHERITED | {"CI": "true", "PYTHONHASHSEED": "0", "PYTHONPATH": str(ROOT)}
 """Skips are as strict as in CI, and a test has the same id in every shard."""
 PYTEST_ITSELF = "pytest itself"

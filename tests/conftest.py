@@ -31,9 +31,16 @@ from tests.common.support.browser import start_browser, unavailable_reason  # no
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-os.environ.setdefault("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1")
+JAVA_OPTIONS = (
+    "-XX:TieredStopAtLevel=1",  # compiling their code twice takes a third of their time
+    "-XX:ReservedCodeCacheSize=240m",  # the usual size: the option above leaves 48 MB, and a few audits need 37
+    "-XX:+UnlockDiagnosticVMOptions",
+    "-XX:-BytecodeVerificationRemote",  # each start would verify the same classes of Spark or TLC again
+)
+"""For the Java processes of tests, which are many and short."""
+
+os.environ.setdefault("JDK_JAVA_OPTIONS", " ".join(JAVA_OPTIONS))
 os.environ["PRECEDE_GITHUB_API"] = "none:"  # no test may download from the real host
-"""Java processes of tests are short: compiling their code twice takes a third of their time."""
 
 signal.signal(signal.SIGINT, signal.default_int_handler)
 """Commands that are started in the background ignore Ctrl-C, and so would all that tests start."""

@@ -56,6 +56,8 @@ def session(top: Path, temporary: Path) -> SparkSession:
         root = temporary.parts[1]
         settings = {
             "spark.sql.shuffle.partitions": "2",
+            "spark.sql.codegen.cache.maxEntries": "1000",  # the tests repeat the same plans
+            "spark.python.sql.dataFrameDebugging.enabled": "false",  # it sends Java the call site of each expression
             "spark.buffer.pageSize": AUDIT_SETTINGS["spark.buffer.pageSize"],  # a running session cannot change it
             "spark.hadoop.fs.defaultFS": "viewfs://elsewhere/",
             f"spark.hadoop.fs.viewfs.mounttable.elsewhere.link./{root}": f"file://{top}/{root}",
