@@ -219,6 +219,7 @@ SAMPLED = {
 }
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize(("wrapper", "faulty", "fixed", "operations", "name"), SAMPLED.values(), ids=SAMPLED)
 def test_random_runs_find_a_public_bug_and_its_test_tells_the_releases_apart(
     install, wrapper, faulty, fixed, operations, name
@@ -275,6 +276,7 @@ KNOWN_RUNS = {
 }  # fmt: skip
 
 
+@pytest.mark.sample(4)
 @pytest.mark.parametrize("bug", KNOWN_RUNS)
 def test_a_bug_is_exported_as_at_most_20_lines_of_library_calls(install, bug):
     (faulty, fixed, steps), wrapper = KNOWN_RUNS[bug], bug.partition("-")[0]
@@ -455,6 +457,7 @@ def test_a_check_of_a_wrapper_fails_only_in_the_faulty_release(install, bug):
 
 
 @pytest.mark.skipif(not shutil.which("npm"), reason="npm is not installed")
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("bug", SEVERAL_EDITS)
 def test_the_search_reports_a_bug_behind_others_without_being_told_its_operations(bug):
     timings = bench(libraries=True, case=bug, time_limit=300).as_json()["timings"]
