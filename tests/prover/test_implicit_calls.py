@@ -179,6 +179,14 @@ def test_implicit_code_that_may_have_an_effect_is_refused(definitions, body, mes
         compare_function(function_source(body, definitions), Random(0))
 
 
+@pytest.mark.parametrize("decorator", ["attrs.define", "dataclasses.dataclass"])
+def test_the_generated_repr_of_a_class_with_other_fields_is_refused(decorator):
+    classes = f"import attrs, dataclasses\n@{decorator}\nclass A: x: int\n@{decorator}\nclass C: y: int\n"
+    compare_function(function_source("repr(C(t))", classes), Random(0))
+    with pytest.raises(Unsupported):
+        compare_function(function_source("repr(C(t))", f"{classes}C.__repr__ = A.__repr__"), Random(0))
+
+
 @pytest.mark.parametrize(("name", "body"), [("stdout", "print(t)"), ("stderr", "logging.info('')")])
 def test_a_standard_stream_that_takes_no_text_is_refused(monkeypatch, name, body):
     with monkeypatch.context() as patch:

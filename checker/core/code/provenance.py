@@ -62,11 +62,9 @@ def is_dataclass_method(owner: Any, name: str) -> bool:
     if "__dataclass_fields__" not in vars(owner) or (function := _own_function(owner, name)) is None:
         return False
     expected = _own_function(_dataclass_twin(owner), name)
-    if not _have_same_code(function, expected):
-        return False
-    if name == "__repr__":  # so far, only its guard against recursion was compared
-        return _have_same_code(read_closure(function).get("user_function"), read_closure(expected)["user_function"])
-    return not _has_shadowed_builtin(function)
+    if name == "__repr__":
+        return _are_same_repr(function, expected)
+    return _have_same_code(function, expected) and not _has_shadowed_builtin(function)
 
 
 def is_written_by_attrs(function: Any) -> bool:
@@ -87,12 +85,15 @@ def is_attrs_method(owner: Any, name: str) -> bool:
         return False
     written_as: str = function.__code__.co_name  # differs from `name` after `__gt__ = __lt__`
     match name:
-        case "__repr__" | "__eq__":
+        case "__repr__":
+            return _are_same_repr(function, _own_function(_attrs_twin(owner), name))
+        case "__eq__":
             return _have_same_code(function, _own_function(_attrs_twin(owner), name))
         case "__init__":
-            # attrs keeps the fields that a constructor assigns in its global `attr_dict`.
+            # attrs keeps the fields that a constructor assigns in a global, which version 26.2 has renamed.
+            stored = function.__globals__.get("__attrs_attr_dict", function.__globals__.get("attr_dict", {}))
             assigned = [one for one in fields if one.init or one.default is not sys.modules["attr"].NOTHING]
-            return written_as == name and _are_same(function.__globals__.get("attr_dict", {}).values(), assigned)
+            return written_as == name and _are_same(stored.values(), assigned)
         case "__lt__" | "__le__" | "__gt__" | "__ge__" if written_as == name:
             to_tuple = read_closure(function)["attrs_to_tuple"]
             compared = read_closure(to_tuple)["attrs"]
@@ -109,6 +110,18 @@ def is_attrs_method(owner: Any, name: str) -> bool:
 
 def _are_same(a: Iterable[object], b: Iterable[object]) -> bool:
     return list(map(id, a)) == list(map(id, b))
+
+
+def _are_same_repr(function: FunctionType, expected: FunctionType) -> bool:
+    """Return whether two `__repr__` have the same code, and so have the functions that they wrap.
+
+    `dataclass`, and attrs from 26.2 on, wrap the method in a guard against recursion that is the same for all classes.
+    """
+    if not _have_same_code(function, expected):
+        return False
+    captured = read_closure(function)
+    wrapped = {name: value for name, value in read_closure(expected).items() if isinstance(value, FunctionType)}
+    return all(_have_same_code(captured.get(name), value) for name, value in wrapped.items())
 
 
 def _has_shadowed_builtin(function: FunctionType) -> bool:
