@@ -240,7 +240,7 @@ def test_an_error_line_that_lacks_a_field_may_be_about_any_attempt(tmp_path, aud
     ],
 )
 def test_a_field_counts_even_if_no_sampled_line_has_it(tmp_path, audit_both_ways, monkeypatch, first, again, code):
-    for module in ("readers.detection", "sequences.follow"):
+    for module in ("sequences.follow", "readers.detection"):  # else a first import of `follow` would keep the 20
         monkeypatch.setattr(f"precede.checker.audit.{module}.SAMPLE_LINES", 20)
     monkeypatch.setattr("precede.checker.audit.readers.detection.TAIL_BYTES", 100)
     changes = [*((n, {}) for n in range(25)), (25, first), (26, {}), (25, again), *((n, {}) for n in range(27, 32))]
