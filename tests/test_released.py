@@ -48,6 +48,7 @@ def test_a_release_after_0_9_offers_no_new_internal_module(tmp_path):
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
+@pytest.mark.every_change
 def test_every_released_module_can_be_imported():
     names = set(read_lines("modules.txt"))
     assert len([import_module(name) for name in sorted(names) if not name.endswith("__main__")]) > 800
@@ -62,6 +63,7 @@ def test_every_name_that_a_release_listed_in_all_can_be_imported():
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
+@pytest.mark.every_change
 def test_every_alias_of_a_name_leads_to_an_object():
     aliases = [(module, name) for module, (_, names) in read_aliases().items() for name in names]
     assert len(aliases) > 3000 and [pair for pair in aliases if not hasattr(import_module(pair[0]), pair[1])] == []
@@ -88,6 +90,7 @@ def test_a_function_with_the_name_of_its_module_stays_a_function():
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
+@pytest.mark.every_change
 def test_offered_functions_and_classes_keep_their_parameters_and_members():
     for line in read_lines("signatures.txt"):
         target, _, parameters = line.partition(" ")

@@ -61,6 +61,16 @@ def format_scenario(trace: Trace, file: str = "FILE") -> str:
     return "\n".join(lines) + "\n"
 
 
+def reading_arguments(trace: Trace) -> list[str]:
+    """Return the model's readings (chosen interpretations of its paper's ambiguous steps) as `--reading` values."""
+    return [f"{id}{letter}" for id, letter in sorted(trace.readings.items())]
+
+
+def setting_arguments(trace: Trace) -> list[str]:
+    """Return the model's parameters as values for `--set`, omitting empty lists, which are the default."""
+    return [f"{name}={_format_setting(value)}" for name, value in sorted(trace.settings.items()) if value != []]
+
+
 def _format_header(trace: Trace, file: str) -> Iterator[str]:
     if trace.violation is None:
         yield f"# A run of {printable(trace.model)}."
@@ -98,11 +108,10 @@ def _check_options(trace: Trace) -> Iterator[str]:
         yield "--partial-sends"
     if trace.violation is not None:
         yield from ("--property", trace.violation.property)
-    for id, letter in sorted(trace.readings.items()):
-        yield from ("--reading", f"{id}{letter}")
-    for name, value in sorted(trace.settings.items()):
-        if value != []:  # an empty list is the default
-            yield from ("--set", f"{name}={_format_setting(value)}")
+    for reading in reading_arguments(trace):
+        yield from ("--reading", reading)
+    for setting in setting_arguments(trace):
+        yield from ("--set", setting)
 
 
 def _format_sends(trace: Trace, names: dict[MessageId, str]) -> Iterator[str]:
