@@ -229,4 +229,5 @@ def test_the_page_of_a_stopped_call_opens_in_its_loop(opened, tmp_path):
     browser = opened(trace)
     step, line = position(browser)
     assert step == len(trace.steps) + 1 and 15 <= line <= 25  # the timer can stop it anywhere in the `while`
+    assert [line] == [frame.line for frame in trace.failure.frames if frame.function == "deliver_pending"]
     assert "is stopped" in text(browser, ".calls [aria-pressed=true]") and variables(browser)
