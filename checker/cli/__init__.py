@@ -28,7 +28,7 @@ from precede.checker.support.progress import wrap_for_terminal
 from precede.checker.support.signals import raise_on_termination
 from precede.checker.support.version import VERSION
 from .commands import check as _check  # the name `check` is taken when somebody imports the released `cli.check`
-from .common.earlier_outputs import prepare_outputs
+from .common.earlier_outputs import prepare_outputs, print_kept_files
 from .common.java_offer import offer_java
 from .help.pages import GroupedCommands, improve_help
 from .supervisor import after_crash, fork_supervised, report_exit_code
@@ -119,10 +119,10 @@ improve_help(_check.check, "check")
 def run(arguments: Sequence[str] | None = None) -> int:
     """Run one command and return its exit code; an error becomes one line on standard error."""
     earlier = prepare_outputs(sys.argv[1:] if arguments is None else arguments)
-    after_crash[:] = [earlier.report]
+    after_crash[:] = [lambda: print_kept_files(earlier)]
     code = _run_command(arguments)
     if code != USAGE:  # then no job has run
-        earlier.report()
+        print_kept_files(earlier)
     return code
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-import sys
+import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -33,25 +33,25 @@ class EarlierFiles:
             with suppress(OSError, ValueError, TypeError):  # the job itself reports a wrong path
                 self._stamps |= {file: _read_stamp(file) for file in _list_outputs(Path(target))}
 
-    def report(self) -> None:
-        """Print one line on standard error that names those which are still unchanged, if there are any."""
+    def describe_kept(self) -> str | None:
+        """Return one line that names those which are still unchanged; None if there are none."""
         names = [str(file) for file, stamp in self._stamps.items() if stamp and stamp == _read_stamp(file)]
-        if not names or sys.stderr is None:
-            return
+        if not names:
+            return None
         listed = ", ".join(name if name.isprintable() else ascii(name) for name in names[:MAX_NAMES])
         more = f" and {len(names) - MAX_NAMES} more" if len(names) > MAX_NAMES else ""
-        with suppress(OSError):
-            print(f"precede: kept from an earlier run, not written by this one: {listed}{more}", file=sys.stderr)
+        return f"kept from an earlier run, not written by this one: {listed}{more}"
 
 
 @contextmanager
 def report_earlier_files(*targets: str | Path | None) -> Iterator[None]:
-    """Run a job that may write these targets, and then name the earlier files that it has not replaced."""
+    """Run a job that may write these targets, and then warn of the earlier files that it has not replaced."""
     earlier = EarlierFiles(*targets)
     try:
         yield
     finally:
-        earlier.report()
+        if notice := earlier.describe_kept():
+            warnings.warn(notice, stacklevel=4)  # past contextlib and the job, to the user's call
 
 
 def _list_outputs(target: Path) -> list[Path]:

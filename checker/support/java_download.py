@@ -10,6 +10,7 @@ import asyncio
 import os
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 from .dependencies import explain_missing_package
@@ -63,14 +64,14 @@ class _Download:
             reporter=Reporter(),  # type: ignore[abstract]  # its other callbacks do nothing
         )
 
-    async def run(self, partial: Path, folder: Path) -> None:
-        """Fetch the packages, and print each new status. Raises TimeoutError, or an error of py-rattler."""
+    async def run(self, partial: Path, folder: Path, show: Callable[[str], None]) -> None:
+        """Fetch the packages, and `show` each new status. Raises TimeoutError, or an error of py-rattler."""
         task = asyncio.create_task(self.fetch(partial, folder))
         shown, shown_at = "", time.monotonic()
         while not task.done():
             if self.status != shown:
                 shown, shown_at = self.status, time.monotonic()
-                print(shown, flush=True)
+                show(shown)
             elif time.monotonic() - shown_at > STALL_SECONDS:
                 raise TimeoutError(f"nothing has arrived for {STALL_SECONDS} s")
             await asyncio.wait([task], timeout=REFRESH_SECONDS)
@@ -80,7 +81,8 @@ class _Download:
 def main() -> int:
     """Download Java, and return the exit code."""
     try:
-        asyncio.run(_Download().run(*map(Path, sys.argv[1:])))
+        partial, folder = map(Path, sys.argv[1:])
+        asyncio.run(_Download().run(partial, folder, lambda status: print(status, flush=True)))
     except Exception as error:  # those of py-rattler have no base class of their own
         first, *causes = " ".join(str(error).split()).split(" Caused by: ")
         cause = ": ".join([first, *causes[-1:]])

@@ -92,7 +92,9 @@ def test_a_check_that_holds_keeps_an_earlier_trace_and_says_so(capsys):
     assert run(["check", "rst", "--sends", "1", "--trace", "t.json", "--json", "-"]) == 0
     out, err = capsys.readouterr()
     assert (json.loads(out)["verdict"], err) == ("holds", f"{KEPT}t.json\n")
-    assert precede.check("rst", sends=1, trace="t.json").holds and capsys.readouterr().err == err
+    with pytest.warns(UserWarning, match="earlier run") as caught:
+        assert precede.check("rst", sends=1, trace="t.json").holds
+    assert [(f"precede: {each.message}\n", each.filename) for each in caught] == [(err, __file__)]
     assert Path("t.json").read_bytes() == (SAMPLES / "trace.json").read_bytes()
 
 
@@ -101,8 +103,9 @@ def test_a_new_trace_leaves_only_the_further_ones_to_report(capsys):
     for name in ("t-2.json", "t-1.2.json", "t-mine.json"):
         shutil.copy("t.json", name)
     assert run(["check", "null", "--property", "CausalOrder", "--sends", "2", "--trace", "t.json"]) == 12
-    precede.check("null", property="CausalOrder", sends=2, trace="t.json")
-    assert capsys.readouterr().err == f"{KEPT}t-1.2.json, t-2.json\n" * 2
+    with pytest.warns(UserWarning, match=r"not written by this one: t-1\.2\.json, t-2\.json$"):
+        precede.check("null", property="CausalOrder", sends=2, trace="t.json")
+    assert capsys.readouterr().err == f"{KEPT}t-1.2.json, t-2.json\n"
 
 
 @pytest.mark.slow

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -40,6 +41,13 @@ def prepare_outputs(words: Sequence[str]) -> EarlierFiles:
         with suppress(OSError):  # `probe_targets` reports a file that cannot be replaced
             target.unlink()
     return EarlierFiles(*(_take_option(words, flag)[0] for flag in KEPT_OUTPUTS))
+
+
+def print_kept_files(earlier: EarlierFiles) -> None:
+    """Name on standard error the earlier outputs that the command has not replaced."""
+    if (notice := earlier.describe_kept()) and sys.stderr is not None:
+        with suppress(OSError):
+            print(f"precede: {notice}", file=sys.stderr)
 
 
 def _take_option(words: Sequence[str], flag: str) -> tuple[Path | None, list[str]]:
