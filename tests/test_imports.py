@@ -53,7 +53,7 @@ def test_no_dynamic_import_goes_around_the_layers():
         "precede.models.catalog", "api", "entrance", "support.compat",
         "programs.injected.precede_host", "programs.injected.sitecustomize", "replicas.wrappers.runner", "core.claims",
         "replicas.wrappers.report_recorder", "benchmarks.plain_checker", "spark.shipping", "spark.worker_setup",
-        "runtime.user_imports", "core.loading.shared_modules",
+        "precede.models.user_imports", "core.loading.shared_modules",
     }  # fmt: skip
 
 

@@ -21,13 +21,13 @@ from zlib import crc32
 from precede.models import Model
 from precede.models.catalog import CATALOG
 from precede.models.references import split_file_reference
+from precede.models.user_imports import ImportScope, ScopedLoader, hide_scope_names
 from precede.models.validation import find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
 from .code_walk import describe_plain_value
 from .errors import SetupError
 from .model_code import ModelCode
 from .roster import Roster
-from .user_imports import ImportScope, ScopedLoader, hide_scope_names
 from .value_text import normalise_repr
 
 AnyModel = str | type[Model] | Model

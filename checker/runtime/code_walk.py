@@ -27,12 +27,12 @@ from functools import cached_property, lru_cache, partial
 from types import CodeType, FunctionType, MethodType, ModuleType, NoneType
 from typing import Any
 
-from precede.models import Message, Model, Packet, Signal, Step
+from precede.models import Message, Model, Packet, Signal, Step, user_imports
 from .sources import Sources, remove_comprehensions
 
 _SCALAR_TYPES = (int, str, bytes, float, NoneType)
 _LIBRARY_FOLDERS = ("site-packages", "dist-packages")
-_INTERFACE_MODULE = Model.__module__
+_SUPPORT_MODULES = (Model.__module__, user_imports.__name__)
 _ANNOTATION_FUNCTIONS = ("__annotate__", "__annotate_func__")
 _UNNAMED = ""
 """The name under which a class or function is visited: it has one of its own."""
@@ -285,7 +285,7 @@ def is_dataclass_method(member: Any) -> bool:
 
 
 def _is_built_in(module_name: str | None) -> bool:
-    return (module_name or "").startswith("precede.models.") and module_name != _INTERFACE_MODULE
+    return (module_name or "").startswith("precede.models.") and module_name not in _SUPPORT_MODULES
 
 
 def describe_plain_value(value: Any) -> str | None:

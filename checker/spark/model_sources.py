@@ -22,8 +22,8 @@ from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.loading.user_code import load_files_once
 from precede.checker.core.loading.user_files import record_user_files
 from precede.checker.core.property_records import INTEGRITY
-from precede.checker.runtime.user_imports import find_scope
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError
+from precede.models.user_imports import find_scope
 from . import internals, worker_setup
 
 MODEL_FOLDER = "precede-model"

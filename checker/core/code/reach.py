@@ -18,7 +18,7 @@ from pathlib import PurePath
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any
 
-from precede.models import Model
+from precede.models import Model, user_imports
 from .bytecode import get_code, nested_code
 
 HANDLERS = ("start", "send", "receive", "signal", "internal")
@@ -58,9 +58,14 @@ def is_installed_file(file: str) -> bool:
     return not {"site-packages", "dist-packages"}.isdisjoint(PurePath(file).parts)
 
 
+def is_checker_module(module: str) -> bool:
+    """Return whether a module is part of the checker, or is the importer that it shares with the runtime."""
+    return module.startswith("precede.checker") or module == user_imports.__name__
+
+
 def may_be_model_module(module: str) -> bool:
     """Return whether a module belongs neither to Python, nor to the checker, nor to the interface of models."""
-    return not (is_standard_module(module) or module.startswith("precede.checker") or module == Model.__module__)
+    return not (is_standard_module(module) or is_checker_module(module) or module == Model.__module__)
 
 
 def is_user_module(module: str, model: object) -> bool:

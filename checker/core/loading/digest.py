@@ -19,11 +19,11 @@ from types import ModuleType
 from typing import Any
 
 from precede import models
-from precede.checker.runtime.user_imports import find_scope
 from precede.checker.support.files import normalize_line_ends
 from precede.models import Model
 from precede.models.released import read_released_text
 from precede.models.syntax import describe_syntax
+from precede.models.user_imports import find_scope
 from ..code.reach import is_standard_module
 from ..external import ExternalProgram
 from . import LoadedModel
@@ -31,7 +31,8 @@ from .prints import user_code_lock
 
 MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
 UNDIGESTED = {
-    MODELS_FOLDER / f"{name}.py" for name in ("attribute_uses", "references", "released", "syntax", "validation")
+    MODELS_FOLDER / f"{name}.py"
+    for name in ("attribute_uses", "references", "released", "syntax", "user_imports", "validation")
 }
 """Files that no model runs. A user's file reaches them all the same if it imports the package as a whole."""
 EQUIVALENT_SOURCES = {

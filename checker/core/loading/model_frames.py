@@ -9,6 +9,7 @@ from pathlib import Path
 from types import CodeType, FrameType
 
 from precede.checker.support.answer_limit import DEFAULT_ANSWER_LIMIT, CallStopped, get_answer_limit, limit_calls
+from ..code.reach import is_checker_module
 from .user_code import Function, calls_user_code
 
 UNCOUNTED_MODULES = ("importlib._bootstrap", "bdb", "pydevd", "_pydevd_bundle", "debugpy")
@@ -51,7 +52,7 @@ def _find_library(frame: FrameType) -> str | None:
 def _is_user_frame(frame: FrameType) -> bool:
     """Return whether a frame runs neither the checker nor Python's standard library."""
     module = _get_module(frame)
-    return not module.startswith("precede.checker.") and module.partition(".")[0] not in sys.stdlib_module_names
+    return not is_checker_module(module) and module.partition(".")[0] not in sys.stdlib_module_names
 
 
 def _get_module(frame: FrameType) -> str:

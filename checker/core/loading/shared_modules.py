@@ -16,8 +16,8 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any
 
-from precede.checker.runtime.user_imports import ImportScope, hide_scope_names
 from precede.checker.support.errors import UsageError
+from precede.models.user_imports import ImportScope, hide_scope_names
 from ..code.reach import WRAPPERS, NamedCode, get_package, is_user_module, list_defaults, list_wrapped
 
 

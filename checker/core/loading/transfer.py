@@ -21,7 +21,7 @@ from typing import Any, NamedTuple
 
 import cloudpickle
 
-from precede.checker.runtime.user_imports import SCOPED_BUILTINS, ImportScope, find_scope
+from precede.models.user_imports import SCOPED_BUILTINS, ImportScope, find_scope
 from ..code.reach import CACHED_FUNCTION, is_standard_module, is_user_module
 from ..shapes import _Reference
 

@@ -20,9 +20,9 @@ from pathlib import Path
 from types import CodeType, FrameType, ModuleType
 from typing import Any, TypeVar
 
-from precede.checker.runtime.user_imports import SCOPED_BUILTINS, ImportScope, find_scope, hide_scope_names
 from precede.checker.support.errors import SpecificationError, Stop, UsageError
 from precede.checker.support.hooks import before_first_file
+from precede.models.user_imports import SCOPED_BUILTINS, ImportScope, find_scope, hide_scope_names
 from .labels import ModuleLabels, instrument
 from .prints import redirect_stdout_to_stderr, user_code_lock
 from .shared_modules import OutdatedModule, must_share, warn_of_other_values

@@ -20,10 +20,11 @@ from typing import Any
 from precede import checker, models
 from precede.models import Model
 from precede.models.references import split_file_reference
+from ..code.reach import is_checker_module
 from ..trace.values import printable
 from .user_code import format_names
 
-LOADERS = ("precede.checker.core.loading", "precede.checker.runtime.user_imports")
+LOADERS = ("precede.checker.core.loading", "precede.models.user_imports")
 SYSTEM_FOLDERS = tuple(
     os.path.join(os.path.realpath(folder), "") for folder in (*checker.__path__, *models.__path__, "/proc", "/sys")
 )
@@ -116,7 +117,7 @@ def _is_read_for_user(frame: FrameType | None, record: UserFiles) -> bool:
     """Return whether the innermost caller outside the libraries is the loader, or a source that it has read."""
     while frame is not None:
         module, file = str(frame.f_globals.get("__name__")), frame.f_code.co_filename
-        if module.startswith("precede.checker."):
+        if is_checker_module(module):
             return module.startswith(LOADERS) and module != __name__
         if file.startswith("<frozen importlib"):  # a library is imported, since the loader reads the user's modules
             return False

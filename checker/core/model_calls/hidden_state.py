@@ -30,10 +30,20 @@ from types import BuiltinMethodType, CellType, CodeType, FunctionType, ModuleTyp
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
-from precede.checker.runtime.user_imports import find_imported
 from precede.models import Model
+from precede.models.user_imports import find_imported
 from ..code.classes import is_bookkeeping, slots_of
-from ..code.reach import CACHED_FUNCTION, WRAPPERS, Link, Walk, is_user_module, link_each, list_defaults, list_wrapped
+from ..code.reach import (
+    CACHED_FUNCTION,
+    WRAPPERS,
+    Link,
+    Walk,
+    is_checker_module,
+    is_user_module,
+    link_each,
+    list_defaults,
+    list_wrapped,
+)
 from ..identity import ATOMIC_TYPES, shape_of
 from ..incarnations import holds_tagged_message
 
@@ -358,7 +368,8 @@ class _VariableFinder(Walk):
         yield from ((f"{path}.{name}", part) for name, part in attributes.items())
 
     def _is_user_module(self, module: str) -> bool:
-        return is_user_module(module, self._model) or (self._enters_built_in and module.startswith("precede.models."))
+        is_built_in = module.startswith("precede.models.") and not is_checker_module(module)
+        return is_user_module(module, self._model) or (self._enters_built_in and is_built_in)
 
 
 class _LiveView:

@@ -22,8 +22,8 @@ from enum import Enum
 from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
-from precede.checker.runtime.user_imports import resolve_import
 from precede.models import Model
+from precede.models.user_imports import resolve_import
 from ..code.bytecode import get_code, nested_code
 from ..code.reach import get_package, is_library_module, is_user_module
 from ..identity import ATOMIC_TYPES, shape_of

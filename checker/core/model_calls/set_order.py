@@ -19,7 +19,7 @@ from types import FrameType
 from typing import Any
 
 from precede.models import Message, Step
-from ..code.reach import is_standard_module
+from ..code.reach import is_checker_module, is_standard_module
 from ..identity import ATOMIC_TYPES, freeze, identified_as_frozenset, identified_as_set, pinned, shape_of
 from ..shapes import Shape
 
@@ -198,7 +198,7 @@ class _LineProbe:
         frame = inspect.currentframe()
         while frame and (frame.f_code.co_filename == __file__ or _is_library(frame)):
             frame = frame.f_back
-        if frame is None or str(frame.f_globals.get("__name__")).startswith("precede.checker."):
+        if frame is None or is_checker_module(str(frame.f_globals.get("__name__"))):
             return items
         self.lines[line := (frame.f_code.co_filename, frame.f_lineno)] = None
         if line != self.target:

@@ -15,7 +15,7 @@ from types import ModuleType
 
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.rewriting.trees import build_call
-from precede.checker.runtime.user_imports import resolve_import
+from precede.models.user_imports import resolve_import
 from . import operators
 from . import syntax as tla
 from .attributes import define_function, look_up, to_static

@@ -6,7 +6,7 @@ import builtins
 from types import FunctionType
 
 from precede.checker.core.code import source
-from precede.checker.runtime.user_imports import SCOPED_BUILTINS
+from precede.models.user_imports import SCOPED_BUILTINS
 from ..errors import RESTART, Unsupported
 from ..rewriting.desugaring import desugar
 

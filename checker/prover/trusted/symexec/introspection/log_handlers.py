@@ -21,7 +21,7 @@ from types import BuiltinMethodType, FunctionType, MethodType, NoneType
 from typing import Any
 
 from precede.checker.core.code.provenance import find_module
-from precede.checker.core.code.reach import CACHED_FUNCTION, is_installed_file
+from precede.checker.core.code.reach import CACHED_FUNCTION, is_checker_module, is_installed_file
 from ..errors import Unsupported
 from .classes import is_plain_enum
 
@@ -233,4 +233,4 @@ def _is_installed(definition: FunctionType | type) -> bool:
     module = find_module(definition)
     file = str(getattr(getattr(sys.modules.get(module), "__spec__", None), "origin", ""))
     is_standard = file == "frozen" or file.startswith(_STANDARD_LIBRARY)
-    return is_standard or is_installed_file(file) or module.startswith("precede.checker.")
+    return is_standard or is_installed_file(file) or is_checker_module(module)

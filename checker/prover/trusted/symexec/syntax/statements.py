@@ -13,7 +13,7 @@ import ast
 import re
 import sys
 
-from precede.checker.runtime.user_imports import resolve_import
+from precede.models.user_imports import resolve_import
 from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import Term
