@@ -119,5 +119,5 @@ def query(
     with library_call():
         result = run_query(options)
     for note in result.notes:
-        warnings.warn(note, stacklevel=2)
+        warnings.warn(note, stacklevel=3)  # the user's call, past `explain_arguments`
     return result

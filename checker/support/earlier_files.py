@@ -51,7 +51,7 @@ def report_earlier_files(*targets: str | Path | None) -> Iterator[None]:
         yield
     finally:
         if notice := earlier.describe_kept():
-            warnings.warn(notice, stacklevel=4)  # past contextlib and the job, to the user's call
+            warnings.warn(notice, stacklevel=5)  # the user's call, past contextlib, the job and `explain_arguments`
 
 
 def _list_outputs(target: Path) -> list[Path]:
