@@ -6,7 +6,7 @@ the query can be translated.
 
 from __future__ import annotations
 
-import warnings
+import logging
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, get_args
@@ -119,5 +119,5 @@ def query(
     with library_call():
         result = run_query(options)
     for note in result.notes:
-        warnings.warn(note, stacklevel=3)  # the user's call, past `explain_arguments`
+        logging.getLogger("precede").warning("note: %s", note)
     return result

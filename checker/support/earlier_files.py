@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import re
-import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -40,18 +40,19 @@ class EarlierFiles:
             return None
         listed = ", ".join(name if name.isprintable() else ascii(name) for name in names[:MAX_NAMES])
         more = f" and {len(names) - MAX_NAMES} more" if len(names) > MAX_NAMES else ""
-        return f"kept from an earlier run, not written by this one: {listed}{more}"
+        return f"precede: kept from an earlier run, not written by this one: {listed}{more}"
 
 
 @contextmanager
 def report_earlier_files(*targets: str | Path | None) -> Iterator[None]:
-    """Run a job that may write these targets, and then warn of the earlier files that it has not replaced."""
+    """Run a job that may write these targets, and then log the earlier files that it has not replaced."""
     earlier = EarlierFiles(*targets)
     try:
         yield
     finally:
         if notice := earlier.describe_kept():
-            warnings.warn(notice, stacklevel=5)  # the user's call, past contextlib, the job and `explain_arguments`
+            # Under `-W error`, `warnings.warn` would replace the job's result or its exception.
+            logging.getLogger("precede").warning(notice)
 
 
 def _list_outputs(target: Path) -> list[Path]:

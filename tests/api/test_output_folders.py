@@ -129,14 +129,14 @@ def test_tables_stay_until_a_new_search_has_finished():
 
 
 @pytest.mark.parametrize(("to_the_end", "packets"), [(False, "48"), (True, "96")])
-def test_a_query_says_if_the_search_ended_early(to_the_end, packets, capsys, recwarn):
+def test_a_query_says_if_the_search_ended_early(to_the_end, packets, capsys, caplog):
     edit("limit.py", "9", "0")
     explore("ks", property="limit.py:small", to_the_end=to_the_end)
     assert run(["query", "out", "SELECT count(*) FROM packets"]) == 0
     printed = capsys.readouterr()
     assert packets in printed.out and ("ended early" in printed.err) != to_the_end
     query_states("out")
-    assert any("ended early" in str(each.message) for each in recwarn) != to_the_end
+    assert ("ended early" in caplog.text) != to_the_end
 
 
 @pytest.fixture

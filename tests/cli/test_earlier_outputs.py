@@ -1,6 +1,7 @@
 """No file of an earlier command passes for the answer of a later one."""
 
 import json
+import logging
 import shutil
 import subprocess
 import sys
@@ -88,24 +89,25 @@ def test_a_failed_check_leaves_no_result(source, code, reports_trace):
 
 
 @pytest.mark.slow
-def test_a_check_that_holds_keeps_an_earlier_trace_and_says_so(capsys):
+@pytest.mark.filterwarnings("error::UserWarning")
+def test_a_check_that_holds_keeps_an_earlier_trace_and_says_so(capsys, caplog):
     assert run(["check", "rst", "--sends", "1", "--trace", "t.json", "--json", "-"]) == 0
     out, err = capsys.readouterr()
     assert (json.loads(out)["verdict"], err) == ("holds", f"{KEPT}t.json\n")
-    with pytest.warns(UserWarning, match="earlier run") as caught:
-        assert precede.check("rst", sends=1, trace="t.json").holds
-    assert [(f"precede: {each.message}\n", each.filename) for each in caught] == [(err, __file__)]
+    assert precede.check("rst", sends=1, trace="t.json").holds
+    with pytest.raises(precede.PrecedeError, match="nosuch"):
+        precede.check("nosuch", trace="t.json")
+    assert caplog.record_tuples == [("precede", logging.WARNING, f"{KEPT}t.json")] * 2
     assert Path("t.json").read_bytes() == (SAMPLES / "trace.json").read_bytes()
 
 
 @pytest.mark.slow
-def test_a_new_trace_leaves_only_the_further_ones_to_report(capsys):
+def test_a_new_trace_leaves_only_the_further_ones_to_report(capsys, caplog):
     for name in ("t-2.json", "t-1.2.json", "t-mine.json"):
         shutil.copy("t.json", name)
     assert run(["check", "null", "--property", "CausalOrder", "--sends", "2", "--trace", "t.json"]) == 12
-    with pytest.warns(UserWarning, match=r"not written by this one: t-1\.2\.json, t-2\.json$"):
-        precede.check("null", property="CausalOrder", sends=2, trace="t.json")
-    assert capsys.readouterr().err == f"{KEPT}t-1.2.json, t-2.json\n"
+    precede.check("null", property="CausalOrder", sends=2, trace="t.json")
+    assert capsys.readouterr().err.splitlines() == caplog.messages == [f"{KEPT}t-1.2.json, t-2.json"]
 
 
 @pytest.mark.slow

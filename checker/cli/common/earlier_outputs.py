@@ -47,7 +47,7 @@ def print_kept_files(earlier: EarlierFiles) -> None:
     """Name on standard error the earlier outputs that the command has not replaced."""
     if (notice := earlier.describe_kept()) and sys.stderr is not None:
         with suppress(OSError):
-            print(f"precede: {notice}", file=sys.stderr)
+            print(notice, file=sys.stderr)
 
 
 def _take_option(words: Sequence[str], flag: str) -> tuple[Path | None, list[str]]:
