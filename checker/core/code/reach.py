@@ -21,6 +21,8 @@ from typing import Any
 from precede.models import Model, user_imports
 from .bytecode import get_code, nested_code
 
+CHECKER_PATHS = (str(PurePath(__file__).parents[2]), user_imports.__file__)
+"""The prefixes of the files of the modules that `is_checker_module` accepts."""
 HANDLERS = ("start", "send", "receive", "signal", "internal")
 """The methods of a model that a run calls."""
 IMPLICIT_MEMBERS = ("__init__", "__post_init__", "__call__", "__get__", "__set__", "_value_")

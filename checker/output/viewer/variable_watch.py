@@ -5,10 +5,10 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from pathlib import Path
 from types import FrameType
 from typing import Any, NamedTuple
 
+from precede.checker.core.code.reach import CHECKER_PATHS
 from precede.checker.core.loading.prints import discard_prints, user_code_lock
 from precede.checker.core.model_calls.hidden_state import isolate_caches
 from precede.checker.core.model_calls.values import copy_value
@@ -19,7 +19,6 @@ MAX_LINES = 5000
 """A call that executes more lines is not watched to its end, and so gives no changes."""
 STATE = ""
 """In place of the name of a variable: a whole state."""
-_CHECKER = str(Path(__file__).parents[2])
 
 
 class Change(NamedTuple):
@@ -64,7 +63,7 @@ class VariableWatch:
 
     def _on_call(self, frame: FrameType, event: str, argument: object) -> Any:
         code, package = frame.f_code, frame.f_globals.get("__name__", "").partition(".")[0]
-        is_foreign = code.co_filename.startswith((_CHECKER, "<")) or package in sys.stdlib_module_names
+        is_foreign = code.co_filename.startswith((*CHECKER_PATHS, "<")) or package in sys.stdlib_module_names
         if is_foreign or code.co_name.startswith("<") or self._lines > MAX_LINES:
             return None
         if frame.f_back in self._frames:  # in `deliver(buffer.pop())`, the caller has made the change

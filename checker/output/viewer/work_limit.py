@@ -10,10 +10,10 @@ import json
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
 from types import FrameType
 from typing import Any
 
+from precede.checker.core.code.reach import CHECKER_PATHS
 from precede.checker.core.trace.data import Trace
 from .entries import Recorder
 
@@ -30,7 +30,6 @@ LINES_ROUNDED_TO = 5000
 """The lines that a step executes are rounded down, since their number can vary a little with the order of a set."""
 SAMPLED_ENTRIES = 20
 """Counting lines doubles the time, so it ends after so many new entries, whose average then stands for the others."""
-_CHECKER = str(Path(__file__).parents[2])
 
 
 class WorkLimit:
@@ -67,7 +66,7 @@ class WorkLimit:
             sys.settrace(self._other_tracer)
 
     def _on_call(self, frame: FrameType, event: str, argument: object) -> Any:
-        return None if frame.f_code.co_filename.startswith(_CHECKER) else self._on_line
+        return None if frame.f_code.co_filename.startswith(CHECKER_PATHS) else self._on_line
 
     def _on_line(self, frame: FrameType, event: str, argument: object) -> Any:
         self._lines += 1

@@ -43,6 +43,7 @@ def list_removals(trace, model=None):
         ("frozenset({7, 8})", "rest = state.log - {7}  # here; state = State(rest)"),
         ("(7,)", "state = State(state.log[1:])  # here"),
         ("[[0, 7], [0, 0]]", "state.log[0][1] = 0  # here; state.log[1][1] = 1"),
+        ("{7, 8}", "for _ in range(500): import math; state.log.discard(7)  # here"),
     ],
 )
 def test_the_line_that_removes_an_entry_is_found_in_any_style(tmp_path, initial, lines):
