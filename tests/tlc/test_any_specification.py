@@ -6,7 +6,6 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 import zipfile
 from importlib import resources
 from pathlib import Path
@@ -129,13 +128,15 @@ def test_python_checks_a_specification_with_a_library():
 @pytest.mark.external
 def test_the_commands_of_the_folder_of_specifications_work_as_typed(tmp_path):
     folder = shutil.copytree(str(resources.files("precede.tla")), tmp_path / "tla")
-    for config in (folder / "KS.cfg", folder / "configurations/KS-old-TLC.cfg"):  # three sends take minutes
+    for config in (folder / "one_page/KS.cfg", folder / "configurations/KS-old-TLC.cfg"):  # three sends take minutes
         config.write_text(config.read_text().replace("MaxSends = 3", "MaxSends = 2"))
-    commands = (folder / "README.md").read_text().split("```")[1].splitlines()[1:]
-    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    for command in commands:
-        done = subprocess.run(["sh", "-c", command], cwd=folder, env=os.environ | {"PATH": path}, capture_output=True)
-        assert done.returncode == 0 and b"484 distinct states" in done.stdout
+    blocks = (folder / "README.md").read_text().split("```")[1::2]
+    runs = []
+    for place, block in zip((folder / "one_page", folder), blocks, strict=True):
+        shutil.copy(select_jar().path, place / "tla2tools.jar")  # the page is for a reader who has only TLC
+        runs += [subprocess.run(["sh", "-c", line], cwd=place, capture_output=True) for line in block.splitlines()[1:]]
+    assert [done.returncode for done in runs] == [0, 12, 0, 0]
+    assert b"484 distinct states" in runs[-1].stdout
 
 
 @needs_java
