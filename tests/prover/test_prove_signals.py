@@ -180,7 +180,9 @@ def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, proved, na
     with record_unproved_queries() as queries:
         found = prove(model, sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
-    assert any(map(has_late_counterexample, queries))
+    # In Forging's condition, a candidate says that each other process has sent all messages. So there is only one.
+    processes = 2 if model is Forging else 3
+    assert any(has_late_counterexample(query, processes=processes) for query in queries)
 
 
 RECURSION = """

@@ -2,7 +2,7 @@
 
 A *late bug* shows only beyond a threshold, such as message 1,000 or 50 processes. On a false condition with such a
 number, Z3 usually runs until its resource limit, which refutes nothing. So a late bug counts as refuted only if a
-condition that Z3 does not prove has a counterexample among three processes once the threshold is lowered, and has none
+condition that Z3 does not prove has a counterexample among a few processes once the threshold is lowered, and has none
 there with the real threshold. The second half shows that the counterexample is due to the bug.
 
 `options` are always those of `build_problem`.
@@ -156,11 +156,12 @@ def record_unproved_queries() -> Iterator[list[terms.Term]]:
     queries += [negate_condition(*key, used) for key, (used, follows) in last_attempts.items() if not follows]
 
 
-def has_late_counterexample(query: terms.Term, largest: int = 3) -> bool:
+def has_late_counterexample(query: terms.Term, largest: int = 3, processes: int = 3) -> bool:
     """Return whether a negated condition can be true in a small scope just if its thresholds are lowered."""
     if not _mentions_threshold(query):
         return False
-    return has_small_model(query, largest, lambda n: LOWERED.get(n, n)) and not has_small_model(query, largest)
+    fails_when_lowered = has_small_model(query, largest, lambda n: LOWERED.get(n, n), processes)
+    return fails_when_lowered and not has_small_model(query, largest, processes=processes)
 
 
 def is_proved(query: terms.Term) -> bool:
