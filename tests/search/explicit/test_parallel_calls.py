@@ -424,7 +424,8 @@ def test_a_signal_ends_a_hanging_model_as_in_one_process_and_leaves_no_worker(st
 def test_the_time_limit_ends_a_model_that_hangs_in_a_worker(monkeypatch) -> None:
     log = force_workers(monkeypatch)
     run_check("rst", 1, engine="states")  # loads the kernels
-    alone, shared = (run_check("models.py:Hangs", n, time_limit=3, engine="states")[0] for n in (1, 2))
+    # The search must reach the call that hangs, also where earlier tests have made this process slow to fork.
+    alone, shared = (run_check("models.py:Hangs", n, time_limit=10, engine="states")[0] for n in (1, 2))
     reason, _, place = str(alone["stopped"]).partition(" (")  # the line that a worker runs is not known
     assert reason == shared["stopped"] and "broken off" in reason and "models.py, line" in place
     assert log.pids and not log.survivors()
