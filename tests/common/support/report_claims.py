@@ -334,7 +334,7 @@ class ClaimReader:
     def read_absence(self, process, message):
         return message not in re.findall(ID, " ".join(self.run.state(process, self.end).values()))
 
-    @reads(r"((?:An extra|A second|After step|Step|The header|Without the|If|In step) .*?)\.(?: In step \d+, (.*))?")
+    @reads(r"((?:One more|A second|After step|Step|The header|Without the|If|In step) .*?)\.(?: In step \d+, (.*))?")
     def read_experiment(self, sentence, changes):
         step = self.run.steps[number := int(re.search(r"[Ss]tep (\d+)", sentence)[1])]
         before, after = (self.run.state(step["process"], n) for n in (number - 1, number))
