@@ -40,7 +40,7 @@ def install_java(progress: ProgressLine) -> None:
         with folder.with_name("lock").open("ab") as lock:
             _wait_for_lock(lock.fileno(), progress)
             if not find_installed_java(folder):
-                _replace_folder(folder, progress)
+                _replace_folder(folder, lock.fileno(), progress)
     except OSError as error:
         cause = f"cannot write to {folder.parent}: {error.strerror}"
         raise EnvironmentProblem(f"Java was not installed: {cause}; PRECEDE_CACHE_DIR names another folder") from None
@@ -62,7 +62,7 @@ def _wait_for_lock(descriptor: int, progress: ProgressLine) -> None:
             time.sleep(LOCK_POLL_SECONDS)
 
 
-def _replace_folder(folder: Path, progress: ProgressLine) -> None:
+def _replace_folder(folder: Path, lock: int, progress: ProgressLine) -> None:
     if os.path.lexists(folder) and not (folder / OWNER_FILE).is_file():
         raise EnvironmentProblem(
             f"Java was not installed: {folder} exists, and precede did not install it; move it, or set "
@@ -72,7 +72,7 @@ def _replace_folder(folder: Path, progress: ProgressLine) -> None:
     shutil.rmtree(partial, ignore_errors=True)  # that of an installation that was killed
     partial.mkdir()
     try:
-        _download(partial, folder, progress)
+        _download(partial, folder, lock, progress)
         if not find_installed_java(partial / folder.name):
             raise EnvironmentProblem("Java was not installed: the downloaded one does not start on this system")
         (partial / folder.name / OWNER_FILE).touch()
@@ -83,11 +83,16 @@ def _replace_folder(folder: Path, progress: ProgressLine) -> None:
         shutil.rmtree(partial, ignore_errors=True)
 
 
-def _download(partial: Path, folder: Path, progress: ProgressLine) -> None:
+def _download(partial: Path, folder: Path, lock: int, progress: ProgressLine) -> None:
     # With -P, a file in the user's folder cannot take the place of a module.
     command = [sys.executable, "-P", "-X", "utf8", "-m", f"{__package__}.java_download", str(partial), str(folder)]
     error_file = partial / "errors"
-    with error_file.open("wb") as errors, ManagedProcess(command, stdout=PIPE, stderr=errors, text=True) as child:
+    # The child inherits the lock, since it may write for a moment longer if this process is killed.
+    inherited = () if sys.platform == "win32" else (lock,)
+    with (
+        error_file.open("wb") as errors,
+        ManagedProcess(command, stdout=PIPE, stderr=errors, text=True, pass_fds=inherited) as child,
+    ):
         for line in child.stdout or ():
             progress.update(line.strip())
         code = child.wait()

@@ -23,6 +23,7 @@ from precede.checker.output import demo
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.java import find_java
 from precede.checker.support.java_install import CHANNEL_VARIABLE, install_java
+from precede.checker.support.portable import lock_file
 from precede.checker.support.progress import ProgressLine
 from tests.common.support.java import write_fake_java
 from tests.common.support.platforms import SIGKILL, needs_posix
@@ -138,6 +139,25 @@ def test_an_interrupted_installation_leaves_no_java_and_can_be_repeated(mirror, 
         command.send_signal(number)
         assert command.communicate()[1].splitlines()[0].endswith(f"MB on disk) into {cache}")
     assert sorted(os.listdir(cache)) == left
+    mirror.may_send.set()
+    install_java(ProgressLine())
+    assert sorted(os.listdir(cache)) == ["21", "lock"]
+
+
+UNGUARDED_INSTALLATION = """
+from precede.checker.support import java_install, progress, subprocesses
+subprocesses.GUARD_COMMAND = ("/bin/sh", "-c", ":")
+java_install.install_java(progress.ProgressLine())
+"""
+
+
+def test_a_download_that_outlives_its_command_keeps_the_next_one_waiting(mirror, cache):
+    mirror.may_send.clear()
+    with subprocess.Popen([sys.executable, "-c", UNGUARDED_INSTALLATION]) as command:
+        assert mirror.is_asked.wait(120)
+        command.kill()
+    with (cache / "lock").open("ab") as lock, pytest.raises(BlockingIOError):
+        lock_file(lock.fileno())
     mirror.may_send.set()
     install_java(ProgressLine())
     assert sorted(os.listdir(cache)) == ["21", "lock"]
