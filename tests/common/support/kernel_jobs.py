@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 from precede.checker import cli
 from precede.checker.cli import kernel_workloads
+from precede.checker.search import early_sampling
 from precede.checker.support.native.llvm_backend import LoadedKernel
 
 ROOT = Path(__file__).parents[3]
@@ -80,5 +81,6 @@ def _run_job(job: str) -> Any:
 
 
 if __name__ == "__main__":
+    early_sampling.QUIET_SECONDS = 10**6  # else only the slower mode shows its violations ahead of the answer
     found = {job: _run_job(job) for job in sys.argv[1:]}
     print(json.dumps([found, sum(type(each) is LoadedKernel for each in gc.get_objects())]))
