@@ -9,6 +9,7 @@ from pathlib import Path
 import networkx
 import pytest
 
+from precede.checker.audit.readers.encodings import COMPRESSIONS
 from precede.checker.support.compat import read_aliases
 
 ROOT = Path(__file__).parent.parent
@@ -56,6 +57,7 @@ def test_no_dynamic_import_goes_around_the_layers():
         "replicas.wrappers.report_recorder", "benchmarks.plain_checker", "spark.shipping", "spark.worker_setup",
         "precede.models.user_imports", "core.loading.shared_modules", "audit.readers.encodings",
     }  # fmt: skip
+    assert {module for _, module in COMPRESSIONS.values()} == {"gzip", "bz2", "lzma", "compression.zstd"}
 
 
 @pytest.mark.slow
