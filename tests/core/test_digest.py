@@ -132,7 +132,9 @@ def test_built_in_models_have_the_digests_of_the_release():
     assert {name: model_digest(load_model(name).model) for name in released} == released
 
 
-@pytest.mark.parametrize("release", ["0.9-adc1aefa", "0.10-af6c6dc9", "0.11-865e979f", "0.12-2b086250"])
+@pytest.mark.parametrize(
+    "release", ["0.9-adc1aefa", "0.10-af6c6dc9", "0.11-865e979f", "0.12-2b086250", "0.13-5302a803"]
+)
 @pytest.mark.parametrize("name", ["thrifty", "buffered"])
 def test_a_released_trace_knows_the_users_unchanged_file(release, name, monkeypatch):
     monkeypatch.chdir(RELEASED / release)
