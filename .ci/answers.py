@@ -15,7 +15,9 @@ import os
 import re
 import shlex
 import shutil
+import subprocess
 import sys
+import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
@@ -116,9 +118,19 @@ def run_quietly(arguments: list[str]) -> tuple[int, str]:
     return exit_code, output.getvalue()
 
 
+def run_program(file: Path) -> dict[str, Any]:
+    """Run a Python program in a new process and a copy of its folder, and return its exit code and standard output."""
+    with tempfile.TemporaryDirectory() as folder:
+        shutil.copytree(file.parent, folder, dirs_exist_ok=True)
+        done = subprocess.run([sys.executable, file.name], cwd=folder, stdout=subprocess.PIPE, text=True)
+    return {"exit code": done.returncode, "standard output": done.stdout}
+
+
 def compute_answer(command: str) -> dict[str, Any]:
-    """Return the result of one of the `ANALYSES`, or the exit code and the JSON of a command of precede."""
+    """Return the result of a program or of one of the `ANALYSES`, or the exit code and JSON of a command of precede."""
     name, *arguments = shlex.split(command)
+    if name == "python":
+        return run_program(Path(*arguments))
     if name in ANALYSES:
         try:
             with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):

@@ -5,6 +5,7 @@ field that only the working tree has is listed, but is no difference. The exit c
 
 With --promise, the commit is a release, by default each of the last two. Only what breaks a program counts: another
 exit code, or a field that is gone or has become null (docs/compatibility.md). The release run does this, by a test.
+A command `python FILE` runs a program in users' style, which must also print the same.
 
 Besides precede's own commands there are `formulas MODEL`, `symmetry MODEL` and `tla MODEL`, which only translate or
 analyse a model, and so are quick. answers.py computes all answers. Those of a commit are cached.
@@ -42,8 +43,15 @@ INCIDENTAL_FIELDS = {"tool", "file", "machine"}
 REMARKS = {"stopped", "note"}
 """Fields with text for people, in which null says that there is nothing to remark."""
 ONE_SLIP = "check tests/cases/check/asymmetric.py:OneSlip --symmetry --engine states"
+PROGRAMS = "tests/cases/promise"
+"""The folder of the Python programs, `run_*.py`, and of their modules. They print no text for people."""
+EXACT_FIELDS = {"exit code", "standard output"}
+"""The parts of an answer in which any change breaks the promise."""
 CORRECTED = {
     ("865e979f", ONE_SLIP): "it refused the model, in which 0.10 found the violation",
+    ("5302a803", f"python {PROGRAMS}/run_setting.py"): "it ignored the setting, and so missed the violation",
+    ("5302a803", f"python {PROGRAMS}/run_patch.py"): "it ignored the patch, and so missed the violation",
+    ("5302a803", f"python {PROGRAMS}/run_collect.py"): "the property wrote into a copy of the caller's module",
 }
 """The wrong results of releases, by commit and command, each with what was wrong. Only these may break the promise."""
 
@@ -158,9 +166,10 @@ def list_user_models() -> list[str]:
 
 
 def list_promised_commands() -> list[str]:
-    """Return the commands for --promise: every kind of search, long and violated checks, and every other job."""
+    """Return the commands for --promise: every kind of search, long and violated checks, other jobs, and programs."""
     commands = [f"check {name} {search}" for name in MODEL_KINDS for search in SEARCHES]
     commands += [f"check {arguments}" for arguments in LONG_VIOLATIONS]
+    commands += [f"python {PROGRAMS}/{file.name}" for file in sorted((ROOT / PROGRAMS).glob("run_*.py"))]
     logs = [path.relative_to(ROOT) for folder in LOG_FOLDERS for path in sorted((ROOT / folder).iterdir())]
     return [*commands, *OTHER_COMMANDS, *(f"audit {log} --verbose" for log in logs)]
 
@@ -197,7 +206,7 @@ def select_commands(commands: list[str], texts: list[str]) -> list[str]:
 def read_inputs(command: str) -> list[bytes]:
     """Return the contents of the files that a command names, and of the files with models that these import."""
     files = read_model_files()
-    named = re.findall(r"(?:tests|manual)/[\w./-]+", command)
+    named = [PROGRAMS] if PROGRAMS in command else re.findall(r"(?:tests|manual)/[\w./-]+", command)
     models = [path for path in named if path in files]
     for path in models:  # grows
         imported = re.findall(r"\w+", " ".join(re.findall(r"^(?:from|import) .*", files[path], re.MULTILINE)))
@@ -266,7 +275,7 @@ def find_differences(before: Any, after: Any, path: str = "") -> Iterator[Differ
 
 
 def find_breaks(before: Any, after: Any, path: str = "") -> Iterator[Difference]:
-    """Yield what breaks a program that reads the answer: another exit code, or a field that is gone or now null."""
+    """Yield what breaks a program that reads the answer: another exit code or output, or a field gone or now null."""
     name = path.rpartition("/")[2]
     if isinstance(before, dict) and isinstance(after, dict):
         for field, value in before.items():
@@ -274,7 +283,7 @@ def find_breaks(before: Any, after: Any, path: str = "") -> Iterator[Difference]
     elif isinstance(before, list) and isinstance(after, list):
         for old, new in zip(before, after, strict=False):
             yield from find_breaks(old, new, f"{path}[]")
-    elif before != after and (after is ABSENT or name == "exit code" or (after is None and name not in REMARKS)):
+    elif before != after and (after is ABSENT or name in EXACT_FIELDS or (after is None and name not in REMARKS)):
         yield Difference(path, before, after)
 
 

@@ -44,6 +44,22 @@ def test_a_correction_excuses_only_its_own_command_and_release():
         assert (exit_code(release, command), exit_code("other", command), exit_code(release, "list")) == (0, 1, 1)
 
 
+def test_a_python_program_must_print_the_same():
+    before, after = ({"exit code": 0, "standard output": verdict} for verdict in ("violated", "holds"))
+    assert [each.path for each in COMPARISON["find_breaks"](before, after)] == ["/standard output"]
+
+
+@pytest.mark.slow
+@pytest.mark.release_only
+def test_a_python_program_shows_that_0_13_ignored_a_setting(tmp_path, monkeypatch, capsys):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    collect_answers = runpy.run_path(str(SCRIPT))["collect_answers"]
+    commands = ["python tests/cases/promise/run_setting.py"]
+    before, after = (collect_answers(release, commands) for release in ("2b086250", "5302a803"))
+    assert COMPARISON["report_breaks"]("2b086250", before, after) == 1
+    assert "-1 violated\n    +1 holds" in capsys.readouterr().out
+
+
 @pytest.mark.slow
 @pytest.mark.release_only
 def test_the_commands_of_the_latest_release_keep_their_exit_codes_and_fields():

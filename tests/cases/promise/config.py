@@ -1,0 +1,6 @@
+SLACK = 0
+SEEN = set()
+
+
+def slack():
+    return SLACK

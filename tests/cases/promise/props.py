@@ -1,0 +1,6 @@
+import config
+
+
+def note(packet):
+    config.SEEN.add(sum(packet.control.values()))
+    return True
