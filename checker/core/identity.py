@@ -24,7 +24,9 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from gc import get_referents
 from types import CellType, FunctionType, NoneType
 from typing import Any, NamedTuple, TypeVar
+from weakref import WeakValueDictionary
 
+from precede.checker.support.job_caches import around_each_job
 from .shapes import _REFERENCE, CELL_SHAPE, FUNCTION_SHAPE, Shape, _items, _Opaque, _Reference, derive_shape
 
 Value = TypeVar("Value")
@@ -266,9 +268,24 @@ def identified_as_set(cls: type[Value]) -> type[Value]:
 
 def shape_of(cls: type) -> Shape:
     """Return the shape of a class other than tuple, frozenset and the `ATOMIC_TYPES`."""
-    return _shapes.get(cls) or _shapes.setdefault(
-        cls, derive_shape(cls, lambda parts: count_changeable(parts).mutable > 0)
-    )
+    if shape := _shapes.get(cls):
+        return shape
+    shape = new = derive_shape(cls, lambda parts: count_changeable(parts).mutable > 0)
+    if new is not _REFERENCE:  # forms compare shapes by identity, so a shape that is still in use is updated
+        shape = _shapes_in_use.setdefault(id(cls), new)
+        shape.split, shape.build = new.split, new.build
+        shape.is_mutable, shape.may_change = new.is_mutable, new.may_change
+    _shapes[cls] = shape
+    _derived.append(cls)
+    return shape
+
+
+def _forget_classes() -> None:
+    """Drop the derived shapes and the cached forms. Their classes may be changed or freed between jobs."""
+    while _derived:
+        _shapes.pop(_derived.pop(), None)
+    for forms in (_form_cache, _snapshot_forms, _recent_forms):
+        forms.clear()
 
 
 _OPAQUE = Shape(_Opaque, lambda value: (), lambda parts: parts[0])
@@ -296,6 +313,10 @@ _shapes: dict[type, Shape] = {
     FunctionType: FUNCTION_SHAPE,
     CellType: CELL_SHAPE,
 }
+_derived: list[type] = []
+"""The classes in `_shapes` whose shapes were not declared."""
+_shapes_in_use: WeakValueDictionary[int, Shape] = WeakValueDictionary()
+"""By the address of the class, which its shape keeps alive."""
 _FALSE, _TRUE = (shape_of(bool), 0), (shape_of(bool), 1)
 
 _form_cache: dict[int, tuple[Hashable, Any]] = {}
@@ -306,3 +327,4 @@ _recent_forms: dict[int, tuple[Hashable, Any]] = {}
 """The same for `remember_form`."""
 _changeable_count = 0
 """Counts the objects that `freeze` has met and that `may_change`. A deeply immutable value adds none."""
+around_each_job.append(_forget_classes)

@@ -21,6 +21,7 @@ from pickle import PicklingError
 from types import BuiltinFunctionType, CellType, CodeType, FunctionType, ModuleType
 from typing import Any
 
+from precede.checker.support.job_caches import around_all_jobs
 from .code.bytecode import is_assigned_once
 from .code.classes import slots_of
 from .code.provenance import is_written_in_c
@@ -29,6 +30,7 @@ from .code.reach import is_installed_file, is_standard_module
 held_code: set[CodeType] = set()
 """The code of the inner functions and lambdas that states and packets have held. It is part of their forms, so it must
 not be replaced by instrumented code."""
+around_all_jobs.append(held_code.clear)
 
 
 class Shape:
@@ -39,7 +41,7 @@ class Shape:
     which also holds for a frozen dataclass.
     """
 
-    __slots__ = ("build", "is_mutable", "kind", "may_change", "split")
+    __slots__ = ("__weakref__", "build", "is_mutable", "kind", "may_change", "split")
 
     def __init__(
         self,

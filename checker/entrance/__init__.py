@@ -217,9 +217,11 @@ def __dir__() -> list[str]:
 
 def _render_html(value: Any) -> str:
     """Return what a notebook shows for a result or a trace."""
+    from precede.checker.core.job_scope import job_scope
     from precede.checker.output.viewer.notebook import render_in_notebook
 
-    return render_in_notebook(value)
+    with job_scope():
+        return render_in_notebook(value)
 
 
 def _render_error(error: Any) -> list[str]:

@@ -18,6 +18,7 @@ from precede import check
 from precede.checker.cli import run
 from precede.checker.core import model_calls
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.job_scope import job_scope
 from precede.checker.core.limits import Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls, snapshots
@@ -165,6 +166,7 @@ def test_both_modes_report_a_late_mistake_alike(name: str, single_calls: Counter
 
 
 @pytest.mark.parametrize(("setting", "is_own_code", "repetitions"), [("0", False, 0), ("1", True, 6)])
+@job_scope()
 def test_the_switch_repeats_calls_and_leaves_the_code_alone(
     setting: str, is_own_code: bool, repetitions: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

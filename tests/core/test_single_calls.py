@@ -20,6 +20,7 @@ from precede import check
 from precede.checker.core import model_calls
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.identity import freeze
+from precede.checker.core.job_scope import job_scope
 from precede.checker.core.loading import load_model
 from precede.checker.core.loading.prints import show_all_prints
 from precede.checker.core.model_calls import ModelCalls
@@ -357,6 +358,7 @@ def test_a_function_in_a_state_has_one_identity(tmp_path: Path) -> None:
     assert freeze(first) == freeze(ModelCalls(calls.loaded, Bounds()).internal(1, (frozenset(), True)))
 
 
+@job_scope()
 def test_the_prover_and_the_user_see_the_own_code_of_a_model(tmp_path: Path) -> None:
     calls = after_early_calls("sorted(S)", tmp_path)
     function = type(calls.model).internal.__globals__["compute"]

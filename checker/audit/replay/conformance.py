@@ -22,6 +22,7 @@ from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.spark.model_sources import PackedModel, pack_model, unpack_model
 from precede.checker.support.errors import UsageError
+from precede.checker.support.job_caches import around_all_jobs
 from precede.checker.support.verdicts import Verdict, require_evidence
 from precede.models import Message, Model, Packet, Step
 from ..execution import Execution
@@ -67,6 +68,9 @@ def load_replayable_model(algorithm: ModelChoice) -> LoadedModel:
     """Load the model, once for all executions. Raises UsageError or ModelError."""
     with unpack_model(algorithm.model) as model:
         return load_model(model, algorithm.readings, algorithm.settings)
+
+
+around_all_jobs.append(load_replayable_model.cache_clear)
 
 
 def require_replayable(algorithm: ModelChoice, paths: Mapping[int, Path]) -> None:

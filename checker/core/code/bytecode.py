@@ -27,6 +27,12 @@ def get_code(function: FunctionType) -> CodeType:
     return original_code.get(function, function.__code__)
 
 
+def restore_code(function: FunctionType, inserted: CodeType, original: CodeType) -> None:
+    """Undo a replacement of a function's code, unless something else, such as `%autoreload`, has replaced it again."""
+    if function.__code__ is inserted:
+        function.__code__ = original
+
+
 def is_assigned_once(cls: type) -> bool:
     """Return whether only constructors assign attributes in the code that uses a class."""
     codes = reachable_code(_list_possible_users(cls))

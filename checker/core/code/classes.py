@@ -10,6 +10,7 @@ from functools import cache
 from types import FunctionType, MemberDescriptorType
 from typing import Any, Generic, Protocol, cast
 
+from precede.checker.support.job_caches import per_job
 from precede.models import Model, Step
 from .declared_fields import declared_fields, declares_fields
 from .provenance import find_module, is_attrs_method, is_dataclass_method, is_tuple_method, is_written_by_attrs
@@ -48,6 +49,7 @@ def list_fields(cls: Any, read: ReadFunction) -> tuple[str, ...]:
     return _list_user_fields(cast(Any, cls), read)
 
 
+@per_job
 @cache
 def _list_user_fields(cls: type, read: ReadFunction) -> tuple[str, ...]:
     names = [field.name for field in declared_fields(cls)]

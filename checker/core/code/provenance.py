@@ -23,6 +23,7 @@ from functools import cache
 from types import FunctionType
 from typing import Any
 
+from precede.checker.support.job_caches import per_job
 from .reach import read_closure
 
 _IMMUTABLE_TYPE = 1 << 8
@@ -137,6 +138,7 @@ def _tuple_twin(names: tuple[str, ...]) -> type:
     return collections.namedtuple("Twin", names, rename=True)
 
 
+@per_job
 @cache
 def _dataclass_twin(cls: Any) -> type:
     """Return a new dataclass with the fields and the options of this one."""
@@ -164,6 +166,7 @@ def _copy_field(field: dataclasses.Field[Any]) -> Any:
     return dataclasses.field(**options)
 
 
+@per_job
 @cache
 def _attrs_twin(cls: Any) -> Any:
     """Return a new attrs class whose fields are printed and compared as those of this one."""

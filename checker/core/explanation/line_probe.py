@@ -7,6 +7,7 @@ import sys
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Generator, Iterable, Iterator, Sequence
 from types import FrameType, coroutine
 from typing import Any, NamedTuple, Self
+from weakref import ref
 
 from precede.checker.support.answer_limit import CallStopped
 from . import line_notes
@@ -18,15 +19,16 @@ from .value_text import format_object
 class FunctionLog(NamedTuple):
     """The object that the probed code of one function calls at its start."""
 
-    log: Log
+    log: ref[Log]
+    """Weak, because the log holds frames of that code, and Python never collects a cycle through a code object."""
     sites: tuple[Site, ...]
     probe_class: type[LineProbe]
 
     def begin(self, line: int, parameters: dict[str, Any]) -> LineProbe | _IdleProbe:
         """Return the probe for a new call of the function that is defined in `line`."""
-        if self.log.is_paused:
+        if (log := self.log()) is None or log.is_paused:
             return _IdleProbe()
-        return self.probe_class(self.log, self.sites, sys._getframe(1), line, parameters)
+        return self.probe_class(log, self.sites, sys._getframe(1), line, parameters)
 
 
 class _IdleProbe:

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import io
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, redirect_stderr, suppress
+from contextlib import ExitStack, contextmanager, redirect_stderr, suppress
 from functools import cache, partial
-from types import FunctionType
+from types import CodeType, FunctionType
 from typing import Any, NamedTuple
+from weakref import ref
 
 from precede.models import Joint, Model
+from ..code.bytecode import get_code, restore_code
 from ..code.reach import HANDLERS, IMPLICIT_MEMBERS, NamedCode, get_package, is_user_module, may_be_model_module
 from ..loading.prints import discard_prints
 from ..loading.user_code import raise_if_stop
@@ -47,8 +49,8 @@ class ProbedModel:
 
     def __init__(self, model: Model, assignments: Assignments) -> None:
         self._model, self._pure, self._assignments = model, PureModel(model), assignments
-        self._code: dict[str, dict[FunctionType, ProbedCode | None]] = {}
-        """For each method, the functions that it may call, the nearest first."""
+        self._code: dict[str, dict[FunctionType, tuple[CodeType, ProbedCode | None]]] = {}
+        """For each method, the functions that it may call, the nearest first, with their own and their probed code."""
         self._is_of_model = cache(partial(_is_module_of, model))
 
     def call(
@@ -135,16 +137,14 @@ class ProbedModel:
             found = _CallableCode(self._model, method, roots).functions
             functions = [one for one in found if self._is_of_model(one.__globals__.get("__name__") or "")]
             del functions[MAX_FUNCTIONS:]
-            self._code[key] = {function: compile_with_probes(function) for function in functions}
-        originals = {function: function.__code__ for function in self._code[key]}
-        try:
-            for function, probed in self._code[key].items():
-                if probed:
-                    function.__code__ = with_log(probed.code, FunctionLog(log, tuple(probed.sites), probe_class))
+            self._code[key] = {function: (get_code(function), compile_with_probes(function)) for function in functions}
+        with ExitStack() as stack:
+            for function, (compiled_from, probed) in self._code[key].items():
+                if probed and get_code(function) is compiled_from:
+                    code = with_log(probed.code, FunctionLog(ref(log), tuple(probed.sites), probe_class))
+                    stack.callback(restore_code, function, code, function.__code__)
+                    function.__code__ = code
             yield
-        finally:
-            for function, code in originals.items():
-                function.__code__ = code
 
 
 def _is_module_of(model: Model, module: str) -> bool:

@@ -6,6 +6,7 @@ from os.path import commonprefix
 from types import AsyncGeneratorType, CoroutineType, FunctionType, MethodType, ModuleType
 from typing import Any
 
+from precede.checker.support.job_caches import around_all_jobs
 from precede.models import Model
 from ..model_calls.values import is_plain
 from ..trace.values import EVERY_STRUCT, encode, format_named, shorten
@@ -20,6 +21,7 @@ NAMED_CLASSES = frozenset({"list", "deque", EVERY_STRUCT})
 MAX_CACHED_TEXTS = 2000
 _texts: dict[int, tuple[object, str]] = {}
 """Immutable values with their texts, by address. A loop over a large one would format it in each iteration."""
+around_all_jobs.append(_texts.clear)
 
 
 def show_value(value: Any) -> str:

@@ -28,6 +28,7 @@ from typing import Any, NamedTuple, TypeVar, cast
 
 from precede.checker.support.answer_limit import CallStopped
 from precede.checker.support.errors import CallDoesNotReturn, ModelError, Stop, UsageError
+from precede.checker.support.job_caches import Jobs
 from precede.checker.support.notebook_cells import name_source
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
 from ..bounds import Bounds
@@ -353,6 +354,9 @@ class ModelCalls(RepeatedCalls):
                 elif isinstance(error, CallStopped):
                     self._record_stop(method, arguments, error)
                 return cast(Validated, self._check_in_full(method, validate, arguments))
+            finally:
+                if Jobs.has_ended:  # this is work on a result, and no end of a job follows
+                    remove_patch()
             validated = validate(result, *arguments)
             flags = bytes(marks)
             all_marks = flags + inherited

@@ -13,6 +13,7 @@ from weakref import finalize
 
 from precede.checker.support.answer_limit import CallStopped, get_answer_limit
 from precede.checker.support.clock import discount_time
+from precede.checker.support.job_caches import around_all_jobs
 from precede.models import Model
 from ..identity import freeze
 from ..loading.model_frames import limit_model_calls
@@ -66,11 +67,12 @@ class EndlessCalls:
 
 _by_model: dict[int, dict[float | None, EndlessCalls]] = {}
 """By the address of a model that is still alive, and by the answer limit."""
+around_all_jobs.append(_by_model.clear)
 
 
 def find_endless_calls(model: Model) -> EndlessCalls:
     """Return the record for a model under the present answer limit. The several searches of one check share it."""
     if id(model) not in _by_model:
         _by_model[id(model)] = {}
-        finalize(model, _by_model.pop, id(model))
+        finalize(model, _by_model.pop, id(model), None)
     return _by_model[id(model)].setdefault(get_answer_limit(), EndlessCalls())

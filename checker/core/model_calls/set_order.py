@@ -18,6 +18,7 @@ from operator import is_
 from types import FrameType
 from typing import Any
 
+from precede.checker.support.job_caches import around_all_jobs
 from precede.models import Message, Step
 from ..code.reach import is_checker_module, is_standard_module
 from ..identity import ATOMIC_TYPES, freeze, identified_as_frozenset, identified_as_set, pinned, shape_of
@@ -69,9 +70,13 @@ class SetOrder:
     def apply(self, value: Any) -> Any:
         """Return a copy of a state or packet with its sets reordered, or the value itself if it has no such set."""
         if len(self._copies) >= MAX_CACHED:  # not in the middle of a value, whose parts may share an object
-            self._copies.clear()
-            self._originals.clear()
+            self.clear()
         return self._apply(value)
+
+    def clear(self) -> None:
+        """Forget the recent results."""
+        self._copies.clear()
+        self._originals.clear()
 
     def _apply(self, value: Any) -> Any:
         """Do the work of `apply`. An object that occurs twice gets one copy."""
@@ -180,6 +185,9 @@ REVERSED_DICTS = SetOrder(frozenset, order_keys=lambda keys: keys[::-1])
 """Reverses the keys of each dict, to test whether a model depends on their order."""
 SORTED_DICTS = SetOrder(frozenset, order_keys=lambda keys: sorted(keys, key=lambda key: hash(freeze(key))))
 """Sorts the keys of each dict, to compare results apart from that order."""
+around_all_jobs.extend(
+    order.clear for order in (UNCHANGED, REVERSED, *ROTATED, CANONICAL, *REBUILT, REVERSED_DICTS, SORTED_DICTS)
+)
 
 
 class _LineProbe:

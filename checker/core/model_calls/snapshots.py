@@ -15,8 +15,10 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, KeysView, Va
 from functools import cached_property
 from itertools import islice
 from typing import Any
+from weakref import WeakSet, finalize
 
 from precede.checker.support.errors import ImpureModel, ModelError
+from precede.checker.support.job_caches import Jobs, around_all_jobs
 from precede.models import Joint, Model, Step
 from ..external import ExternalProgram
 from ..identity import freeze, pinned, shape_of
@@ -42,6 +44,17 @@ INSPECTED_CALLS, INSPECTION_INTERVAL = 4000, 64
 MAX_REMEMBERED_MODELS = 16
 _variables: dict[int, dict[int, tuple[str, Any]]] = {}
 """For recent models, by address: the objects that their code could reach before their first call."""
+_pin_owners: WeakSet[PureModel] = WeakSet()
+
+
+def _unpin(addresses: Iterable[int]) -> None:
+    """Between jobs, unpin these variables, except those of a model that can still be called."""
+    if Jobs.has_ended:
+        for address in set(addresses).difference(*(owner._pinned for owner in _pin_owners)):
+            pinned.pop(address, None)
+
+
+around_all_jobs.extend([_variables.clear, lambda: _unpin(pinned)])
 
 
 class PureModel:
@@ -167,6 +180,8 @@ class PureModel:
                 del self._pinned[address]
                 raise
             pinned[address] = value
+            _pin_owners.add(self)
+            finalize(self, _unpin, [address])
             self._pinned[address] = name, value, freeze(parts)
         return True
 

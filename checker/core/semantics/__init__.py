@@ -12,6 +12,7 @@ from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
 from precede.checker.support.errors import ImpureModel, ModelError
+from precede.checker.support.job_caches import per_job
 from precede.models import Message, Signal, State
 from ..causal_past import MessageId
 from ..protocols import Crashed
@@ -23,7 +24,7 @@ from .system import FAULT_KINDS, ImpossibleStep, System
 __all__ = ["HELD_BACK", "Copy", "ImpossibleStep", "Run", "StepTaken", "Transit"]
 
 Choice = TypeVar("Choice")
-_describe_step = lru_cache(1024, typed=True)(describe)  # random runs repeat the same few events
+_describe_step = per_job(lru_cache(1024, typed=True)(describe))  # random runs repeat the same few events
 
 HELD_BACK = "its delivery condition does not hold"
 """The `ImpossibleStep.reason` for a packet that the channel offers, but the model does not take yet."""

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ast
 import inspect
-import linecache
 import sys
 from bdb import Bdb, BdbQuit
 from collections.abc import Callable, Iterator
@@ -20,10 +19,13 @@ from precede.checker.support.errors import ModelError, Stop, UsageError
 from precede.checker.support.hooks import notify
 from precede.checker.support.signals import on_interrupt
 from precede.models import Model
+from ..code.bytecode import restore_code
+from ..code.source import MissingSource, read_source
 from ..loading.digest import has_digest
 from ..loading.model_frames import calls_model
 from ..loading.user_code import raise_if_stop
 from ..model_calls import ModelCalls, Validated
+from ..model_calls.code_analysis.single_calls import remove_patch
 from ..result import Event, FaultEvent, InternalEvent
 from ..semantics import ImpossibleStep, Run
 from .data import Trace
@@ -151,6 +153,7 @@ def _end_session(frame: FrameType | None) -> NoReturn:
 @contextmanager
 def _breakpoint_inserted(model: Model, method: str) -> Iterator[None]:
     """Make the next call of a method begin with `breakpoint()`. Raises UsageError if it has no source."""
+    remove_patch()
     function = inspect.unwrap(getattr(type(model), method))
     changed = _compile_with_breakpoint(function) if isinstance(function, FunctionType) else None
     if changed is None:
@@ -158,11 +161,11 @@ def _breakpoint_inserted(model: Model, method: str) -> Iterator[None]:
     original = function.__code__
 
     def restore() -> None:
-        function.__code__ = original
+        restore_code(function, changed, original)
         function.__globals__.pop(ENTRY_HOOK, None)
 
-    function.__code__, function.__globals__[ENTRY_HOOK] = changed, restore
     try:
+        function.__code__, function.__globals__[ENTRY_HOOK] = changed, restore
         yield
     finally:
         restore()
@@ -171,8 +174,8 @@ def _breakpoint_inserted(model: Model, method: str) -> Iterator[None]:
 def _compile_with_breakpoint(function: FunctionType) -> CodeType | None:
     """Return the code of a function with `breakpoint()` before its first statement; None if it has no source."""
     code = function.__code__
-    with suppress(SyntaxError, StopIteration):
-        tree = ast.parse("".join(linecache.getlines(code.co_filename, function.__globals__)))
+    with suppress(MissingSource, StopIteration):
+        tree = ast.parse(read_source(function))
         definitions = (node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef))
         definition = next(node for node in definitions if _get_first_line(node) == code.co_firstlineno)
         has_docstring = ast.get_docstring(definition) is not None and len(definition.body) > 1

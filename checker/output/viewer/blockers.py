@@ -23,6 +23,7 @@ from precede.checker.core.model_calls.hidden_state import isolate_caches
 from precede.checker.core.model_calls.values import copy_value, named_fields
 from precede.checker.core.protocols import is_crash_notice
 from precede.checker.core.trace.values import encode, is_struct_dict
+from precede.checker.support.job_caches import per_job
 from precede.models import Model, Packet, Signal, State, Step
 
 Path = tuple[str | int, ...]
@@ -257,6 +258,7 @@ def _children(value: Any, path: Path) -> list[tuple[Any, Any]]:
     return list((named_fields(value) or {}).items())
 
 
+@per_job
 @lru_cache(maxsize=4096)
 def _in_encoded_order(entries: frozenset[Any], _identity: tuple[int, ...]) -> list[Any]:
     """Sort a set as `encode` does. Cached by its objects, since equal sets may hold different types."""

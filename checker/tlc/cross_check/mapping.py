@@ -29,6 +29,7 @@ from precede.checker.core.causal_past import LocalEvent, Past, Sent
 from precede.checker.core.tla_specs import get_model_class
 from precede.checker.search.explicit.decoding import FullState, PacketInTransit
 from precede.checker.support.errors import SpecificationError
+from precede.checker.support.job_caches import per_job
 from ..common.values import Function, Value, record
 from .state_mappings import STATE_MAPPINGS, StateMapping, map_message
 from .state_mappings import TlaState as TlaState
@@ -82,7 +83,7 @@ def _map_event(event: LocalEvent) -> Function:
 
 def _cache_if_hashable(function: Callable[..., Function]) -> Callable[..., Function]:
     """Cache a function of packets, except for those whose control information is a list, a dict or a set."""
-    cached = lru_cache(maxsize=100_000)(function)
+    cached = per_job(lru_cache(maxsize=100_000)(function))
 
     def call(*arguments: Any) -> Function:
         try:

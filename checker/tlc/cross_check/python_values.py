@@ -16,6 +16,7 @@ from typing import Any
 import numpy as np
 
 from precede.checker.core.code.classes import slots_of
+from precede.checker.support.job_caches import per_job
 from ..common.values import Symbol, Value, function, record
 
 
@@ -57,6 +58,7 @@ def map_value(value: Any) -> Value:
     return tuple(map(map_value, value)) if isinstance(value, tuple | list | deque) else value
 
 
+@per_job
 @lru_cache(maxsize=256)
 def has_twin(cls: type) -> bool:
     """Return whether another dataclass or named tuple in the module of this class has the same fields."""

@@ -13,6 +13,7 @@ from operator import lt
 from types import FunctionType, GenericAlias, MethodType
 from typing import Any
 
+from precede.checker.support.job_caches import around_all_jobs
 from precede.models import Message
 from ...identity import ATOMIC_TYPES, is_identical
 from ..values import SCALAR_TYPES
@@ -158,6 +159,7 @@ def hides_order(function: Any) -> bool:
 
 _own_namespaces: dict[int, dict[str, Any]] = {}
 """The globals of the model's functions that were seen so far, by address."""
+around_all_jobs.append(_own_namespaces.clear)
 
 
 def shown(value: Any) -> Any:

@@ -18,8 +18,9 @@ from itertools import islice
 from types import CodeType, FunctionType
 from typing import Any
 
+from precede.checker.support.job_caches import around_each_job
 from precede.models import Message, Model, Step
-from ...code.bytecode import nested_code, original_code
+from ...code.bytecode import nested_code, original_code, restore_code
 from ...identity import clear_form_cache, count_changeable, freeze, remember_form, shape_of
 from ...loading.prints import hold_back_prints, user_code_lock
 from ...shapes import Shape, held_code
@@ -55,23 +56,27 @@ class Patch:
 
     def __init__(self, codes: list[tuple[FunctionType, CodeType]], frozen: list[Shape]) -> None:
         self.codes, self._frozen = codes, frozen
+        self._originals = {function: function.__code__ for function, _ in codes}
 
     def apply(self) -> None:
-        """Apply this patch in place of any other."""
+        """Apply this patch in place of any other. Raises VariableChanged if a function has got other code since."""
         remove_patch()
+        if any(function.__code__ is not code for function, code in self._originals.items()):
+            raise VariableChanged
         Patch.applied = self
+        original_code.update(self._originals)
         for function, code in self.codes:
-            original_code[function], function.__code__ = function.__code__, code
+            function.__code__ = code
         for shape in self._frozen:
             shape.may_change = False
 
     def remove(self) -> None:
-        """Undo `apply`, if this patch is applied."""
+        """Undo `apply`, if this patch is applied. A function that has got other code meanwhile keeps it."""
         with user_code_lock:
             if Patch.applied is self:
-                while original_code:
-                    function, code = original_code.popitem()
-                    function.__code__ = code
+                for function, code in self.codes:
+                    restore_code(function, code, self._originals[function])
+                original_code.clear()
                 for shape in self._frozen:
                     shape.may_change = True
                 if self._frozen:
@@ -81,8 +86,11 @@ class Patch:
 
 def remove_patch() -> None:
     """Give all functions of models their own code again."""
-    if Patch.applied:
-        Patch.applied.remove()
+    if patch := Patch.applied:
+        patch.remove()
+
+
+around_each_job.append(remove_patch)
 
 
 class SingleCaller:

@@ -20,7 +20,7 @@ from functools import partial
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
-from precede.checker.core.code.bytecode import nested_code
+from precede.checker.core.code.bytecode import nested_code, restore_code
 from precede.checker.core.code.reach import CACHED_FUNCTION, NamedCode, may_be_model_module
 from precede.checker.core.code.source import MissingSource, compile_quietly, read_source
 from precede.checker.core.loading.prints import user_code_lock
@@ -83,8 +83,8 @@ def lower_constants(model: Model, small: int) -> Iterator[None]:
 
         def replace(assign: Callable[[Any], None], old: Any, new: Any) -> None:
             if new is not old:
+                stack.callback(assign, old)  # first, since an interrupt may come between the two
                 assign(new)
-                stack.callback(assign, old)
 
         remove_patch()  # the checker's analysis may have put its own code in place
         found, functions = NamedCode([model]), ModelCode([model]).definitions
@@ -93,7 +93,8 @@ def lower_constants(model: Model, small: int) -> Iterator[None]:
             clear()
             stack.callback(clear)
         for function, code in _compile_lowered(functions, small):
-            replace(partial(setattr, function, "__code__"), function.__code__, code)
+            stack.callback(restore_code, function, code, function.__code__)
+            function.__code__ = code
         for function in functions:
             if defaults := function.__defaults__:
                 replace(partial(setattr, function, "__defaults__"), defaults, tuple(map(lower, defaults)))
@@ -129,13 +130,14 @@ def _compile_lowered(functions: list[FunctionType], small: int) -> list[tuple[Fu
     lowered = []
     for function in functions:
         old = function.__code__
-        if (file := old.co_filename + SUFFIX) not in modules:
-            try:
-                source = _lower_literals(read_source(function), small)
+        try:
+            source = read_source(function)  # which verifies it for this function
+            if (file := old.co_filename + SUFFIX) not in modules:
+                source = _lower_literals(source, small)
                 modules[file] = [*nested_code(compile_quietly(ast.parse(source), file))]
-            except (MissingSource, SyntaxError):
-                continue
-            linecache.cache[file] = len(source), None, source.splitlines(keepends=True), file
+                linecache.cache[file] = len(source), None, source.splitlines(keepends=True), file
+        except (MissingSource, SyntaxError):
+            continue
         key = old.co_qualname, old.co_firstlineno, old.co_freevars
         same = [code for code in modules[file] if (code.co_qualname, code.co_firstlineno, code.co_freevars) == key]
         lowered += [(function, same[0])] if len(same) == 1 else []

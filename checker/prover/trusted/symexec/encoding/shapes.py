@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
+from precede.checker.support.job_caches import per_job
 from ...smt import terms as smt
 from ...smt.terms import BOOL, PROCESS, Symbol, Term
 from .. import values as sym
@@ -165,6 +166,7 @@ def walk_shapes(*shapes: Shape | None) -> Iterator[Shape]:
         yield from walk_shapes(*shape.parts) if isinstance(shape, Fields) else walk_shapes(getattr(shape, "item", None))
 
 
+@per_job
 @lru_cache(maxsize=64)
 def has_groups(*shapes: Shape | None) -> bool:
     """Return whether a set of processes is the key of an entry in one of the shapes."""

@@ -12,6 +12,7 @@ from functools import lru_cache
 from itertools import combinations
 from typing import Any
 
+from precede.checker.support.job_caches import per_job
 from ...smt.evaluation import Interpretation, Tables, compile_enumerator
 from ...smt.terms import BOOL, GROUP, PROCESS, Definitions, Symbol, Term, from_bitmask, to_bitmask
 from ..values import Maybe, Words
@@ -46,6 +47,7 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments 
     write(value, tables, tuple(x for x, _ in at))
 
 
+@per_job
 @lru_cache(maxsize=4096)
 def _compile_writer(shape: Shape, path: str, sorts: tuple[str, ...]) -> _Writer:
     """Build the writer for a shape, whose enclosing vectors and entries contribute arguments of these `sorts`.

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
+from precede.checker.support.job_caches import per_job
 from precede.models import Model, Packet
 from ...smt import terms as smt
 from ...smt.evaluation import Interpretation, Tables
@@ -63,12 +64,14 @@ class Decoder:
         return sym.map_terms(sym.substitute(self.value, names), lambda term: smt.expand(term, definitions))
 
 
+@per_job
 @lru_cache(maxsize=4)
 def _definitions(decoder: Decoder) -> smt.Definitions:
     """Return the decoded value as definitions of functions whose names begin with "new"."""
     return definitions_of(to_cells(decoder.shape.item, decoder.value, "new", ignore_obligation))
 
 
+@per_job
 @lru_cache(maxsize=1 << 14)
 def decode_concretely(decoder: Decoder, before: Any, packet: Packet, processes: int) -> Any:
     """Evaluate the decoder's formulas on concrete Python values: the old value `before`, and a copy."""

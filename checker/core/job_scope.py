@@ -1,0 +1,34 @@
+"""Keeps the jobs of one process apart, although they share the caller's modules."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from precede.checker.support.job_caches import Jobs, around_all_jobs, around_each_job
+from .loading.prints import user_code_lock
+
+
+@contextmanager
+def job_scope() -> Iterator[None]:
+    """Enclose a job. It starts with no facts about the user's code, and leaves no instrumented code and no such facts.
+
+    Jobs may be nested, and may run in threads.
+    """
+    job = object()
+    try:
+        with user_code_lock:
+            _clean_up()  # work on an earlier result may have filled the caches again
+            Jobs.running.add(job)
+            Jobs.has_ended = False
+        yield
+    finally:
+        Jobs.running.discard(job)
+        with user_code_lock:
+            Jobs.has_ended = not Jobs.running
+            _clean_up()
+
+
+def _clean_up() -> None:
+    for clear in around_each_job if Jobs.running else around_each_job + around_all_jobs:
+        clear()
