@@ -1,5 +1,6 @@
 """After any edits, a job in a used process and a used folder answers as it does in a new process and a new folder."""
 
+import importlib
 import json
 import os
 import re
@@ -13,7 +14,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, rule, run_state_machine_as_test
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
 
 import precede
 from tests.common.support.sampling import choose_seeds, scale_budget
@@ -49,7 +50,7 @@ JOBS = {
     "audit": "precede.audit('{0}/chat.log', out='audited')",
     "follow": "precede.audit('{0}/chat.log', model='{0}/mine.py:Mine', out='followed')",
 }
-ANSWER = "[result.verdict, result.exit_code, result.json.get('distinct_states')]"
+ANSWER = "[result.verdict, result.exit_code, result.json.get('distinct_states'), result.json.get('local_states')]"
 
 
 def write_files(folder, names, wrong):
@@ -114,6 +115,14 @@ class Work(RuleBasedStateMachine):
             return eval(ANSWER, {"result": eval(call.format(self.folder))})
 
 
+def run_machine(create, examples, steps):
+    limits = {"max_examples": scale_budget(examples), "stateful_step_count": steps, "phases": [Phase.generate]}
+    run_state_machine_as_test(
+        seed(choose_seeds(1)[0])(create),
+        settings=settings(deadline=None, database=None, suppress_health_check=list(HealthCheck), **limits),
+    )
+
+
 @pytest.mark.parametrize(
     ("jobs", "files", "examples"),
     [
@@ -125,9 +134,144 @@ def test_every_answer_is_that_of_a_new_process_in_a_new_folder(jobs, files, exam
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "dont_write_bytecode", False)
     verdicts = set()
-    limits = {"max_examples": scale_budget(examples), "stateful_step_count": 8, "phases": [Phase.generate]}
-    run_state_machine_as_test(
-        seed(choose_seeds(1)[0])(lambda: Work(jobs, files, tmp_path, verdicts)),
-        settings=settings(deadline=None, database=None, suppress_health_check=list(HealthCheck), **limits),
-    )
+    run_machine(lambda: Work(jobs, files, tmp_path, verdicts), examples, steps=8)
     assert len(verdicts) == 2 * len(jobs), "each job has given both verdicts"
+
+
+TYPED_MODEL = (Path(__file__).parent / "cases/imports/identity/mine.py").read_text()
+MODULES = {
+    "knobs": "EDITED = {bit}\nVALUE = 0\nTABLE = dict(slack=0)\ndef extra():\n    return 0\n",
+    "guards": "{relative}import knobs\ndef slack():\n"
+    "    return {bit} + knobs.EDITED + knobs.VALUE + knobs.TABLE['slack'] + knobs.extra()\n",
+    "vectors": "{relative}import guards\n"
+    + TYPED_MODEL.replace("a <= b", "a <= b + ({bit} + self.slack + guards.slack()) % 2")
+    + "    slack = 0\n",
+    "wishes": "from {prefix}vectors import Header, Kind\ndef typed(packet):\n"
+    "    return (isinstance(packet.control, Header) and packet.control.kind in list(Kind)) != {bit}\n",
+}
+"""In the order of their imports. Each edit of a bit, and each setting, turns a verdict round, so none hides another."""
+SETTINGS = (
+    "knobs.VALUE = 1",
+    "knobs.TABLE['slack'] = 1",
+    "knobs.extra = lambda: 1",
+    "vectors.Mine.slack = 1",
+)
+CHECKS = (
+    "precede.check(model, sends=2, processes=2, workers=1)",
+    "precede.check(model, sends=2, processes=2, workers=1, property=typed)",
+    "precede.check(model, sends=4, processes=3, workers=1)",  # enough calls for the model to be instrumented
+)
+
+
+def write_modules(folder, package, names, edited):
+    Path(folder, package).mkdir(exist_ok=True)
+    if package and not (marker := Path(folder, package, "__init__.py")).exists():
+        marker.touch()
+    imports = {"relative": package and "from . ", "prefix": package and f"{package}."}
+    for name in names:
+        Path(folder, package, f"{name}.py").write_text(MODULES[name].format(bit=int(name in edited), **imports))
+
+
+def import_statement(package):
+    return f"from {package} " * bool(package) + f"import {', '.join(MODULES)}"
+
+
+@cache
+def answer_in_plain_python(package, edited, assignments):
+    """Return the answers of a new process, which imports the modules, makes the settings, and names no file."""
+    with tempfile.TemporaryDirectory() as folder:
+        write_modules(folder, package, MODULES, edited)
+        program = ["import json, precede", import_statement(package), *assignments]
+        program += ["model, typed = vectors.Mine, wishes.typed"]
+        program += [f"result = {check}; print(json.dumps({ANSWER}))" for check in CHECKS]
+        output = subprocess.check_output([sys.executable, "-c", "\n".join(program)], cwd=folder)
+    return [*map(json.loads, output.splitlines())]
+
+
+class Session(RuleBasedStateMachine):
+    """The work of a user who also imports the modules, and changes them in memory."""
+
+    def __init__(self, base, verdicts):
+        super().__init__()
+        self.folder, self.verdicts = tempfile.mkdtemp(dir=base), verdicts
+        os.chdir(self.folder)
+        sys.path.insert(0, self.folder)
+        self.edited = frozenset()
+
+    def teardown(self):
+        sys.path.remove(self.folder)
+        for name in [name for name in sys.modules if name.partition(".")[0] in (*MODULES, "bundle")]:
+            del sys.modules[name]
+
+    @initialize(package=st.sampled_from(["", "bundle"]))
+    def write(self, package):
+        self.package, self.imported, self.assignments, self.may_refuse = package, {}, frozenset(), False
+        write_modules(self.folder, package, MODULES, self.edited)
+
+    @precondition(lambda self: not self.package)
+    @rule()
+    def move_into_package(self):
+        for name in MODULES:
+            os.remove(f"{name}.py")
+        self.write("bundle")
+
+    @rule()
+    def import_modules(self):
+        importlib.invalidate_caches()
+        exec(import_statement(self.package), self.imported)
+
+    @rule(setting=st.sampled_from(SETTINGS), checks=st.booleans())
+    def assign(self, setting, checks):
+        self.import_modules()
+        exec(setting, self.imported)
+        self.assignments |= {setting}
+        if checks:
+            self.check()
+
+    @rule(name=st.sampled_from(list(MODULES)), checks=st.booleans())
+    def edit(self, name, checks):
+        self.edited ^= {name}
+        self.may_refuse = bool(self.imported)
+        write_modules(self.folder, self.package, [name], self.edited)
+        if checks:
+            self.check()
+
+    @precondition(lambda self: self.imported)
+    @rule()
+    def reload(self):
+        for name in MODULES:
+            importlib.reload(self.imported[name])
+        self.assignments, self.may_refuse = frozenset(), False
+        self.check()
+
+    @rule()
+    def check(self):
+        self.compare(str(Path(self.package, "vectors.py:Mine")), str(Path(self.package, "wishes.py:typed")))
+
+    @precondition(lambda self: self.imported and not self.may_refuse)
+    @rule()
+    def check_objects_with_files(self):
+        self.compare(self.imported["vectors"].Mine, str(Path(self.package, "wishes.py:typed")))
+        self.compare(str(Path(self.package, "vectors.py:Mine")), self.imported["wishes"].typed)
+
+    def compare(self, model, typed):
+        answers = answer_in_plain_python(self.package, self.edited, self.assignments)
+        for check, expected in zip(CHECKS, answers, strict=True):
+            try:
+                result = eval(check, {"precede": precede, "model": model, "typed": typed})
+            except precede.UsageError as error:
+                names_module = any(name in str(error) for name in MODULES)
+                if not (self.may_refuse and names_module and re.search("(?i)reload|restart", str(error))):
+                    raise
+            else:
+                assert eval(ANSWER, {"result": result}) == expected, check
+                self.verdicts.add(result.verdict)
+
+
+@pytest.mark.fuzz
+def test_every_answer_is_that_of_plain_python_with_the_same_settings(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)  # else `reload` misses an edit within one second
+    verdicts = set()
+    run_machine(lambda: Session(tmp_path, verdicts), examples=15, steps=10)
+    assert verdicts == {"holds", "violated"}
