@@ -259,7 +259,7 @@ class Session(RuleBasedStateMachine):
         for check, expected in zip(CHECKS, answers, strict=True):
             try:
                 result = eval(check, {"precede": precede, "model": model, "typed": typed})
-            except precede.UsageError as error:
+            except precede.PrecedeError as error:
                 names_module = any(name in str(error) for name in MODULES)
                 if not (self.may_refuse and names_module and re.search("(?i)reload|restart", str(error))):
                     raise

@@ -36,6 +36,8 @@ from precede.checker.core.property_records import (
 )
 from precede.checker.core.property_records.record import Culprit, Kind
 from precede.checker.core.result import PropertyResult, Result
+from precede.checker.imports.records import find_home
+from precede.checker.imports.scope import enter_scope
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.series import OnProgress
 from precede.checker.support.errors import ModelError, PropertyError, UsageError
@@ -119,7 +121,7 @@ class Ablation:
         self.calls, self.bounds, self.limits = calls, bounds, limits
         self.model: Model = calls.model
         cls = type(self.model)
-        self._module = sys.modules[cls.__module__]
+        self._module = find_home(cls) or sys.modules[cls.__module__]
         self.file = self._module.__file__ or ""
         try:
             self._source = Path(self.file).read_text(encoding="utf-8-sig")
@@ -245,7 +247,8 @@ class Ablation:
         """Rebuild the model from the changed module `code`, and return its call interface."""
         name, package = f"{self._module.__name__}__ablated", self._module.__package__
         try:
-            changed = execute_module(code, ModuleLabels(), name, self.file, package)
+            with enter_scope(self.calls.loaded.scope):
+                changed = execute_module(code, ModuleLabels(), name, self.file, package)
             cls = getattr(changed, type(self.model).__name__)
             model = cls(**{f.name: getattr(self.model, f.name) for f in fields(cls) if f.init})
         except Exception as error:

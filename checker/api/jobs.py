@@ -70,11 +70,11 @@ class SparkOptions:
 @contextmanager
 def library_call() -> Iterator[None]:
     """Run a job as a library must: Ctrl-C stops it and then reaches the caller, and an OSError is one of our errors."""
+    from precede.checker.core.job_scope import job_scope
     from precede.checker.core.loading.model_frames import limit_model_calls
-    from precede.checker.core.loading.user_code import load_files_once
     from precede.checker.support.signals import forward_signals
 
-    with forward_signals(), translate_os_errors(), limit_model_calls(), load_files_once():
+    with forward_signals(), translate_os_errors(), limit_model_calls(), job_scope():
         yield
 
 

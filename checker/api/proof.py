@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import DESTS, Channel, Dests, SelfAddressed
-from precede.checker.core.loading.user_code import load_files_once
+from precede.checker.core.job_scope import job_scope
 from precede.checker.core.problem import DEFAULT_PROCESSES
 from precede.checker.core.problem_options import ProblemOptions, Property, build_problem, with_default_integrity
 from precede.checker.support.arguments import explain_arguments
@@ -237,7 +237,7 @@ def prove(
     crash = int(crash) if isinstance(crash, bool) else crash
     options = build_options(ProveOptions, locals())
     # Not `library_call`: after Ctrl-C, the result is returned with the verdict `open`.
-    with report_earlier_files(trace), translate_os_errors(), load_files_once():
+    with report_earlier_files(trace), translate_os_errors(), job_scope():
         outcome = run_proof(options)
         save_trace(outcome.trace, trace)
         if smt2 is not None:

@@ -19,8 +19,8 @@ from io import TextIOWrapper
 import click
 from click.exceptions import NoArgsIsHelpError
 
+from precede.checker.core.job_scope import job_scope
 from precede.checker.core.loading.model_frames import limit_model_calls
-from precede.checker.core.loading.user_code import load_files_once
 from precede.checker.support.dependencies import explain_missing_package
 from precede.checker.support.errors import USAGE, EnvironmentProblem, ModelError, PrecedeError, Stop, UnknownReading
 from precede.checker.support.hooks import before_first_file, java_installers, notice_handlers
@@ -128,7 +128,7 @@ def run(arguments: Sequence[str] | None = None) -> int:
 
 def _run_command(arguments: Sequence[str] | None) -> int:
     try:
-        with limit_model_calls(), load_files_once():
+        with limit_model_calls(), job_scope():
             code = cli.main(arguments, prog_name="precede", standalone_mode=False)
         _flush_stdout()
         return code if isinstance(code, int) else 0

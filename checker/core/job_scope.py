@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from precede.checker.imports.scope import Scope, job_scopes, switch_scope, user_code_lock
 from precede.checker.support.job_caches import Jobs, around_all_jobs, around_each_job
-from .loading.prints import user_code_lock
 
 
 @contextmanager
@@ -15,7 +15,9 @@ def job_scope() -> Iterator[None]:
 
     Jobs may be nested, and may run in threads.
     """
-    job = object()
+    job, enclosing = object(), job_scopes.get() or []
+    scopes: list[Scope] = []
+    token = job_scopes.set(scopes)
     try:
         with user_code_lock:
             _clean_up()  # work on an earlier result may have filled the caches again
@@ -23,10 +25,13 @@ def job_scope() -> Iterator[None]:
             Jobs.has_ended = False
         yield
     finally:
+        job_scopes.reset(token)
         Jobs.running.discard(job)
         with user_code_lock:
             Jobs.has_ended = not Jobs.running
             _clean_up()
+            if Scope.current in scopes:
+                switch_scope(enclosing[-1] if enclosing else None)
 
 
 def _clean_up() -> None:

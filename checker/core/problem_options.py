@@ -225,7 +225,7 @@ def watch_inherited_steps(problem: Problem) -> Problem:
     calls = problem.calls
     if calls.program:
         return problem
-    steps = find_inherited_steps(calls.loaded.model)
+    steps = find_inherited_steps(calls.loaded.model, calls.loaded.labels)
     if not steps:
         return problem
     return replace(problem, calls=ModelCalls(replace(calls.loaded, inherited_steps=steps), calls.bounds))

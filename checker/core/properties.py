@@ -23,7 +23,8 @@ from precede.models.references import split_file_reference
 from precede.models.validation import suggest_property
 from .claims import find_claim
 from .external import NO_FAILURE, Body, ExternalProgram, ProgramState
-from .loading.user_code import format_names, run_file
+from .loading.named_files import run_file
+from .loading.user_code import format_names
 from .property_functions import (
     SignalHandling,
     guard_function,

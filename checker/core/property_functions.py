@@ -21,6 +21,7 @@ from itertools import count, pairwise
 from types import CodeType, FunctionType
 from typing import Any
 
+from precede.checker.imports.scope import Scope, job_scopes
 from precede.checker.support.errors import PropertyError, SpecificationError
 from precede.checker.support.notebook_cells import name_source
 from precede.models import Packet, Signal
@@ -87,12 +88,17 @@ def guard_function(spec: str, function: Callable[..., Any]) -> Callable[..., boo
 def wrap_with_error_checks(spec: str, function: Callable[..., Any]) -> Callable[..., bool]:
     """Wrap a property so that it raises PropertyError if it fails, or returns anything but a bool."""
     file = unwrap_partial(function)[0].__code__.co_filename
+    scope = next(reversed(job_scopes.get() or ()), None)
 
     @calls_user_code
     def evaluate(**values: Any) -> bool:
         try:
             with redirect_stdout_to_stderr():
-                result = function(**values)
+                if scope is None or scope is Scope.current:
+                    result = function(**values)
+                else:
+                    with scope:
+                        result = function(**values)
         except BaseException as error:
             raise_if_stop(error)
             line = error_line(error, file)

@@ -17,6 +17,7 @@ from collections.abc import Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from precede.checker.imports.scope import observe_imports
 from precede.checker.support.compat import AliasFinder
 from precede.checker.support.hooks import (
     error_renderers,
@@ -268,6 +269,7 @@ def _let_signals_cancel_proofs() -> None:
 
 
 sys.meta_path.insert(0, AliasFinder())  # keeps the module paths of earlier releases importable
+observe_imports()  # a later job must tell an edited file from a value that the program has set
 # Lower layers may not import the viewer, programs or the command line, so they call them through these lists.
 html_renderers.append(_render_html)
 error_renderers.append(_render_error)

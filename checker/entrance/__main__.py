@@ -3,6 +3,7 @@
 import gc
 import sys
 
+from precede.checker.imports.records import Record
 from precede.checker.support.dependencies import explain_missing_package
 from precede.checker.support.errors import EnvironmentProblem
 
@@ -19,6 +20,7 @@ def main() -> None:
         sys.exit(EnvironmentProblem.exit_code)
     finally:
         gc.enable()
+    Record.is_needed_later = False
     run_command_line()
 
 

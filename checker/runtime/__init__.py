@@ -1,7 +1,7 @@
 """Runs a model as the causal ordering layer of an application. `precede.runtime` offers it.
 
-It imports only the standard library, msgpack and `precede.models`. docs/internals/runtime.md describes its parts, which
-share these terms:
+It imports only the standard library, msgpack, `precede.models` and the package `imports`. docs/internals/runtime.md
+describes its parts, which share these terms:
 
 - An *epoch* is the time between two changes of the members. A *member rank* is a member's process number in the model
   during one epoch.

@@ -7,21 +7,19 @@ model it has a digest of the code, which earlier releases computed in another wa
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Callable, Container
 from dataclasses import fields
 from difflib import get_close_matches
 from functools import cached_property, lru_cache
-from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 from zlib import crc32
 
+from precede.checker.imports.files import import_for_good
 from precede.models import Model
 from precede.models.catalog import CATALOG
 from precede.models.references import split_file_reference
-from precede.models.user_imports import ImportScope, ScopedLoader, hide_scope_names
 from precede.models.validation import find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
 from .code_walk import describe_plain_value
@@ -94,29 +92,17 @@ def _find_by_name(spec: str) -> Any:
 
 
 def _import_file(path: Path) -> ModuleType:
-    """Run a file as a new module that can import the files beside it.
-
-    A node is part of an application, which may have imported and configured one of those files. Both then share it.
-    """
-    scope = ImportScope(path, adopts=lambda module: True)
-    file = str(path.absolute())
+    """Import a file for good. A node is part of an application, and shares the modules that this has imported."""
     try:
-        scope.read_source(file)
+        path.read_bytes()
     except OSError as error:
         raise SetupError(f"cannot read {path}: {error.strerror}") from None
-    name = f"{scope.name}_model"
-    loader = ScopedLoader(name, file)
-    spec = spec_from_file_location(name, file, loader=loader)
-    if spec is None or path.suffix != ".py":
+    if path.suffix != ".py":
         raise SetupError(f"{path} is not a Python file")
-    module = sys.modules[name] = module_from_spec(spec)
     try:
-        with scope.running_file():
-            loader.exec_module(module)
+        return import_for_good(path)
     except Exception as error:
-        del sys.modules[name]
-        raise SetupError(hide_scope_names(f"{path} cannot be loaded: {type(error).__name__}: {error}")) from error
-    return module
+        raise SetupError(f"{path} cannot be loaded: {type(error).__name__}: {error}") from error
 
 
 def is_built_in(model: Model) -> bool:

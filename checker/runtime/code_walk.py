@@ -27,12 +27,12 @@ from functools import cached_property, lru_cache, partial
 from types import CodeType, FunctionType, MethodType, ModuleType, NoneType
 from typing import Any
 
-from precede.models import Message, Model, Packet, Signal, Step, user_imports
+from precede.checker.imports.records import RECORDS
+from precede.models import Message, Model, Packet, Signal, Step
 from .sources import Sources, remove_comprehensions
 
 _SCALAR_TYPES = (int, str, bytes, float, NoneType)
 _LIBRARY_FOLDERS = ("site-packages", "dist-packages")
-_SUPPORT_MODULES = (Model.__module__, user_imports.__name__)
 _ANNOTATION_FUNCTIONS = ("__annotate__", "__annotate_func__")
 _UNNAMED = ""
 """The name under which a class or function is visited: it has one of its own."""
@@ -67,8 +67,9 @@ class CodeWalk:
         """Yield the statements that create the global lists, dicts and sets. Their contents may be those of a cache."""
         if not self._tables:
             return
-        for module_name, module in list(sys.modules.items()):
-            variables = vars(module) if isinstance(module, ModuleType) and self._is_own(module_name) else {}
+        imported = (module for module in list(sys.modules.values()) if isinstance(module, ModuleType))
+        for module in dict.fromkeys((*imported, *RECORDS)):
+            variables = vars(module) if self._is_own(vars(module).get("__name__")) else {}
             names = {name for name, table in self._tables if variables.get(name) is table}
             if names:
                 yield from self._sources.list_assignments(module, names)
@@ -285,7 +286,7 @@ def is_dataclass_method(member: Any) -> bool:
 
 
 def _is_built_in(module_name: str | None) -> bool:
-    return (module_name or "").startswith("precede.models.") and module_name not in _SUPPORT_MODULES
+    return (module_name or "").startswith("precede.models.") and module_name != Model.__module__
 
 
 def describe_plain_value(value: Any) -> str | None:

@@ -8,13 +8,13 @@ from __future__ import annotations
 import ast
 import linecache
 import re
-import sys
 import warnings
 from collections.abc import Iterator
 from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
+from precede.checker.imports.records import find_home
 from precede.models.attribute_uses import nested_code
 from precede.models.syntax import describe_syntax
 
@@ -108,7 +108,7 @@ class Sources:
         """Return the definitions with the name of a class: first that with its methods, or else the last one."""
         codes = [member.__code__ for member in vars(cls).values() if isinstance(member, FunctionType)]
         lines = [code.co_firstlineno for code in codes if code.co_qualname.startswith(f"{cls.__qualname__}.")]
-        definitions = self._parse_module(sys.modules.get(cls.__module__)).definitions
+        definitions = self._parse_module(find_home(cls)).definitions
         candidates = [each for each in reversed(definitions) if each.qualname == cls.__qualname__]
         return sorted(candidates, key=lambda each: -sum(map(each.has_line, lines)))
 

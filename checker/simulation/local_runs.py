@@ -20,6 +20,7 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.loading.user_code import format_exception
 from precede.checker.core.property_records import INTEGRITY
+from precede.checker.imports.scope import enter_scope
 from precede.checker.render.report import format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, ImpureModel, ModelError, PrecedeError, UsageError
 from precede.checker.support.formats import SIMULATION
@@ -205,7 +206,7 @@ def _simulate_model(loaded: LoadedModel, load: Workload, schedule: Schedule, tru
     from .simulation import Simulation
 
     try:
-        with redirect_stdout_to_stderr():
+        with redirect_stdout_to_stderr(), enter_scope(loaded.scope):
             simulation = Simulation(loaded.model, schedule, truth, load.channel)
             outcome, violations = simulation.run_with_violations()
     except Exception as error:

@@ -18,12 +18,12 @@ from typing import Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.code.reach import is_user_module
+from precede.checker.core.job_scope import job_scope
 from precede.checker.core.loading import LoadedModel, load_model
-from precede.checker.core.loading.user_code import load_files_once
 from precede.checker.core.loading.user_files import record_user_files
 from precede.checker.core.property_records import INTEGRITY
+from precede.checker.imports.scope import enter_scope
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError
-from precede.models.user_imports import find_scope
 from . import internals, worker_setup
 
 MODEL_FOLDER = "precede-model"
@@ -114,7 +114,7 @@ def _list_read_files(reference: str, readings: Sequence[str], settings: Sequence
     from precede.checker.core.model_calls import ModelCalls
     from precede.checker.search.explicit import Limits, explore
 
-    with load_files_once(), record_user_files([reference]) as record:
+    with job_scope(), record_user_files([reference]) as record:
         loaded = load_model(reference, readings, settings)
         with suppress(PrecedeError):  # the job itself reports what is wrong with the model
             bounds = Bounds(processes=3, sends=2, dests=loaded.model.load)
@@ -126,12 +126,12 @@ def _list_read_files(reference: str, readings: Sequence[str], settings: Sequence
 def _list_user_modules(loaded: LoadedModel) -> dict[str, Path]:
     """Return the source files of the user's imported modules, by their paths relative to `sys.path`."""
     files = {}
-    scope = find_scope(type(loaded.model).__module__)
-    for name, module in (scope.list_modules() if scope else sys.modules.copy()).items():
+    with enter_scope(loaded.scope):
+        modules = sys.modules.copy()
+    for name, module in modules.items():
         namespace = getattr(module, "__dict__", {})
         file = Path(namespace.get("__file__") or "")
         is_importable = getattr(namespace.get("__spec__"), "has_location", False) and name != "__main__"
-        is_own = scope is not None or (is_user_module(name, loaded.model) and not find_scope(name))
-        if is_importable and is_own and file.suffix == ".py" and file.is_file():
+        if is_importable and is_user_module(name, loaded.model) and file.suffix == ".py" and file.is_file():
             files[name.replace(".", "/") + ("/__init__.py" if "__path__" in namespace else ".py")] = file
     return files

@@ -18,7 +18,7 @@ around_all_jobs: list[Callable[[], object]] = []
 
 
 class Jobs:
-    """The jobs that were called from Python. A command or a new worker process has none."""
+    """The jobs of this process. A new worker process has none."""
 
     running: ClassVar[set[object]] = set()
     has_ended = False

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-BASE = {"support", "core", "search", "render"}
+BASE = {"imports", "support", "core", "search", "render"}
 FRONT_ENDS = {
     "api", "api.check_modes", "api.check_options", "api.jobs", "api.model_check", "api.results",
     "cli", "cli.commands", "cli.commands.check", "cli.supervisor",

@@ -11,8 +11,8 @@ import pytest
 from precede.checker.core.code.classes import is_generated, list_fields
 from precede.checker.core.code.reach import NamedCode
 from precede.checker.core.code.source import ChangedSource, EditableSources, MissingSource, find_definition
+from precede.checker.core.loading.named_files import run_file
 from precede.checker.core.loading.transfer import dump_with_code, load_with_code
-from precede.checker.core.loading.user_code import run_file
 
 
 def load(folder: Path, text: str) -> ModuleType:

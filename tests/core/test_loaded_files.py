@@ -1,4 +1,4 @@
-"""Tests that each job loads the user's files as they are now, and apart from the caller's imports."""
+"""Tests that each job loads the user's files as they are now, with the caller's imports and settings."""
 
 import importlib
 import os
@@ -10,9 +10,10 @@ from pathlib import Path
 import pytest
 
 import precede
+from precede.checker.core.job_scope import job_scope
 from precede.checker.core.loading import load_model
 from precede.checker.core.loading.digest import model_digest
-from precede.checker.core.loading.user_code import load_files_once, run_file
+from precede.checker.core.loading.named_files import run_file
 from precede.checker.live.model_transfer import pickle_model
 from precede.checker.runtime import algorithms
 
@@ -52,8 +53,8 @@ def tuned(top="", inside="pass", strict="STRICT"):
 def test_a_file_is_executed_once_however_its_path_is_spelt(tmp_path, monkeypatch):
     (tmp_path / "mine.py").write_text("x = 1")
     monkeypatch.chdir(tmp_path)
-    with load_files_once():
-        assert run_file(Path("mine.py")) is run_file(tmp_path / "mine.py")
+    with job_scope():
+        assert run_file(Path("mine.py")).module is run_file(tmp_path / "mine.py").module
 
 
 def test_a_loaded_file_names_its_own_source_after_a_change_of_folder(tmp_path, monkeypatch):
@@ -61,7 +62,7 @@ def test_a_loaded_file_names_its_own_source_after_a_change_of_folder(tmp_path, m
     (tmp_path / "mine.py").write_text("def f(): return 1")
     (tmp_path / "other/mine.py").write_text("def f(): return 2")
     monkeypatch.chdir(tmp_path)
-    with load_files_once():
+    with job_scope():
         run_file(Path("mine.py"))
         monkeypatch.chdir(tmp_path / "other")
         module = run_file(tmp_path / "mine.py").module
@@ -96,7 +97,7 @@ def test_each_job_and_each_model_gets_its_own_imports(notebook, style):
     assert verdict("b/mine.py") == "holds"
     write({f"b/{file}": "STRICT = 0"})
     assert verdict("b/mine.py") == "violated"
-    with load_files_once():
+    with job_scope():
         models = [load_model(f"{folder}/mine.py").model for folder in "ab"]
     assert [verdict(model) for model in models] == ["holds", "violated"]
     assert sys.path == path and "settings" not in sys.modules
@@ -176,20 +177,56 @@ def test_a_model_and_its_property_share_their_classes_or_are_refused(notebook):
     assert [verdict(model, property=rule) for model, rule in (files, *mixed)] == ["violated"] * 3
     write({"kinds.py": KINDS.replace("return 1", "return 2")})
     for model, rule in mixed:
-        with pytest.raises(precede.PrecedeError, match=r"(mine|rules)\.py shares .*kinds\.py.*differs from"):
+        with pytest.raises(precede.PrecedeError, match=r"(mine|rules)\.py: your import of kinds .*reload\(kinds\)"):
             verdict(model, property=rule)
     assert verdict(files[0], property=files[1]) == "violated"
 
 
-def test_a_value_that_the_caller_has_set_is_not_ignored_in_silence(notebook):
+def test_a_value_that_the_caller_has_set_counts(notebook):
     write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings", strict="settings.STRICT")})
     write({"rules.py": "import settings\ndef strict(packet):\n    return settings.STRICT == 1"})
     mine = importlib.import_module("mine")
     mine.settings.STRICT = 0
-    with pytest.warns(UserWarning, match="uses settings.STRICT = 1 from the file; your import has 0"):
-        assert verdict("mine.py") == "holds"
-    with pytest.raises(precede.PrecedeError, match=r"rules\.py shares .*settings\.py"):
-        verdict(mine.Clocks, property="rules.py:strict")
+    assert verdict("mine.py") == verdict(mine.Clocks, property="rules.py:strict") == "violated"
+
+
+def test_an_edit_that_would_drop_a_setting_is_refused_until_the_module_is_reloaded(notebook):
+    write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings", strict="settings.STRICT")})
+    settings = importlib.import_module("settings")
+    settings.STRICT = 0
+    write({"settings.py": "STRICT = 2"})
+    with pytest.raises(precede.PrecedeError, match=r"your setting of settings.STRICT: call importlib.reload\(sett"):
+        verdict("mine.py")
+    importlib.reload(settings).STRICT = 0
+    assert verdict("mine.py") == "violated"
+
+
+def test_a_setting_that_python_does_not_pass_on_gets_a_note(notebook, caplog):
+    write({"settings.py": "STRICT = 1", "mine.py": tuned("from settings import STRICT")})
+    mine = importlib.import_module("mine")
+    sys.modules["settings"].STRICT = 0
+    assert verdict("mine.py") == verdict(mine.Clocks) == "holds"
+    mine.STRICT = 0
+    assert verdict("mine.py") == "violated"
+    assert [message.split(": ")[-1] for message in caplog.messages] == ["set mine.STRICT too"]
+
+
+def test_a_file_runs_again_for_another_setting_or_environment(notebook, monkeypatch):
+    top = "import os; from settings import STRICT; STRICT *= 'LAX' not in os.environ"
+    write({"settings.py": "STRICT = 1", "mine.py": tuned(top)})
+    settings = importlib.import_module("settings")
+    assert [verdict("mine.py") for settings.STRICT in (1, 0, 1)] == ["holds", "violated", "holds"]
+    monkeypatch.setenv("LAX", "1")
+    assert verdict("mine.py") == "violated"
+
+
+def test_the_callers_import_counts_its_labelled_steps_and_keeps_its_code(notebook):
+    write({"mine.py": CLOCKS.replace("before = dict(state)", "before = dict(state)  # s1")})
+    expected = precede.check("mine.py", sends=2).json["labels"]
+    mine = importlib.import_module("mine")
+    code, names = mine.Clocks.send.__code__, set(vars(mine))
+    assert expected and precede.check("mine.py", sends=2).json["labels"] == expected
+    assert mine.Clocks.send.__code__ is code and set(vars(mine)) == names
 
 
 def test_a_file_can_unpickle_its_own_classes(notebook):
@@ -227,3 +264,41 @@ def test_an_error_in_an_imported_file_names_its_line(notebook):
     write({"counts.py": "import json\njson.loads(',')", "mine.py": CHILD})
     with pytest.raises(precede.PrecedeError, match=r"JSONDecodeError.*raised in .*counts\.py, line 2"):
         verdict("mine.py")
+
+
+@pytest.mark.parametrize("place", ["settings.STRICT", "settings.TABLE[0]", "settings.BOX.strict"])
+def test_what_a_file_assigns_in_another_module_does_not_outlive_it(notebook, place):
+    lax, strict = (tuned(f"import settings; {line}", strict=place) for line in ("pass", f"{place} = 1"))
+    write({"settings.py": "import types; STRICT, TABLE, BOX = 0, {0: 0}, types.SimpleNamespace(strict=0)"})
+    write({"mine.py": strict, "lax.py": lax})
+    importlib.import_module("settings")
+    assert [verdict("mine.py"), verdict("lax.py")] == ["holds", "violated"]
+    importlib.import_module("mine")
+    write({"mine.py": lax})
+    with pytest.raises(precede.PrecedeError, match="has assigned in settings"):
+        verdict("mine.py")
+
+
+@pytest.mark.parametrize("imports_again", [False, True])
+def test_an_edit_counts_after_the_caller_has_unloaded_the_module(notebook, imports_again):
+    write({"settings.py": "STRICT = 1", "mine.py": tuned("from settings import STRICT")})
+    importlib.import_module("mine")
+    write({"settings.py": "STRICT = 0"})
+    del sys.modules["settings"]
+    if imports_again:
+        importlib.import_module("settings")
+    assert verdict("mine.py") == "violated"
+
+
+@pytest.mark.parametrize("table", ["numpy.ones((2, 2)).T", "[[1]]; T += [{0: T} for _ in range(100)]"])
+def test_a_setting_is_seen_in_arrays_and_cycles(notebook, table):
+    write({"mine.py": tuned(f"import numpy; T = {table}", strict="bool(T[0][0])")})
+    importlib.import_module("mine").T[0][0] = 0
+    write({"mine.py": Path("mine.py").read_text() + "EDITED = True"})
+    with pytest.raises(precede.PrecedeError, match=r"setting of mine\.T"):
+        verdict("mine.py")
+
+
+def test_a_script_in_a_package_gets_its_neighbour(notebook):
+    write({"counts.py": CLOCKS, "v2/__init__.py": "", "v2/counts.py": THRIFTY, "v2/mine.py": CHILD})
+    assert verdict("v2/mine.py") == "violated"

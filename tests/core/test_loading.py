@@ -14,6 +14,7 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.loading.labels import ModuleLabels
 from precede.checker.core.loading.user_code import execute_module
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.imports.records import find_home
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.models.catalog import CATALOG
 
@@ -59,10 +60,10 @@ def test_a_models_own_file_is_loaded(tmp_path: Path) -> None:
 def test_the_module_of_a_model_has_the_loader_that_python_3_15_demands(tmp_path: Path) -> None:
     """Without it, each traceback through the model gives a DeprecationWarning there."""
     for spec in (f"{write_file(tmp_path, EAGER)}:Eager", "rst"):
-        module = sys.modules[type(load_model(spec).model).__module__]
+        loaded = load_model(spec)
+        module = find_home(type(loaded.model))
         assert "__marks__" in vars(module) and module.__spec__.loader is module.__loader__
         assert module.__loader__.get_source(module.__spec__.name) == Path(module.__file__).read_text("utf-8")
-        assert not module.__spec__.has_location  # else an audit would send it to Spark's workers as a module
 
 
 @pytest.mark.filterwarnings("error")
@@ -187,7 +188,7 @@ INVALID_FILES = {
         "from .helper import x\n",
         "A",
         SpecificationError,
-        "a file is run by itself: write `import name` for a file beside it",
+        ".helper'; the file must run without errors",
     ),
     "one class too few of many": (
         "".join(EAGER.replace("Eager", f"Eager{n}") for n in range(20)),

@@ -139,9 +139,10 @@ def test_a_property_that_raises_or_returns_no_bool_is_an_error(own: Path, name: 
 def test_a_model_and_a_property_in_one_file_share_their_classes(tmp_path: Path) -> None:
     path = tmp_path / "both.py"
     path.write_text("class Mark: pass\nMARK = Mark()\ndef same(state): return isinstance(state, Mark)\n")
-    from precede.checker.core.loading.user_code import load_files_once, run_file
+    from precede.checker.core.job_scope import job_scope
+    from precede.checker.core.loading.named_files import run_file
 
-    with load_files_once():
+    with job_scope():
         assert load_user_property(path, "same").judge(state=run_file(path).module.MARK) is True
 
 

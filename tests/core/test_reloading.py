@@ -60,14 +60,17 @@ def test_a_claim_is_decided_by_all_its_evidence_with_workers(
     assert log.merged and not log.has_given_up
 
 
-def test_values_of_files_that_changed_or_share_a_name_are_still_pickled(tmp_path: Path) -> None:
+def test_values_of_files_that_changed_or_share_a_name_are_pickled_in_their_scope(tmp_path: Path) -> None:
     files = [tmp_path / folder / "mine.py" for folder in ("a", "b", "a")]
-    states = []
+    states, models, again = [], [], []
     for first, file in enumerate(files):
         file.parent.mkdir(exist_ok=True)
         file.write_text(USER_MODEL.replace("FIRST", str(first)), encoding="utf-8")
-        states.append(ModelCalls(load_model(f"{file}:Eager"), Bounds()).start(1))
-    again = pickle.loads(pickle.dumps(states))
+        models.append(load_model(f"{file}:Eager"))
+    for loaded in models:
+        states.append(ModelCalls(loaded, Bounds()).start(1))
+        with loaded.scope:
+            again.append(pickle.loads(pickle.dumps(states[-1])))
     assert [state.seen for state in again] == [0, 1, 2]
     assert [type(state) for state in again] == [type(state) for state in states]
     assert len({type(state) for state in states}) == 3

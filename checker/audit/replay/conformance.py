@@ -20,6 +20,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.imports.scope import enter_scope
 from precede.checker.spark.model_sources import PackedModel, pack_model, unpack_model
 from precede.checker.support.errors import UsageError
 from precede.checker.support.job_caches import around_all_jobs
@@ -91,7 +92,7 @@ def check_conformance(
     `table` has its events, `files` the names of the logs by index, and `paths` the paths of those with a file of steps.
     """
     loaded = load_replayable_model(algorithm)
-    with unpack_model(algorithm.model):
+    with unpack_model(algorithm.model), enter_scope(loaded.scope):
         finding = _replay(analysis, table, loaded, files, paths)
     return {"name": algorithm.name} | finding._asdict()
 

@@ -12,6 +12,7 @@ import sys
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
+from precede.checker.imports.records import RECORDS, find_home
 from precede.models.attribute_uses import nested_code as nested_code
 from precede.models.attribute_uses import reachable_code
 
@@ -42,14 +43,14 @@ def is_assigned_once(cls: type) -> bool:
 def _list_possible_users(cls: type) -> list[Any]:
     """Return the classes and functions of the modules that define `cls` or a base, or import it or its module."""
     classes = cls.__mro__[:-1]  # without `object`
-    defining_modules = [sys.modules.get(base.__module__) for base in classes]
-    class_and_module = {id(cls), id(sys.modules.get(cls.__module__) or cls)}
+    defining_modules = [find_home(base) for base in classes]
+    class_and_module = {id(cls), id(find_home(cls) or cls)}
     users: list[Any] = [*classes]
-    for name, module in list(sys.modules.items()):
+    for module in [*sys.modules.values(), *RECORDS]:
         values = [*vars(module).values()] if type(module) is ModuleType else []
         if module in defining_modules or not class_and_module.isdisjoint(map(id, values)):
             defined = (value for value in values if isinstance(value, type) or inspect.isfunction(value))
-            users += [value for value in defined if value.__module__ == name]
+            users += [value for value in defined if value.__module__ == module.__name__]
     return users
 
 

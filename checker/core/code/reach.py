@@ -18,11 +18,10 @@ from pathlib import PurePath
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any
 
-from precede.models import Model, user_imports
+from precede.models import Model
 from .bytecode import get_code, nested_code
 
-CHECKER_PATHS = (str(PurePath(__file__).parents[2]), user_imports.__file__)
-"""The prefixes of the files of the modules that `is_checker_module` accepts."""
+CHECKER_FOLDER = str(PurePath(__file__).parents[2])
 HANDLERS = ("start", "send", "receive", "signal", "internal")
 """The methods of a model that a run calls."""
 IMPLICIT_MEMBERS = ("__init__", "__post_init__", "__call__", "__get__", "__set__", "_value_")
@@ -61,8 +60,8 @@ def is_installed_file(file: str) -> bool:
 
 
 def is_checker_module(module: str) -> bool:
-    """Return whether a module is part of the checker, or is the importer that it shares with the runtime."""
-    return module.startswith("precede.checker") or module == user_imports.__name__
+    """Return whether a module is part of the checker."""
+    return module.startswith("precede.checker")
 
 
 def may_be_model_module(module: str) -> bool:
@@ -191,7 +190,7 @@ class NamedCode(Walk):
         if type(value) in WRAPPERS:
             return list_wrapped(value)
         module = value.__name__ if isinstance(value, ModuleType) else getattr(value, "__module__", None)
-        if not self.enters(module or "builtins"):
+        if not self.enters(module if isinstance(module, str) and module else "builtins"):
             return ()
         if isinstance(value, FunctionType):
             self.functions.append(value)

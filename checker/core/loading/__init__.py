@@ -18,6 +18,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from precede.checker.imports.records import find_home
+from precede.checker.imports.scope import Scope, enter_scope
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.shell import format_command
 from precede.models import Model
@@ -31,9 +33,10 @@ from ..property_records import SYNONYMS
 from .inherited_steps import InheritedStep
 from .labels import ModuleLabels, instrument
 from .model_options import select_readings, select_settings
+from .named_files import attach_scope, find_scope, run_file
 from .prints import redirect_stdout_to_stderr, user_code_lock
 from .suggestions import suggest_model
-from .user_code import execute_module, format_exception, format_names, raise_if_stop, run_file
+from .user_code import execute_module, format_exception, format_names, raise_if_stop
 
 STRING_ATTRIBUTES = ("title", "source", "assumes", "size")
 REQUIRED_METHODS = {"start": ("me", "processes"), "send": ("state", "message"), "receive": ("state", "packet")}
@@ -55,6 +58,12 @@ class LoadedModel:
     """The readings and settings that precede chose in place of the class's defaults."""
     inherited_steps: tuple[InheritedStep, ...] = field(default=(), compare=False, repr=False)
     """The labelled steps in other files that calls are watched for. Only a check asks for that."""
+    scope: Scope | None = field(default=None, compare=False, repr=False)
+    """The modules of a model from a file. It must be current while the model's code runs."""
+
+    def __post_init__(self) -> None:
+        if self.scope:
+            attach_scope(self.model, self.scope)
 
     @property
     def parameters(self) -> tuple[str, ...]:
@@ -72,7 +81,7 @@ def load_model(
     """Load the model `spec`, select `readings` such as "J-3a", and set parameters by `settings` such as "K=5".
 
     `spec` is a built-in name, optionally with a wrapper as in ks@oldest; or path/to/file.py:Class, whose file is
-    executed, and whose only model needs no name; or a class or an instance. Raises UsageError (no such model, class or
+    imported, and whose only model needs no name; or a class or an instance. Raises UsageError (no such model, class or
     reading) or SpecificationError (the object is not a model). `companions` are the caller's functions that will
     be given the model's values.
     """
@@ -86,14 +95,16 @@ def load_model(
     base, _, wrapper = spec.partition("@")
     built_in = base in CATALOG and (not wrapper or wrapper in WRAPPERS)
     if built_in:
-        path = ""
+        path, scope = "", None
         module, labels = _instrument_module(sys.modules[CATALOG[base].__module__])
         cls: type[Model] = getattr(module, CATALOG[base].__name__)
     elif in_file := split_file_reference(spec):
         path, class_name = in_file
         file = run_file(Path(path), companions)
         class_name = class_name or _find_only_model(file.module, path)
-        cls, labels = _find_model_class(file.module, path, class_name), file.labels
+        labels, scope = file.labels, file.scope
+        with scope:
+            cls = _find_model_class(file.module, path, class_name)
         spec = f"{path}:{class_name}"
     elif base in CATALOG:
         raise UsageError(f"no wrapper is called {wrapper!r}: after {base}@ may follow {', '.join(WRAPPERS)}")
@@ -106,11 +117,12 @@ def load_model(
         raise UsageError(f"no model is called {spec!r}: {hint} A model of your own is given as path/to/file.py:Class")
     letters = select_readings(spec, cls, readings)
     values = select_settings(spec, cls, settings)
-    model = _instantiate(cls, letters, values)
-    _require_no_mistake(model, path)
+    with enter_scope(scope):
+        model = _instantiate(cls, letters, values)
+        _require_no_mistake(model, path)
     if built_in and wrapper:
         return LoadedModel(spec, _wrap_model(model, base, wrapper), letters, built_in, values)
-    return LoadedModel(spec, model, letters, built_in, values, labels)
+    return LoadedModel(spec, model, letters, built_in, values, labels, scope=scope)
 
 
 def _wrap_model(model: Model, name: str, wrapper: str) -> Model:
@@ -136,7 +148,7 @@ def _load_object(model: type[Model] | Model, readings: Sequence[str], settings: 
             )
         _require_no_mistake(model, name)
         letters = {reading_id: getattr(model, f.name) for reading_id, (f, _) in cls.readings().items()}
-        return LoadedModel(name, _take_class_claims(model), letters, built_in=False)
+        return LoadedModel(name, _take_class_claims(model), letters, built_in=False, scope=find_scope(model))
     letters, values = select_readings(name, cls, readings), select_settings(name, cls, settings)
     instance = _instantiate(cls, letters, values)
     _require_no_mistake(instance, name)
@@ -145,7 +157,7 @@ def _load_object(model: type[Model] | Model, readings: Sequence[str], settings: 
 
 def _class_spec(cls: type[Model]) -> str:
     """Return "path/to/file.py:Class" for a class, or only its name if it cannot be loaded from a file."""
-    file = getattr(sys.modules.get(cls.__module__), "__file__", None)
+    file = getattr(find_home(cls), "__file__", None)
     return f"{file}:{cls.__name__}" if file and cls.__qualname__ == cls.__name__ else cls.__name__
 
 

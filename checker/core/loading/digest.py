@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import ast
 import hashlib
-import sys
 import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields
@@ -19,20 +18,20 @@ from types import ModuleType
 from typing import Any
 
 from precede import models
+from precede.checker.imports.records import RECORDS, find_home
 from precede.checker.support.files import normalize_line_ends
 from precede.models import Model
 from precede.models.released import read_released_text
 from precede.models.syntax import describe_syntax
-from precede.models.user_imports import find_scope
 from ..code.reach import is_standard_module
 from ..external import ExternalProgram
 from . import LoadedModel
+from .named_files import find_scope
 from .prints import user_code_lock
 
 MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
 UNDIGESTED = {
-    MODELS_FOLDER / f"{name}.py"
-    for name in ("attribute_uses", "references", "released", "syntax", "user_imports", "validation")
+    MODELS_FOLDER / f"{name}.py" for name in ("attribute_uses", "references", "released", "syntax", "validation")
 }
 """Files that no model runs. A user's file reaches them all the same if it imports the package as a whole."""
 EQUIVALENT_SOURCES = {
@@ -105,8 +104,9 @@ def has_digest(model: Model, digest: str) -> bool:
 
 def _read_loaded_text(model: Model, file: Path) -> bytes:
     """Return the text that precede has loaded, though the file may have been edited since; else that of the file."""
-    scope = find_scope(type(model).__module__)
-    return scope.sources[file] if scope and file in scope.sources else file.read_bytes()
+    scope = find_scope(model)
+    source = RECORDS[scope.modules[file]].source if scope and file in scope.modules else None
+    return file.read_bytes() if source is None else source
 
 
 def _hash_model(model: Model, contents: Mapping[Path, bytes]) -> str:
@@ -199,8 +199,8 @@ def _model_globals(model: Model) -> Iterator[Mapping[str, Any]]:
 def _class_namespaces(model: Model) -> Iterator[Mapping[str, Any]]:
     for cls in _model_classes(model):
         for base in cls.__mro__:
-            if base.__module__ in sys.modules and not is_standard_module(base.__module__):
-                yield vars(sys.modules[base.__module__])
+            if not is_standard_module(base.__module__) and (module := find_home(base)):
+                yield vars(module)
 
 
 def _method_globals(cls: type) -> Iterator[Mapping[str, Any]]:

@@ -12,12 +12,13 @@ from collections.abc import Iterable, Iterator
 from types import FrameType, FunctionType
 from typing import Any, NamedTuple
 
+from precede.checker.imports.records import find_home
 from precede.models import Model
 from precede.models.validation import METHODS
 from ..code.bytecode import get_code, nested_code
 from ..code.reach import NamedCode, look_up_each
 from ..result import InheritedLabelCount
-from .labels import instrument
+from .labels import ModuleLabels, instrument
 
 SourceLine = tuple[str, int]
 """(file, line number)."""
@@ -30,11 +31,11 @@ class InheritedStep(NamedTuple):
     lines: frozenset[SourceLine]
 
 
-def find_inherited_steps(model: Model) -> tuple[InheritedStep, ...]:
-    """Return the labelled steps in those files of a model's classes that are not instrumented."""
+def find_inherited_steps(model: Model, labels: ModuleLabels | None = None) -> tuple[InheritedStep, ...]:
+    """Return the labelled steps in those files of a model's classes that `labels` do not cover."""
     # A step counts only if its lines are in code that this model can run, and not in an overridden method.
-    modules = (sys.modules.get(base.__module__) for base in type(model).__mro__)
-    files = [getattr(module, "__file__", None) for module in modules if not hasattr(module, "__marks__")]
+    namespaces = (getattr(find_home(base), "__dict__", {}) for base in type(model).__mro__)
+    files = [names.get("__file__") for names in namespaces if not labels or names.get("__marks__") is not labels.marks]
     reachable_lines = {
         (code.co_filename, line) for code in _StepCode(model).list_code() for _, _, line in code.co_lines()
     }

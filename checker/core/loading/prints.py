@@ -13,14 +13,10 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from io import StringIO
-from threading import RLock, get_ident
+from threading import get_ident
 from typing import Any
 
-from precede.checker.support.portable import hold_while_forking
-
-user_code_lock = RLock()
-"""Held while user code runs, because the coverage marks and `sys.stdout` are shared by all threads."""
-hold_while_forking(user_code_lock)
+from precede.checker.imports.scope import user_code_lock as user_code_lock
 
 DEBUGGER_MODULES = ("pdb", "cmd", "bdb")
 """Their output is never held back, so that `breakpoint()` works in a model."""

@@ -21,18 +21,14 @@ from typing import Any, NamedTuple
 
 import cloudpickle
 
-from precede.models.user_imports import SCOPED_BUILTINS, ImportScope, find_scope
+from precede.checker.imports.scope import enter_scope, switch_scope
 from ..code.reach import CACHED_FUNCTION, is_standard_module, is_user_module
 from ..shapes import _Reference
+from .named_files import attach_scope, find_scope
 
 
 class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
     """Adds what cloudpickle lacks: slots, which are part of a state's identity, and the caches of `functools`."""
-
-    def __init__(self, file: BytesIO) -> None:
-        super().__init__(file)
-        self.scopes: set[ImportScope | None] = set()
-        """The scopes of the functions that were pickled."""
 
     def reducer_override(self, value: Any) -> Any:
         """Return how to rebuild a value, as `__reduce__` does; NotImplemented leaves it to the usual pickling."""
@@ -52,23 +48,7 @@ class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
         reduced = super().reducer_override(value)
         if isinstance(value, type) and "__slots__" in vars(value) and reduced is not NotImplemented:
             _declare_slots(value, reduced)
-        if kind is FunctionType and value.__builtins__ is SCOPED_BUILTINS and reduced is not NotImplemented:
-            _, arguments, state, _, _, set_state = reduced
-            self.scopes.add(find_scope(value.__globals__.get("__name__", "")))
-            return _create_in_scope, arguments, (set_state, state), None, None, _fill_in_scope
         return reduced
-
-
-def _create_in_scope(code: CodeType, namespace: dict[str, Any], *others: Any) -> FunctionType:
-    """Create a function whose imports stay in its `ImportScope`. cloudpickle would give it the usual built-ins."""
-    namespace["__builtins__"] = SCOPED_BUILTINS
-    return FunctionType(code, namespace, *others)
-
-
-def _fill_in_scope(function: FunctionType, recipe: tuple[Any, Any]) -> None:
-    set_state, state = recipe
-    set_state(function, state)
-    function.__globals__["__builtins__"] = SCOPED_BUILTINS
 
 
 def _declare_slots(cls: type, reduced: tuple[Any, ...]) -> None:
@@ -103,6 +83,11 @@ def dump_with_code(value: Any, model: object, reachable: list[Any]) -> bytes:
 
     Raises whatever pickling raises, for example if the model uses a lock or an open file.
     """
+    with enter_scope(find_scope(model)):
+        return _dump_by_value(value, model, reachable)
+
+
+def _dump_by_value(value: Any, model: object, reachable: list[Any]) -> bytes:
     imported = {part.__name__: part for part in reachable if isinstance(part, ModuleType)}
     defining = {getattr(part, "__module__", "") for part in reachable if isinstance(part, type | FunctionType)}
     loaded = sys.modules.copy()
@@ -121,15 +106,16 @@ def dump_with_code(value: Any, model: object, reachable: list[Any]) -> bytes:
         entries = {name: linecache.cache.get(name, ()) for name in files}
         # An entry of one item is a function that would read the lines, and not the lines themselves.
         notebook_sources = {name: entry for name, entry in entries.items() if len(entry) > 1}
-        pickler = _ModelPickler(file)
-        pickler.dump((value, modules, notebook_sources))
-        return pickle.dumps((pickler.scopes, file.getvalue()))
+        _ModelPickler(file).dump((value, modules, notebook_sources, model, find_scope(model)))
+        return file.getvalue()
 
 
 def load_with_code(data: bytes) -> Any:
     """Return the value that `dump_with_code` has pickled. An `import` inside a function finds the copied modules."""
-    _scopes, code = pickle.loads(data)  # this registers them, so that their modules can be imported
-    value, modules, notebook_sources = pickle.loads(code)
+    value, modules, notebook_sources, model, scope = pickle.loads(data)
+    if scope:
+        attach_scope(model, scope)
+        switch_scope(scope)
     linecache.cache.update(notebook_sources)
     sys.modules.update(modules)
     return value

@@ -1,125 +1,27 @@
-"""Runs user code: executes each Python file once in a job, and reports its errors with file and line.
+"""Runs user code: executes instrumented modules, and words the errors of models and properties.
 
 An exception in a model or a property must become one line for the user, while Ctrl-C must pass through.
 """
 
 from __future__ import annotations
 
-import os
 import signal
 import sys
 import traceback
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
-from contextvars import ContextVar
-from dataclasses import dataclass
-from functools import partial
+from collections.abc import Callable, Sequence
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from itertools import count
-from pathlib import Path
 from types import CodeType, FrameType, ModuleType
 from typing import Any, TypeVar
 
-from precede.checker.support.errors import SpecificationError, Stop, UsageError
-from precede.checker.support.hooks import before_first_file
-from precede.models.user_imports import SCOPED_BUILTINS, ImportScope, find_scope, hide_scope_names
-from .labels import ModuleLabels, instrument
-from .prints import redirect_stdout_to_stderr, user_code_lock
-from .shared_modules import OutdatedModule, must_share, warn_of_other_values
-
-
-@dataclass(frozen=True)
-class UserFile:
-    """An executed user file: its source, its module, and its labels (statements instrumented to measure coverage)."""
-
-    source: bytes
-    module: ModuleType
-    labels: ModuleLabels
-
-
-_Files = dict[tuple[Path, bytes], UserFile]
-"""Executed files, by path and source."""
-
-_job_files: ContextVar[_Files | None] = ContextVar("job_files", default=None)
-_model_files: dict[ImportScope, _Files] = {}
-"""The file of each model and those of its properties. So a model and a property from one file share its classes."""
-
+from precede.checker.support.errors import Stop
+from .labels import ModuleLabels
+from .prints import redirect_stdout_to_stderr
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 _user_code_callers: set[CodeType] = set()
 """The code objects of the functions that are decorated with `calls_user_code`."""
-
-
-@contextmanager
-def load_files_once() -> Iterator[None]:
-    """Enclose a job, in which a file is executed only once. Nothing is taken over from an earlier job."""
-    token = _job_files.set({})
-    try:
-        yield
-    finally:
-        _job_files.reset(token)
-
-
-def run_file(path: Path, companions: Sequence[object] = ()) -> UserFile:
-    """Run a file as `python file.py` would. Raises UsageError (no such file) or SpecificationError (it fails).
-
-    `companions` exchange values with its code: the model for the file of a property, and the functions that were given
-    as properties for the file of a model.
-    """
-    try:
-        source = path.read_bytes()
-    except OSError as error:
-        advice = f"did you mean {path}.py?" if os.path.isfile(f"{path}.py") else "give path/to/file.py:Name"
-        raise UsageError(f"cannot read {str(path)!r}: {error.strerror}; {advice}") from None
-    model_scope = next(filter(None, (find_scope(type(one).__module__) for one in companions)), None)
-    with user_code_lock:
-        known = _model_files.get(model_scope) if model_scope else _job_files.get()
-        resolved = path.resolve()
-        key = resolved, source
-        # A module knows its source by the path as typed. After a change of folder, that may name another file.
-        if known and key in known and Path(known[key].module.__file__ or "").resolve() == resolved:
-            return known[key]
-        scope = ImportScope(path, model_scope, adopts=partial(must_share, path, companions))
-        file = _execute_file(path, scope)
-        warn_of_other_values(scope)
-        _model_files[scope] = {key: file}
-        if known is not None:
-            known[key] = file
-        return file
-
-
-def _execute_file(path: Path, scope: ImportScope) -> UserFile:
-    """Compile a file with label coverage, and run it as a new module that imports within `scope`."""
-    source = scope.read_source(path)
-    try:
-        code, labels = instrument(source.decode("utf-8-sig"), str(path))
-    except UnicodeDecodeError as error:
-        raise SpecificationError(f"{path} is not a Python file in UTF-8: byte {error.start} is wrong") from None
-    except SyntaxError as error:
-        raise SpecificationError(f"{path}, line {error.lineno}: {format_exception(error)}") from None
-    except (ValueError, RecursionError, MemoryError) as error:
-        raise SpecificationError(f"{path} is not a Python file: {format_exception(error)}") from None
-    # The command line has left callbacks here, to run once before any user code.
-    while before_first_file:
-        before_first_file.pop()(path)
-    try:
-        with scope.running_file():
-            module = execute_module(code, labels, f"{scope.name}_{path.stem}", str(path), None)
-    except OutdatedModule:
-        raise
-    except BaseException as error:
-        raise_if_stop(error)
-        line = error_line(error, str(path))
-        advice = "the file must run without errors"
-        frames = traceback.extract_tb(error.__traceback__)
-        own = [frame for frame in frames if Path(frame.filename).resolve() in scope.sources]
-        if own and own[-1].filename != str(path):
-            advice = f"it was raised in {own[-1].filename}, line {own[-1].lineno}"
-        if "relative import" in str(error):
-            advice = "a file is run by itself: write `import name` for a file beside it"
-        raise SpecificationError(f"{path}, line {line}: {format_exception(error)}; {advice}") from None
-    return UserFile(source, module, labels)
 
 
 def execute_module(
@@ -142,8 +44,6 @@ def execute_module(
         module.__loader__ = SourceFileLoader(spec_name, file or "")
         module.__spec__ = ModuleSpec(spec_name, module.__loader__)
         module.__dict__.update(labels.namespace())
-        if find_scope(name):
-            module.__dict__["__builtins__"] = SCOPED_BUILTINS
         sys.modules[module.__name__] = module
         try:
             exec(code, module.__dict__)
@@ -190,4 +90,4 @@ def error_line(error: BaseException, filename: str) -> int | None:
 def format_exception(error: BaseException) -> str:
     """Format the type and the message of an exception in one line."""
     text = " ".join(str(error.msg if isinstance(error, SyntaxError) else error).split())
-    return f"{type(error).__name__}: {hide_scope_names(text)}" if text else type(error).__name__
+    return f"{type(error).__name__}: {text}" if text else type(error).__name__

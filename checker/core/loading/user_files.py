@@ -1,6 +1,6 @@
 """Record the user's files that a job reads, so that its unfinished work is resumed only with the same files.
 
-An audit hook sees the sources that the loader reads, and the files that the user's code opens through Python. It cannot
+The loader reports its modules, and an audit hook the files that the user's code opens through Python. Neither can
 see the environment, or what native code reads. So a record never justifies the reuse of a finished result.
 """
 
@@ -18,13 +18,13 @@ from types import FrameType
 from typing import Any
 
 from precede import checker, models
+from precede.checker.imports.records import Record, on_use
 from precede.models import Model
 from precede.models.references import split_file_reference
 from ..code.reach import is_checker_module
 from ..trace.values import printable
 from .user_code import format_names
 
-LOADERS = ("precede.checker.core.loading", "precede.models.user_imports")
 SYSTEM_FOLDERS = tuple(
     os.path.join(os.path.realpath(folder), "") for folder in (*checker.__path__, *models.__path__, "/proc", "/sys")
 )
@@ -89,6 +89,16 @@ def record_user_files(given: Iterable[object]) -> Iterator[UserFiles]:
         _active.remove(record)
 
 
+def _note_module(module: Record) -> None:
+    for record in _active.copy():
+        for file in (module.file, *module.data) if record.named else ():
+            if not str(file).startswith(SYSTEM_FOLDERS) and file.is_file():
+                record.hashes.setdefault(_make_relative(str(file)), _hash_file(str(file)))
+
+
+on_use.append(_note_module)
+
+
 def _is_built_in(item: object) -> bool:
     parts = [getattr(item, each.name, None) for each in fields(item)] if isinstance(item, Model) else []
     is_ours = str(getattr(item, "__module__", "")).startswith("precede.models.")
@@ -114,11 +124,11 @@ def _note_open(event: str, arguments: tuple[Any, ...]) -> None:
 
 
 def _is_read_for_user(frame: FrameType | None, record: UserFiles) -> bool:
-    """Return whether the innermost caller outside the libraries is the loader, or a source that it has read."""
+    """Return whether the innermost caller outside the libraries is a recorded source."""
     while frame is not None:
         module, file = str(frame.f_globals.get("__name__")), frame.f_code.co_filename
         if is_checker_module(module):
-            return module.startswith(LOADERS) and module != __name__
+            return False
         if file.startswith("<frozen importlib"):  # a library is imported, since the loader reads the user's modules
             return False
         if any(_make_relative(name) in record.hashes for name in (file, os.path.realpath(file))):

@@ -26,6 +26,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import Any, NamedTuple, TypeVar, cast
 
+from precede.checker.imports.scope import Scope
 from precede.checker.support.answer_limit import CallStopped
 from precede.checker.support.errors import CallDoesNotReturn, ModelError, Stop, UsageError
 from precede.checker.support.job_caches import Jobs
@@ -330,8 +331,11 @@ class ModelCalls(RepeatedCalls):
         """Call the model's `method`, and return its result as validated and normalised by `validate`."""
         if self.program:  # its replies are checked when they are parsed
             return cast(Validated, getattr(self.program, method)(*arguments))
-        self._call_count = number = self._call_count + 1
         with user_code_lock:  # models of one module share its coverage marks
+            if (scope := self.loaded.scope) is not None and scope is not Scope.current:
+                with scope:
+                    return self._call(method, validate, *arguments)
+            self._call_count = number = self._call_count + 1
             if number <= self._checked_until or not number % FULL_CHECK_INTERVAL:
                 return cast(Validated, self._check_in_full(method, validate, arguments))
             # A single call. It runs millions of times, so it is written out here: call, validate, count the marks.

@@ -31,7 +31,6 @@ from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from precede.models import Model
-from precede.models.user_imports import find_imported
 from ..code.classes import is_bookkeeping, slots_of
 from ..code.reach import (
     CACHED_FUNCTION,
@@ -310,7 +309,7 @@ class _VariableFinder(Walk):
         self.modules[id(function.__globals__)] = function.__globals__
         names = set(_referenced_names(function.__code__))
         self.names |= names
-        yield from find_imported(function.__globals__, sorted(names)).items()  # imports inside the function
+        yield from ((key, sys.modules[key]) for key in sorted(names) if key in sys.modules)  # imports in the function
         cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
         yield from ((f"the closure variable {free}", cell) for free, cell in cells if not free.startswith("__"))
         yield from link_each(list_defaults(function), f"a default argument of {name}")

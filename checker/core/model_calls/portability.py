@@ -23,7 +23,6 @@ from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from precede.models import Model
-from precede.models.user_imports import resolve_import
 from ..code.bytecode import get_code, nested_code
 from ..code.reach import get_package, is_library_module, is_user_module
 from ..identity import ATOMIC_TYPES, shape_of
@@ -65,7 +64,7 @@ def find_identity_tests(model: Model, variables: Variables) -> Iterator[Identity
                     named = (_right_operand(model, function, instructions, i + 1) for i in line)
                     yield IdentityTest((operand, *named), operand is not _UNKNOWN)
             elif instruction.opname == "IMPORT_NAME":  # a module that is not loaded yet cannot be read
-                module = resolve_import(function.__globals__, instruction.argval)
+                module = instruction.argval
                 if module not in sys.modules and not is_library_module(module):
                     yield IdentityTest()
             elif instruction.argval in names or _load_global(function, instruction) is id:

@@ -15,6 +15,7 @@ from dataclasses import replace
 from itertools import chain
 from types import NoneType
 
+from precede.checker.imports.scope import enter_scope
 from precede.checker.support.errors import ConfigurationError, ModelError
 from precede.checker.support.version import TOOL
 from precede.models import Model, State
@@ -113,7 +114,7 @@ def explain_trace(trace: Trace, start: Run, steps: Sequence[StepTaken], item: Us
     from ..explanation.reasons import add_explanations  # most traces are of built-in models, and need no probes
 
     try:
-        with optional_report_part():
+        with optional_report_part(), enter_scope(start.calls.loaded.scope):
             trace = add_explanations(trace, start, steps, item)
             return add_failing_call(trace, start) if trace.failing_step else trace
     except ReportTimeIsUp as reason:

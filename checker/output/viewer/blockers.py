@@ -18,11 +18,13 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 
 from precede.checker.core.identity import count_changeable, shape_of
+from precede.checker.core.loading.named_files import find_scope
 from precede.checker.core.loading.prints import user_code_lock
 from precede.checker.core.model_calls.hidden_state import isolate_caches
 from precede.checker.core.model_calls.values import copy_value, named_fields
 from precede.checker.core.protocols import is_crash_notice
 from precede.checker.core.trace.values import encode, is_struct_dict
+from precede.checker.imports.scope import enter_scope
 from precede.checker.support.job_caches import per_job
 from precede.models import Model, Packet, Signal, State, Step
 
@@ -50,7 +52,7 @@ def find_blockers(model: Model, state: State, packet: Packet | Signal) -> list[B
     """Return the causes of the packet's wait in `state`, or [] if no experiment makes the model accept it."""
     if is_crash_notice(packet):
         return []
-    with user_code_lock, isolate_caches(model):
+    with user_code_lock, enter_scope(find_scope(model)), isolate_caches(model):
         for experiment in (_find_blocking_numbers, _find_blocking_entries):
             with suppress(Exception):  # a model may fail on values that no run produces
                 if found := experiment(model, state, packet):

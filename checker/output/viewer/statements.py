@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ast
 import re
-import sys
 from collections.abc import Callable
 from functools import cache
 from importlib.resources import files
@@ -19,6 +18,7 @@ from precede.checker.analyses.step_removal import find_labelled_steps
 from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.protocols import is_crash_notice
+from precede.checker.imports.records import find_home
 from precede.models import Message, Model, Packet, Signal, State
 from precede.models.catalog import CATALOG
 
@@ -28,7 +28,7 @@ _STATEMENT = re.compile(r"^  ([A-Za-z]+\(?\d+[a-z]?\)?) +(.*(?:\n {5,}.*)*)", re
 
 def statement_texts(model: Model) -> dict[int, str]:
     """Return the first line of each labelled statement by line number, or {} if there is no source."""
-    file = getattr(sys.modules.get(type(model).__module__), "__file__", None)
+    file = getattr(find_home(type(model)), "__file__", None)
     try:
         source = Path(file).read_text(encoding="utf-8-sig") if file else ""
     except OSError:

@@ -8,11 +8,13 @@ from contextlib import suppress
 from types import FrameType
 from typing import Any, NamedTuple
 
-from precede.checker.core.code.reach import CHECKER_PATHS
+from precede.checker.core.code.reach import CHECKER_FOLDER
+from precede.checker.core.loading.named_files import find_scope
 from precede.checker.core.loading.prints import discard_prints, user_code_lock
 from precede.checker.core.model_calls.hidden_state import isolate_caches
 from precede.checker.core.model_calls.values import copy_value
 from precede.checker.core.trace.values import Value, encode
+from precede.checker.imports.scope import enter_scope
 from precede.models import Model, Step
 
 MAX_LINES = 5000
@@ -51,7 +53,13 @@ class VariableWatch:
         self._is_mutable = self._state is not arguments[0]
         other_tracer = sys.gettrace()
         # A variable may hold anything, also what cannot be encoded. Then no line is known.
-        with user_code_lock, discard_prints(), isolate_caches(model), suppress(Exception):
+        with (
+            user_code_lock,
+            enter_scope(find_scope(model)),
+            discard_prints(),
+            isolate_caches(model),
+            suppress(Exception),
+        ):
             sys.settrace(self._on_call)
             try:
                 steps = getattr(model, method)(self._state, *inputs)
@@ -63,7 +71,7 @@ class VariableWatch:
 
     def _on_call(self, frame: FrameType, event: str, argument: object) -> Any:
         code, package = frame.f_code, frame.f_globals.get("__name__", "").partition(".")[0]
-        is_foreign = code.co_filename.startswith((*CHECKER_PATHS, "<")) or package in sys.stdlib_module_names
+        is_foreign = code.co_filename.startswith((CHECKER_FOLDER, "<")) or package in sys.stdlib_module_names
         if is_foreign or code.co_name.startswith("<") or self._lines > MAX_LINES:
             return None
         if frame.f_back in self._frames:  # in `deliver(buffer.pop())`, the caller has made the change

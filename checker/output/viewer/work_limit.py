@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any
 
-from precede.checker.core.code.reach import CHECKER_PATHS
+from precede.checker.core.code.reach import CHECKER_FOLDER
 from precede.checker.core.trace.data import Trace
 from .entries import Recorder
 
@@ -66,7 +66,7 @@ class WorkLimit:
             sys.settrace(self._other_tracer)
 
     def _on_call(self, frame: FrameType, event: str, argument: object) -> Any:
-        return None if frame.f_code.co_filename.startswith(CHECKER_PATHS) else self._on_line
+        return None if frame.f_code.co_filename.startswith(CHECKER_FOLDER) else self._on_line
 
     def _on_line(self, frame: FrameType, event: str, argument: object) -> Any:
         self._lines += 1

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections import defaultdict, deque
 from dataclasses import fields, is_dataclass
 from enum import Enum
@@ -16,6 +15,7 @@ from typing import Any
 import numpy as np
 
 from precede.checker.core.code.classes import slots_of
+from precede.checker.imports.records import find_home
 from precede.checker.support.job_caches import per_job
 from ..common.values import Symbol, Value, function, record
 
@@ -63,7 +63,7 @@ def map_value(value: Any) -> Value:
 def has_twin(cls: type) -> bool:
     """Return whether another dataclass or named tuple in the module of this class has the same fields."""
     names = {*getattr(cls, "__match_args__", ())}
-    neighbours = getattr(sys.modules.get(cls.__module__), "__dict__", {}).values()
+    neighbours = getattr(find_home(cls), "__dict__", {}).values()
     others = (other for other in neighbours if isinstance(other, type) and other.__name__ != cls.__name__)
     return bool(names) and any({*getattr(other, "__match_args__", ())} == names for other in others)
 

@@ -19,10 +19,11 @@ import pytest
 
 import precede
 import precede.models.ks
+from precede.checker.core.job_scope import job_scope
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import load_model
+from precede.checker.core.loading.named_files import run_file
 from precede.checker.core.loading.transfer import dump_with_code
-from precede.checker.core.loading.user_code import run_file
 from precede.checker.core.model_calls.hidden_state import find_variables
 from precede.checker.core.model_calls.portability import depends_on_interpreter
 from precede.checker.core.model_calls.snapshots import PureModel
@@ -256,6 +257,7 @@ def test_only_a_model_that_cannot_tell_the_difference_runs_in_workers(expression
 
 
 @pytest.mark.parametrize("size", [None, 8])
+@job_scope()
 def test_a_cache_that_has_created_a_class_is_not_copied(size) -> None:
     module = run_file(Path("models.py")).module
     module.note = functools.lru_cache(size)(eval("lambda name: collections.namedtuple(name, '')", vars(module)))

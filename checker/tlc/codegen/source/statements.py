@@ -11,11 +11,9 @@ import sys
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
-from types import ModuleType
 
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.rewriting.trees import build_call
-from precede.models.user_imports import resolve_import
 from . import operators
 from . import syntax as tla
 from .attributes import define_function, look_up, to_static
@@ -132,18 +130,13 @@ def _execute_simple(context: Context, node: ast.stmt) -> None:
             context.bind(context.local(name), define_function(context, node))
         case ast.Nonlocal(names):
             context.frame.nonlocals.update(names)
-        case ast.Import([ast.alias(name, alias)]) if "." not in name and (module := _find_module(context, name)):
+        case ast.Import([ast.alias(name, alias)]) if "." not in name and (module := sys.modules.get(name)):
             context.bind(context.local(alias or name), to_static(module))
-        case ast.ImportFrom(str(name), aliases, 0) if module := _find_module(context, name):
+        case ast.ImportFrom(str(name), aliases, 0) if module := sys.modules.get(name):
             for one in aliases:
                 context.bind(context.local(one.asname or one.name), from_python(getattr(module, one.name)))
         case _:
             raise Untranslatable(f"the statement `{ast.unparse(node).splitlines()[0]}` is not translated")
-
-
-def _find_module(context: Context, name: str) -> ModuleType | None:
-    """Return the module that `import name` gives the current function, if it is loaded."""
-    return sys.modules.get(resolve_import(context.frame.function.__globals__, name))
 
 
 def _execute_augmented(context: Context, node: ast.AugAssign) -> None:

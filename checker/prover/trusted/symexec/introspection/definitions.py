@@ -6,7 +6,6 @@ import builtins
 from types import FunctionType
 
 from precede.checker.core.code import source
-from precede.models.user_imports import SCOPED_BUILTINS
 from ..errors import RESTART, Unsupported
 from ..rewriting.desugaring import desugar
 
@@ -15,7 +14,7 @@ def find_definition(function: FunctionType, rewrite: source.Rewrite = desugar) -
     """Return the syntax tree of a function. Raises Unsupported if its source is missing or has changed."""
     code = function.__code__
     names = function.__builtins__  # type: ignore[attr-defined]
-    if names is not vars(builtins) and names is not SCOPED_BUILTINS:
+    if names is not vars(builtins):
         raise Unsupported(f"{code.co_name} has built-ins of its own")
     try:
         return source.find_definition(function, rewrite)

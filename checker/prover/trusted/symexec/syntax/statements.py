@@ -13,7 +13,6 @@ import ast
 import re
 import sys
 
-from precede.models.user_imports import resolve_import
 from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import Term
@@ -71,7 +70,7 @@ def execute_basic(evaluator: Evaluator, node: ast.stmt) -> Flow:
             evaluator.bind(name, make_closure(evaluator, node))
         case ast.Import(aliases) | ast.ImportFrom(names=aliases, level=0):
             for alias in aliases:
-                imported = _find_import(evaluator, getattr(node, "module", None), alias.name)
+                imported = _find_import(getattr(node, "module", None), alias.name)
                 evaluator.bind(alias.asname or alias.name, imported)
         case _:
             _execute_simple(evaluator, node)
@@ -167,9 +166,9 @@ def _execute_expression(evaluator: Evaluator, node: ast.expr) -> None:
         evaluator.call(Closure(loop, evaluator.scope, {}), [], {})
 
 
-def _find_import(evaluator: Evaluator, package: str | None, name: str) -> Value:
+def _find_import(package: str | None, name: str) -> Value:
     """Return what `from package import name` binds, or `import name`. The import must not have to execute a module."""
-    module = resolve_import(evaluator.scope.function.__globals__, package or name)  # a user's file may hide Python's
+    module = package or name
     loaded = sys.modules.get(module)
     if module in sys.stdlib_module_names and loaded and (not package or name in vars(loaded)):
         return to_symbolic(vars(loaded)[name] if package else loaded)

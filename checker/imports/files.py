@@ -1,0 +1,286 @@
+"""Imports a file that the user has named: finds its package, and decides which modules it can take as they are."""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import cache
+from importlib import import_module
+from importlib.machinery import PathFinder
+from importlib.util import module_from_spec, spec_from_file_location
+from pathlib import Path
+from types import ModuleType, SimpleNamespace
+from typing import Any, NamedTuple
+
+from . import syntax
+from .edits import confirm_current, find_outdated, list_dependencies
+from .fingerprints import Fingerprints, take_fingerprints
+from .notes import note_missed_settings, note_unknown_data
+from .records import PRECEDE_FOLDERS, RECORDS, Record, list_user_modules, read_file
+from .scope import (
+    OutdatedModule,
+    RecordingLoader,
+    Scope,
+    find_free_name,
+    get_origin,
+    is_library,
+    is_same_place,
+    observe_imports,
+    pop_package,
+    user_code_lock,
+)
+
+
+class _Cached(NamedTuple):
+    """A module that a job has imported, with all that must be unchanged if the next job is to use it again."""
+
+    module: ModuleType
+    values: dict[ModuleType, Fingerprints]  # its own, and those of its direct and indirect dependencies
+    places: dict[str, str | None]  # where the top-level names that they import were found
+    environment: tuple[Any, ...]
+
+
+_cache: dict[str, _Cached] = {}
+"""These stay out of `sys.modules`, where an `import` of the caller would get them even after an edit."""
+_permanent: set[ModuleType] = set()
+
+
+def import_file(path: Path, scope: Scope, follows_edits: bool = True) -> ModuleType:
+    """Return the module of a file in this scope. Raises OutdatedModule, and whatever the user's code raises.
+
+    Without `follows_edits`, the caller's modules are taken even if they are outdated, except that of the file itself.
+    """
+    observe_imports()
+    file = path.resolve()
+    depth, confirmed = _count_packages(file), set()
+    while True:
+        try:
+            return _import_once(file, depth, scope, follows_edits)
+        except OutdatedModule as refusal:
+            cause = next((cause for old, cause in scope.outdated.values() if old is refusal.module), None)
+            with Scope():  # the caller's own modules
+                if cause is None or cause in confirmed or cause not in RECORDS or not confirm_current(cause):
+                    raise
+            confirmed.add(cause)
+        except Exception as error:
+            has_package = file.with_name("__init__.py") in scope.modules
+            if not depth or _find_import_level(file) or (has_package and not isinstance(error, ImportError)):
+                raise
+            depth = 0  # it is a script that merely lies in a package
+
+
+def import_for_good(path: Path) -> ModuleType:
+    """Import a file for code that runs outside any job. Its modules stay imported where their names are free."""
+    with user_code_lock:
+        module = import_file(path, scope := Scope(), follows_edits=False)
+        with scope:
+            modules = list_user_modules()
+            used = _list_closure(module, modules)
+            names = {name for other in used if other in RECORDS for name in RECORDS[other].imports}
+            is_unfinished = any(name.partition(".")[0] not in sys.modules for name in names)
+        with Scope():
+            callers = set(list_user_modules().values()) - _permanent
+            _permanent.update(set(used) - callers)
+            for name, other in sorted(modules.items()):
+                package, _, child = name.rpartition(".")
+                is_free = sys.modules.get(name, other) in _permanent and sys.modules.get(package) is modules.get(
+                    package
+                )
+                if other in used and is_free:
+                    sys.modules[name] = other
+                    if package:
+                        vars(sys.modules[package]).setdefault(child, other)
+            sys.path += [folder for folder in scope.folders if is_unfinished and folder not in sys.path]
+    return module
+
+
+def _find_import_level(file: Path) -> int:
+    """Return the most dots in the relative imports at the top of a file."""
+    return max(map(len, re.findall(rb"^from (\.+)", read_file(file) or b"", re.MULTILINE)), default=0)
+
+
+def _count_packages(file: Path) -> int:
+    """Return how many of the folders around a file are its packages. A file that imports as a script has none."""
+    if not file.stem.isidentifier() or file.suffix != ".py" or any(map(file.is_relative_to, PRECEDE_FOLDERS)):
+        return 0
+    level, depth = _find_import_level(file), 0
+    for folder in file.parents:
+        if not folder.name or "." in folder.name or (depth >= level and not (folder / "__init__.py").is_file()):
+            break
+        depth += 1
+    package = file.parents[depth - 1].name
+    if not depth or package in sys.stdlib_module_names:
+        return 0
+    tops = {name.partition(".")[0] for _, name in syntax.list_imports(syntax.parse(read_file(file)), None)}
+    imports_neighbour = any(file.with_name(f"{top}.py").is_file() and not is_library(top) for top in tops)
+    return 0 if imports_neighbour and not level and package not in tops else depth
+
+
+def _import_once(file: Path, depth: int, scope: Scope, follows_edits: bool) -> ModuleType:
+    root = file.parents[depth]
+    name = ".".join(file.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
+    with _searching(scope, [str(root), str(file.parent)]):
+        callers = _choose_modules(file, scope, follows_edits)
+        with scope, _confining_changes(scope, callers):
+            if file not in scope.modules and depth:
+                scope.shadow([name.partition(".")[0]], root)
+                import_module(name.rpartition(".")[0] or name)
+            if file not in scope.modules:
+                _run_file(file, name if depth else find_free_name(name.replace(".", "_")), scope)
+            if scope.refusal:
+                raise scope.refusal
+            module = scope.modules[file]
+            used = [other for other in _list_closure(module, list_user_modules()) if other in RECORDS]
+            scope.require_current_classes(used)
+            for other in used:
+                RECORDS[other].announce_use()
+                note_missed_settings(other)
+                note_unknown_data(other)
+            if Record.is_needed_later:
+                _fill_cache(scope, callers)
+    return module
+
+
+def _run_file(file: Path, name: str, scope: Scope) -> None:
+    spec = spec_from_file_location(name, file, loader=RecordingLoader(name, str(file)))
+    assert spec is not None
+    scope.bind(name, module := module_from_spec(spec))
+    try:
+        scope.execute(module)
+    except BaseException:
+        scope.bind(name, None)
+        raise
+
+
+@contextmanager
+def _searching(scope: Scope, folders: list[str]) -> Iterator[None]:
+    """Search these folders first within the block. Afterwards, those of the scope's first file lead again."""
+    earlier, scope.folders = scope.folders, [*folders, *scope.folders]
+    try:
+        yield
+    except BaseException:
+        scope.folders = []
+        raise
+    finally:
+        scope.folders = list(dict.fromkeys((*earlier, *scope.folders)))
+
+
+@contextmanager
+def _confining_changes(scope: Scope, callers: dict[str, ModuleType]) -> Iterator[None]:
+    """Keep within the scope what a file adds to `sys.path`, and what it assigns in the caller's modules."""
+    tables = [vars(module) for name, module in callers.items() if name != "__main__"]
+    for value in [value for table in tables for key, value in table.items() if not key.startswith("__")]:
+        is_settings_object = type(value) is SimpleNamespace or type(value).__module__ in callers
+        tables.append(getattr(value, "__dict__", {}) if is_settings_object else value)
+    path, copies = list(sys.path), [(table, table.copy()) for table in tables if type(table) is dict]
+    scope.first_entry, scope.shadowed, scope.refusal = path[0], {}, None
+    try:
+        yield
+    finally:
+        for name, modules in scope.shadowed.items():
+            if modules or name in sys.stdlib_module_names:
+                pop_package(name)
+                sys.modules.update(modules)
+        for table, before in copies:
+            for key in [key for key, value in table.items() if key not in before or before[key] is not value]:
+                scope.own_entry(table, key, before)
+        scope.folders += [os.path.abspath(entry) for entry in sys.path if entry not in path]
+        sys.path[:] = path
+        scope.first_entry = scope.shadowed = None
+
+
+def _choose_modules(file: Path, scope: Scope, follows_edits: bool) -> dict[str, ModuleType]:
+    """Give the scope the current modules of the caller and the last job, and hide the rest. Return the caller's."""
+    with Scope():
+        callers = list_user_modules()
+        files = {module: RECORDS[module].file for module in callers.values() if module in RECORDS}
+        if not scope.modules and not scope.passed and file not in files.values():
+            scope.replaced = _list_replaced(scope, callers)
+        causes = find_outdated(callers, scope.replaced)
+    if not follows_edits:
+        renewable = {*scope.replaced, *_permanent, *(module for module in files if files[module] == file)}
+        causes = {module: cause for module, cause in causes.items() if cause in renewable}
+    with scope:
+        for name, module in sorted(callers.items()):
+            place = files.get(module)
+            if module in causes and (place is None or scope.modules.get(place) is not module):
+                if sys.modules.get(name) is module:
+                    scope.bind(name, None)
+                if place:
+                    scope.outdated[place] = module, causes[module]
+            elif place and place not in scope.modules and not (name == "__main__" and RECORDS[module].find_edit()):
+                scope.modules[place] = module
+                if scope.outdated.pop(place, None):
+                    scope.bind(name, module)
+        _take_from_cache(scope)
+    return callers
+
+
+def _list_replaced(scope: Scope, callers: dict[str, ModuleType]) -> list[ModuleType]:
+    """Return the caller's modules whose top-level names mean other files in the folder of the scope."""
+    tops = set()
+    for name, module in callers.items():
+        if "." not in name and name != "__main__" and PathFinder.find_spec(name, scope.folders[:1]):
+            spec = scope.locate(name)
+            if spec and not is_same_place(spec, module):
+                tops.add(name)
+    return [module for name, module in callers.items() if name.partition(".")[0] in tops]
+
+
+def _list_closure(module: ModuleType, modules: dict[str, ModuleType]) -> list[ModuleType]:
+    """Return a module with all its packages and dependencies, direct or not."""
+    found = [module]
+    for known in found:  # the list grows
+        package = modules.get(known.__name__.rpartition(".")[0], known)
+        found += {package, *list_dependencies(known, modules)}.difference(found)
+    return found
+
+
+def _read_environment() -> tuple[Any, ...]:
+    return os.getcwd(), list(sys.argv), {**os.environ, "PYTEST_CURRENT_TEST": ""}
+
+
+def _fill_cache(scope: Scope, callers: dict[str, ModuleType]) -> None:
+    modules, fingerprint, locate = list_user_modules(), cache(take_fingerprints), cache(scope.locate)
+    shadowed = scope.shadowed or {}
+    own = {name: module for name, module in modules.items() if name not in callers and name not in shadowed}
+    _cache.clear()
+    for name, module in own.items():
+        closure = _list_closure(module, modules)
+        records = {other: RECORDS[other] for other in closure if other in RECORDS}
+        tops = {used.partition(".")[0] for record in records.values() for used in record.imports}
+        if "__main__" in tops or not {*own.values(), *callers.values()}.issuperset(closure):  # it would keep a copy
+            continue
+        values = {
+            other: records[other].values if other in own.values() and other in records else fingerprint(other)
+            for other in closure
+        }
+        specs = {top: locate(top) for top in (*tops, name.partition(".")[0])}
+        places = {top: get_origin(spec) if spec else None for top, spec in specs.items()}
+        _cache[name] = _Cached(module, values, places, _read_environment())
+
+
+def _take_from_cache(scope: Scope) -> None:
+    fingerprint, locate = cache(take_fingerprints), cache(scope.locate)
+    free = {name: entry for name, entry in _cache.items() if name not in sys.modules}
+
+    def is_unchanged(module: ModuleType, values: Fingerprints) -> bool:
+        name, record = module.__name__, RECORDS.get(module)
+        if module is not (free[name].module if name in free else sys.modules.get(name)):
+            return False
+        if record and (record.file in scope.outdated or scope.modules.get(record.file, module) is not module):
+            return False
+        if record and record.file in scope.compilers and scope.compilers[record.file][0] != module.__file__:
+            return name not in free and fingerprint(module) == values  # messages name a file as it was typed
+        return not (record and record.find_edit()) and fingerprint(module) == values
+
+    for name, (module, values, places, environment) in sorted(free.items()):
+        specs = {top: locate(top) for top in places}
+        is_found = places == {top: get_origin(spec) if spec else None for top, spec in specs.items()}
+        if is_found and environment == _read_environment() and all(map(is_unchanged, values, values.values())):
+            scope.bind(name, module)
+            if module in RECORDS:
+                scope.modules[RECORDS[module].file] = module

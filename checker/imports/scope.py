@@ -1,0 +1,324 @@
+"""Gives the files of a job their modules, by Python's own import and under their ordinary names.
+
+A `Scope` is a set of changes to `sys.modules` and `sys.path`: outdated modules are hidden, and the modules that the job
+imports are added. At most one scope is *current*, which means that its changes are applied. So the caller gets its own
+modules back after a job, and two models can each have a `config.py`.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from contextvars import ContextVar
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from importlib.util import cache_from_source
+from pathlib import Path
+from threading import RLock, active_count
+from types import CodeType, ModuleType
+from typing import Any, ClassVar
+
+from .edits import find_changed_import, find_dropped_setting, is_doubtful
+from .records import RECORDS, Record, get_place, is_user_place, list_user_modules, look_up, store_record
+
+user_code_lock = RLock()
+"""Held while user code runs, because the current scope, the coverage marks and `sys.stdout` are shared by threads."""
+if hasattr(os, "register_at_fork"):  # no child may inherit the lock from a thread that it lacks
+    os.register_at_fork(
+        before=user_code_lock.acquire, after_in_parent=user_code_lock.release, after_in_child=user_code_lock.release
+    )
+job_scopes: ContextVar[list[Scope] | None] = ContextVar("job_scopes", default=None)
+"""The scopes of the job that this thread runs."""
+
+Compiler = Callable[[bytes, ModuleType], CodeType]
+_ABSENT: Any = object()
+
+
+class OutdatedModule(Exception):
+    """Neither the caller's `module` nor a copy of it is the program that the caller means."""
+
+    def __init__(self, module: ModuleType, reason: str) -> None:
+        name = module.__name__
+        super().__init__(
+            f"{reason}: call importlib.reload({name}) and repeat your imports and settings, or restart Python"
+        )
+        self.module = module
+
+
+class Scope:
+    """The modules of the named files of one folder, and of their properties. `with scope:` makes it current."""
+
+    current: ClassVar[Scope | None] = None
+    _enclosing: ClassVar[list[Scope | None]] = []
+
+    def __init__(self, folders: Sequence[str] = ()) -> None:
+        self.folders = list(folders)
+        """Where modules are looked for before `sys.path`."""
+        self.modules: dict[Path, ModuleType] = {}
+        """The one module of each file."""
+        self.outdated: dict[Path, tuple[ModuleType, ModuleType]] = {}
+        """For each file, the caller's hidden module and the module that has outdated it."""
+        self.replaced: list[ModuleType] = []
+        """The caller's modules whose names mean other files here."""
+        self.passed: list[Any] = []
+        """The classes, modules and sentinels that the job has got from the caller."""
+        self.compilers: dict[Path, tuple[str, Compiler]] = {}
+        """For each named file, its path as it was typed, and the function that instruments it."""
+        self.on_switch: list[Callable[[], None]] = []
+        self.refusal: OutdatedModule | None = None
+        """The last refusal, which a `try` around an import may have swallowed."""
+        self.shadowed: dict[str, dict[str, ModuleType]] | None = None
+        """While a script is loaded: by top-level name, the modules that give way to its neighbours."""
+        self.first_entry: str | None = None
+        """While a file is loaded, the former start of `sys.path`. What the file inserts before it comes first."""
+        self._entries: dict[tuple[int, str], tuple[dict[str, Any], Any]] = {}
+        """For each changed entry of a dict, that dict and the value which the next switch puts there."""
+        self._portions: dict[str, list[str]] = {}
+        self._appended: list[str] = []
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Scope, (self.folders,)  # the modules travel with the model
+
+    def __enter__(self) -> None:
+        user_code_lock.acquire()
+        Scope._enclosing.append(Scope.current)
+        switch_scope(self)
+
+    def __exit__(self, *exception: object) -> None:
+        try:
+            switch_scope(Scope._enclosing.pop())
+        finally:
+            user_code_lock.release()
+
+    def _swap(self) -> None:
+        for (address, key), (table, value) in self._entries.items():
+            self._entries[address, key] = table, table.pop(key, _ABSENT)
+            if value is not _ABSENT:
+                table[key] = value
+        if Scope.current is self:  # libraries and child processes must not find a neighbour first
+            self._appended = [folder for folder in self.folders if folder not in sys.path]
+            sys.path += self._appended
+        else:
+            sys.path[:] = [folder for folder in sys.path if folder not in self._appended]
+        for callback in self.on_switch:
+            callback()
+
+    def own_entry(self, table: dict[str, Any], key: str, before: dict[str, Any] | None = None) -> None:
+        """Confine changes of `table[key]` to this scope, which is current. `before` is an earlier copy of the table."""
+        self._entries.setdefault((id(table), key), (table, (table if before is None else before).get(key, _ABSENT)))
+
+    def bind(self, name: str, module: ModuleType | None) -> None:
+        """Let `import name` give this module within the scope; for None, let it look for the file."""
+        package, _, child = name.rpartition(".")
+        tables: list[tuple[dict[str, Any], str]] = [(sys.modules, name)]
+        if package in sys.modules and type(vars(sys.modules[package]).get(child, sys)) is ModuleType:
+            tables.append((vars(sys.modules[package]), child))
+        for table, key in tables:
+            self.own_entry(table, key)
+            table.pop(key, None)
+            if module is not None:
+                table[key] = module
+
+    def locate(self, name: str, path: Sequence[str] | None = None) -> ModuleSpec | None:
+        """Find a module of the user: in the `folders`, on Python's path, and last in the working folder.
+
+        Notebooks have the working folder first, and the command not at all. Here both find the same modules.
+        """
+        if path is None:
+            ahead = sys.path[: sys.path.index(self.first_entry)] if self.first_entry in sys.path else []
+            others = [entry for entry in sys.path if entry not in ("", os.getcwd())]
+            path = [*map(os.path.abspath, (*ahead, *self.folders, *others, ""))]
+        for folder in path:
+            # A finder lists its folder again only if the folder's time has changed, and that time may be coarse.
+            if is_user_place("", folder):
+                sys.path_importer_cache.pop(folder, None)
+        spec = PathFinder.find_spec(name, path)
+        if spec is None or spec.origin is None:  # an editable installation has a finder of its own
+            installed = find_ordinarily(name, path if "." in name else None)
+            spec = installed if installed and installed.origin else spec
+        return spec if spec and is_user_place(name, get_origin(spec)) else None
+
+    def find_spec(self, name: str, path: Sequence[str] | None) -> ModuleSpec | None:
+        """Find a module for an import within this scope; None for a library, which Python imports as usual."""
+        package = name.rpartition(".")[0]
+        if package and not is_user_place(package, get_place(sys.modules[package])):
+            return None
+        if not package and name not in (self.shadowed or ()) and is_library(name):
+            return None
+        spec = self.locate(name, self._portions.get(package, path))
+        if spec and name not in sys.modules:  # else it is reloaded
+            self.bind(name, None)
+        if spec and spec.origin is None:  # Python would search for these folders again, in the order of `sys.path`
+            self._portions[name] = list(spec.submodule_search_locations or ())
+        return spec
+
+    def execute(self, module: ModuleType) -> None:
+        """Run a module from its source, unless its file has a module already. Raises OutdatedModule."""
+        record, name = Record(module, is_observed=True), module.__name__
+        if self.modules.setdefault(record.file, module) is not module:
+            sys.modules[name] = self.modules[record.file]  # Python's import returns this one
+            return
+        try:
+            RECORDS[module] = record
+            self._prepare(module)
+            module.__file__, compiler = self.compilers.get(record.file, (module.__file__, compile_source))
+            code = compiler(record.source or record.file.read_bytes(), module)
+            self.shadow({name.partition(".")[0] for name in record.imports}, record.file)
+            record.announce_use()
+            record.execute(code, module)
+            self._require_faithful_copy(module)
+        except BaseException as error:
+            del self.modules[record.file]
+            self.refusal = error if isinstance(error, OutdatedModule) else self.refusal
+            raise
+
+    def _prepare(self, module: ModuleType) -> None:
+        name = module.__name__
+        if hasattr(module, "__path__"):  # the copy of a package keeps its unchanged submodules
+            for child in [child for child in sys.modules.copy() if child.rpartition(".")[0] == name]:
+                self.bind(child, sys.modules[child])
+        elif name in (self.shadowed or ()):  # the analyses find a module by its name, and trust those of libraries
+            module.__name__ = find_free_name(name)
+            self.bind(module.__name__, module)
+
+    def shadow(self, names: Iterable[str], importer: Path) -> None:
+        """Let the neighbours of a script take these top-level names from other modules, until the script is loaded."""
+        for name in names:
+            if self.shadowed is None or name in self.shadowed or name in ("precede", *sys.builtin_module_names):
+                continue
+            neighbour = PathFinder.find_spec(name, self.folders[:1])
+            if not neighbour or not neighbour.origin or not is_user_place(name, neighbour.origin):
+                continue
+            holder = sys.modules.get(name)
+            is_taken = not is_same_place(neighbour, holder) if holder else is_library(name)
+            if is_taken and Path(neighbour.origin).resolve() != importer:  # a model queue.py may import Python's queue
+                self.shadowed[name] = pop_package(name)
+                for key in self.shadowed[name]:
+                    self.own_entry(sys.modules, key, self.shadowed[name])
+
+    def _require_faithful_copy(self, copy: ModuleType) -> None:
+        if RECORDS[copy].file not in self.outdated:
+            return
+        module, cause = self.outdated[RECORDS[copy].file]
+        if cause in RECORDS and is_doubtful(RECORDS[cause]):
+            reason = f"precede cannot tell whether the module {cause.__name__} was edited or set after its import"
+            raise OutdatedModule(cause, reason)
+        outdated = f"your import of {module.__name__} is from before an edit, and a new one would"
+        if setting := find_dropped_setting(module, copy):
+            raise OutdatedModule(module, f"{outdated} drop what may be your setting of {module.__name__}.{setting}")
+        if changed := find_changed_import(RECORDS[module]):
+            raise OutdatedModule(module, f"{outdated} not undo what the old one has assigned in {changed}")
+        pairs = [(module, copy), *((value, vars(copy).get(key)) for key, value in vars(module).items())]
+        replaced = {id(old) for old, new in pairs if old is not new}
+        if not replaced.isdisjoint(map(id, self.passed)):
+            raise OutdatedModule(module, f"{outdated} differ from the one that your class or function uses")
+
+    def require_current_classes(self, modules: Iterable[ModuleType]) -> None:
+        """Raise OutdatedModule if the caller has passed an earlier version of a class of one of these modules."""
+        for module in modules:
+            for cls in self.passed:
+                is_member = isinstance(cls, type) and cls.__module__ == module.__name__
+                is_changed = module in RECORDS and (RECORDS[module].reloaded or RECORDS[module].file in self.outdated)
+                if is_member and is_changed and look_up(module, cls.__qualname__) not in (cls, None):
+                    reason = f"what you passed uses {module.__name__}.{cls.__qualname__} from before an edit"
+                    raise OutdatedModule(module, reason)
+
+
+def switch_scope(scope: Scope | None) -> None:
+    """Make this scope current; None stands for the caller's own modules."""
+    with user_code_lock:
+        if scope is not Scope.current:
+            previous, Scope.current = Scope.current, scope
+            for changed in filter(None, (previous, scope)):
+                changed._swap()
+
+
+def enter_scope(scope: Scope | None) -> AbstractContextManager[object]:
+    """Return the context in which to run a model's code directly. A model that is not from a file has no scope."""
+    return scope or nullcontext()
+
+
+def compile_source(source: bytes, module: ModuleType) -> CodeType:
+    """Compile a module without cached bytecode, which misses an edit of equal size within a second."""
+    return compile(source, module.__file__ or "", "exec", dont_inherit=True)
+
+
+def pop_package(top: str) -> dict[str, ModuleType]:
+    """Remove a top-level module and its submodules from `sys.modules`, and return them."""
+    return {name: sys.modules.pop(name) for name in sys.modules.copy() if name.partition(".")[0] == top}
+
+
+def get_origin(spec: ModuleSpec) -> str:
+    """Return the file of a module that was found, or the first folder of a package without one."""
+    return spec.origin or next(iter(spec.submodule_search_locations or ()), "")
+
+
+def is_same_place(spec: ModuleSpec, module: ModuleType) -> bool:
+    """Return whether a module was imported from the place that was found."""
+    place = RECORDS[module].file if module in RECORDS else Path(get_place(module)).resolve()
+    return Path(get_origin(spec)).resolve() == place
+
+
+def is_library(name: str) -> bool:
+    """Return whether a top-level name is that of a module of Python or of an installed library."""
+    if name in sys.stdlib_module_names or name == "precede":
+        return True
+    spec = find_ordinarily(name, None)
+    return spec is not None and not is_user_place(name, get_origin(spec))
+
+
+def find_free_name(name: str) -> str:
+    """Return the name, with underscores appended if another module has it."""
+    while name in sys.modules or is_library(name):
+        name += "_"
+    return name
+
+
+def find_ordinarily(name: str, path: Sequence[str] | None) -> ModuleSpec | None:
+    """Find a module as Python does without precede."""
+    finders = [finder for finder in sys.meta_path[sys.meta_path.index(_FINDER) + 1 :] if hasattr(finder, "find_spec")]
+    return next(filter(None, (finder.find_spec(name, path) for finder in finders)), None)
+
+
+def _get_importing_scope() -> Scope | None:
+    """Return the current scope, unless a thread of the caller imports beside a job."""
+    return Scope.current if Scope._enclosing or job_scopes.get() is not None or active_count() == 1 else None
+
+
+class RecordingLoader(SourceFileLoader):
+    """Runs a module of the user, and makes its record."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Run the module for the current scope, or else for the caller."""
+        if scope := _get_importing_scope():
+            return scope.execute(module)
+        record = Record(module, is_observed=True)
+        is_stale = os.path.exists(cache_from_source(self.path)) and not record.has_fresh_bytecode
+        code = None if is_stale else self.get_code(self.name)
+        record.execute(code or compile_source(record.source or b"", module), module)
+        store_record(module, record)
+
+
+class _Finder:
+    def find_spec(self, name: str, path: Sequence[str] | None = None, target: Any = None) -> ModuleSpec | None:
+        if name.startswith("precede."):
+            return None
+        scope = _get_importing_scope()
+        spec = (scope.find_spec(name, path) if scope else None) or find_ordinarily(name, path)
+        if spec and type(spec.loader) is SourceFileLoader and is_user_place(name, spec.loader.path):
+            spec.loader = RecordingLoader(name, spec.loader.path)
+        return spec
+
+
+_FINDER = _Finder()
+for _function in (RecordingLoader.exec_module, Record.execute):
+    # `warnings` skips the frames of such files, so a module's warning is still blamed on its importer.
+    _function.__code__ = _function.__code__.replace(co_filename="<precede's importlib._bootstrap>")
+
+
+def observe_imports() -> None:
+    """Record the user's modules from now on, and those that are imported already as they are."""
+    if _FINDER not in sys.meta_path:
+        sys.meta_path.insert(sys.meta_path.index(PathFinder), _FINDER)
+        list_user_modules()
