@@ -30,6 +30,7 @@ from .scope import (
     is_same_place,
     observe_imports,
     pop_package,
+    read_table,
     user_code_lock,
 )
 
@@ -175,7 +176,8 @@ def _confining_changes(scope: Scope, callers: dict[str, ModuleType]) -> Iterator
     for value in [value for table in tables for key, value in table.items() if not key.startswith("__")]:
         is_settings_object = type(value) is SimpleNamespace or type(value).__module__ in callers
         tables.append(getattr(value, "__dict__", {}) if is_settings_object else value)
-    path, copies = list(sys.path), [(table, table.copy()) for table in tables if type(table) is dict]
+    changeable = [table for table in tables if type(table) is dict or issubclass(type(table), type)]
+    path, copies = list(sys.path), [(table, dict(read_table(table))) for table in changeable]
     scope.first_entry, scope.shadowed, scope.refusal = path[0], {}, None
     try:
         yield
@@ -185,8 +187,9 @@ def _confining_changes(scope: Scope, callers: dict[str, ModuleType]) -> Iterator
                 pop_package(name)
                 sys.modules.update(modules)
         for table, before in copies:
-            for key in [key for key, value in table.items() if key not in before or before[key] is not value]:
-                scope.own_entry(table, key, before)
+            for key, value in list(read_table(table).items()):
+                if key not in before or before[key] is not value:
+                    scope.own_entry(table, key, before)
         scope.folders += [os.path.abspath(entry) for entry in sys.path if entry not in path]
         sys.path[:] = path
         scope.first_entry = scope.shadowed = None

@@ -144,7 +144,11 @@ def store_record(module: ModuleType, record: Record) -> None:
     """Make this the record of the module. If it differs from an earlier one, the module's importers are outdated."""
     if (earlier := LATEST.get(module.__name__)) and earlier.file == record.file:
         is_changed = earlier.find_edit() or any(other.reloaded > earlier.finished for other in RECORDS.values())
-        record.reloaded = record.finished if is_changed else earlier.reloaded
+        # A reload also serves to read the environment again.
+        has_new_values = any(old.data != record.values.get(name, old).data for name, old in earlier.values.items())
+        record.reloaded = (
+            record.finished if is_changed or (has_new_values and earlier.is_observed) else earlier.reloaded
+        )
     RECORDS[module] = LATEST[module.__name__] = record
 
 

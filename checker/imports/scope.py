@@ -9,15 +9,16 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from contextvars import ContextVar
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import cache_from_source
+from operator import delitem, setitem
 from pathlib import Path
 from threading import RLock, active_count
 from types import CodeType, ModuleType
-from typing import Any, ClassVar
+from typing import Any, ClassVar, cast
 
 from .edits import find_changed_import, find_dropped_setting, is_doubtful
 from .records import RECORDS, Record, get_place, is_user_place, list_user_modules, look_up, store_record
@@ -32,6 +33,7 @@ job_scopes: ContextVar[list[Scope] | None] = ContextVar("job_scopes", default=No
 """The scopes of the job that this thread runs."""
 
 Compiler = Callable[[bytes, ModuleType], CodeType]
+Table = dict[str, Any] | type
 _ABSENT: Any = object()
 
 
@@ -72,8 +74,8 @@ class Scope:
         """While a script is loaded: by top-level name, the modules that give way to its neighbours."""
         self.first_entry: str | None = None
         """While a file is loaded, the former start of `sys.path`. What the file inserts before it comes first."""
-        self._entries: dict[tuple[int, str], tuple[dict[str, Any], Any]] = {}
-        """For each changed entry of a dict, that dict and the value which the next switch puts there."""
+        self._entries: dict[tuple[int, str], tuple[Table, Any]] = {}
+        """For each changed entry of a table, that table and the value which the next switch puts there."""
         self._portions: dict[str, list[str]] = {}
         self._appended: list[str] = []
 
@@ -93,9 +95,8 @@ class Scope:
 
     def _swap(self) -> None:
         for (address, key), (table, value) in self._entries.items():
-            self._entries[address, key] = table, table.pop(key, _ABSENT)
-            if value is not _ABSENT:
-                table[key] = value
+            self._entries[address, key] = table, read_table(table).get(key, _ABSENT)
+            _put(table, key, value)
         if Scope.current is self:  # libraries and child processes must not find a neighbour first
             self._appended = [folder for folder in self.folders if folder not in sys.path]
             sys.path += self._appended
@@ -104,9 +105,11 @@ class Scope:
         for callback in self.on_switch:
             callback()
 
-    def own_entry(self, table: dict[str, Any], key: str, before: dict[str, Any] | None = None) -> None:
+    def own_entry(self, table: Table, key: str, before: Mapping[str, Any] | None = None) -> None:
         """Confine changes of `table[key]` to this scope, which is current. `before` is an earlier copy of the table."""
-        self._entries.setdefault((id(table), key), (table, (table if before is None else before).get(key, _ABSENT)))
+        self._entries.setdefault(
+            (id(table), key), (table, (read_table(table) if before is None else before).get(key, _ABSENT))
+        )
 
     def bind(self, name: str, module: ModuleType | None) -> None:
         """Let `import name` give this module within the scope; for None, let it look for the file."""
@@ -116,9 +119,7 @@ class Scope:
             tables.append((vars(sys.modules[package]), child))
         for table, key in tables:
             self.own_entry(table, key)
-            table.pop(key, None)
-            if module is not None:
-                table[key] = module
+            _put(table, key, module or _ABSENT)
 
     def locate(self, name: str, path: Sequence[str] | None = None) -> ModuleSpec | None:
         """Find a module of the user: in the `folders`, on Python's path, and last in the working folder.
@@ -223,6 +224,19 @@ class Scope:
                 if is_member and is_changed and look_up(module, cls.__qualname__) not in (cls, None):
                     reason = f"what you passed uses {module.__name__}.{cls.__qualname__} from before an edit"
                     raise OutdatedModule(module, reason)
+
+
+def read_table(table: Table) -> Mapping[str, Any]:
+    """Return a dict itself, or the attributes of a class."""
+    return vars(table) if isinstance(table, type) else table
+
+
+def _put(table: Table, key: str, value: Any) -> None:
+    assign, delete = (setattr, delattr) if isinstance(table, type) else (setitem, delitem)
+    if value is not _ABSENT:
+        assign(cast(Any, table), key, value)
+    elif key in read_table(table):
+        delete(cast(Any, table), key)
 
 
 def switch_scope(scope: Scope | None) -> None:

@@ -266,10 +266,11 @@ def test_an_error_in_an_imported_file_names_its_line(notebook):
         verdict("mine.py")
 
 
-@pytest.mark.parametrize("place", ["settings.STRICT", "settings.TABLE[0]", "settings.BOX.strict"])
+@pytest.mark.parametrize("place", ["settings.STRICT", "settings.TABLE[0]", "settings.BOX.strict", "settings.C.n"])
 def test_what_a_file_assigns_in_another_module_does_not_outlive_it(notebook, place):
     lax, strict = (tuned(f"import settings; {line}", strict=place) for line in ("pass", f"{place} = 1"))
-    write({"settings.py": "import types; STRICT, TABLE, BOX = 0, {0: 0}, types.SimpleNamespace(strict=0)"})
+    values = "STRICT, TABLE, BOX = 0, {0: 0}, types.SimpleNamespace(strict=0)"
+    write({"settings.py": f"import types\n{values}\nclass C: n = 0"})
     write({"mine.py": strict, "lax.py": lax})
     importlib.import_module("settings")
     assert [verdict("mine.py"), verdict("lax.py")] == ["holds", "violated"]
@@ -297,6 +298,14 @@ def test_a_setting_is_seen_in_arrays_and_cycles(notebook, table):
     write({"mine.py": Path("mine.py").read_text() + "EDITED = True"})
     with pytest.raises(precede.PrecedeError, match=r"setting of mine\.T"):
         verdict("mine.py")
+
+
+def test_a_reload_that_reads_the_environment_reaches_the_importers(notebook, monkeypatch):
+    write({"settings.py": "import os; STRICT = 'LAX' not in os.environ", "mine.py": IMPORTS["a name"][1]})
+    importlib.import_module("mine")
+    monkeypatch.setenv("LAX", "1")
+    importlib.reload(sys.modules["settings"])
+    assert verdict("mine.py") == "violated"
 
 
 def test_a_script_in_a_package_gets_its_neighbour(notebook):
