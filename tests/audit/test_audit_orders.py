@@ -2,8 +2,7 @@
 
 The oracle is `Reference`, a direct implementation of the definitions. An event is (process, kind, message,
 destinations). A delivery is early if it overtakes a causally earlier message, the late one; the smallest such pair has
-the shortest causal chain. A crown is a cycle of messages that shows that a run is not synchronous. The mark `sweep`
-keeps a slow test out of the default run; with arguments, it marks only the cases with those ids.
+the shortest causal chain. A crown is a cycle of messages that shows that a run is not synchronous.
 """
 
 import random

@@ -3,13 +3,6 @@ none of the tested algorithms guarantees it.
 
 Its claim, C-X-1a, is that a message is delivered after all messages that precede it when an arrival already counts as a
 receipt. The wrapper `Arrivals` buffers packets and records that relation.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

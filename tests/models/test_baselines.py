@@ -6,14 +6,6 @@ The tests pin state counts and counterexample lengths, and cross-check the engin
 The null model carries no control information, and the oracle carries the whole causal past. The others are named after
 their authors (see the manual). A spec is a model's name followed by readings, such as "ses SES-1b". A model's
 load is the widest kind of destination sets that it supports.
-
-The ids are listed in checker/papers/registry/. An own copy goes to the sender itself. A fact ((sender, number), d) says
-that d must still get that message; Minimality holds if exactly the facts that causal order requires are stored and
-sent. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each
-violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with
-`-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -1,10 +1,6 @@
 """Random tests of every model at bounds too large for exhaustive search: up to 8 processes and 40 sends.
 
 A Hypothesis state machine generates each run and then drives it to its end. Passing is evidence, not proof.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -4,13 +4,6 @@ which messages to piggyback (BJ-1), and small explorations with faults by the re
 BUF is the buffer of known messages, each with the processes known to have it. Besides its own message, a packet to d
 carries from BUF: all that d may lack (BJ-1a), those addressed to d (b), those not yet sent to d (c), or those addressed
 and not yet sent to d (d).
-
-The readings are listed in checker/papers/registry/. P1 is process 1. A fact ((sender, number), d) says that d must
-still get that message. The reference explorer is a naive search of all reachable states. A result such as
-{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
-are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

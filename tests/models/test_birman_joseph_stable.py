@@ -3,10 +3,6 @@ of a crashed process. Small bounds are checked with the reference explorer.
 
 Each packet piggybacks the earlier messages in the sender's buffer, BUF. A message is stable, and leaves BUF, when all
 its destinations are known to have it. `repeats` limits the retransmissions of each message.
-
-P1 is process 1, and message 1.2 is its second message. The reference explorer is a naive search of all reachable
-states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
-counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

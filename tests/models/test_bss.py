@@ -3,8 +3,6 @@
 V is a process's vector of message counts, and T the vector on a packet. The guard (delivery condition) for sender i is
 T[i] = V[i] + 1 and T[k] <= V[k] for all other k (BSS-5a). Its variants test only the sender's component (b), only the
 others (c), or T[i] >= V[i] + 1 and the others (d).
-
-The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself.
 """
 
 from __future__ import annotations

@@ -5,12 +5,6 @@ Single steps are checked by hand, and small bounds with the reference explorer.
 Under BSS-4a a packet carries the vectors changed since the last packet to the same destination, and the receiver fills
 in the rest on arrival. Under BSS-4b it carries those changed since the last message in the same group, and the receiver
 fills in the rest on delivery.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. The reference explorer is a naive search of all
-reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
-counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

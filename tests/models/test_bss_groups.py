@@ -3,13 +3,6 @@ groups (BSS-3). Single steps are checked by hand, and small bounds with the refe
 
 BSS is the algorithm of Birman, Schiper and Stephenson. A message goes to one group. The vectors of groups to which a
 process does not belong are kept and sent (BSS-3a), dropped (b), or kept but never merged (c).
-
-The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -6,13 +6,6 @@ while a packet waits (X-6).
 `choice` (X-3) says which packet is delivered next: any (a), the oldest (b), or the oldest of any one sender (c). `wait`
 (X-6) says what a process does while its oldest packet is blocked: everything (a), only send (b), or nothing (c). The
 wrapped models (RST, KS, Jang, BSS) are causal-order algorithms; `Null` orders nothing.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
-goes to the sender itself. A fact ((sender, number), d) says that d must still get that message. The reference explorer
-is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number
-of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -5,13 +5,6 @@ Single steps are checked by hand, and small bounds with the reference explorer.
 P1 is the coordinator: a sender sends it a request, and it forwards the message. The first letter (KS-29) says what goes
 through it: everything (a), only multicasts (b), or everything but own copies (c). `numbered` says which channels have
 sequence numbers: none (a), those to the coordinator (b), those from it (c), or both (d).
-
-The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -8,12 +8,6 @@ latest message to the receiver. SR holds the last number delivered from each sen
 The three letters of `readings` say whether a receiver records only the first list (a) or both (b); whether the first
 list excludes (a) or includes (b) the current message; and whether the second includes (a) or excludes (b) the sender's
 own messages.
-
-P1 is process 1. An own copy goes to the sender itself. The reference explorer is a naive search of all reachable
-states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
-counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

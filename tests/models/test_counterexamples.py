@@ -3,9 +3,6 @@ and Singhal's propagation constraints do not require. The default readings store
 
 KS (Kshemkalyani and Singhal) and Jang (Jang et al.) keep logs of messages that may still be undelivered. A later
 message to d covers an earlier one: it waits for it, so the fact about the earlier one becomes redundant.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
-((sender, number), d) says that d must still get that message.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ The oracle for in-place deletion tries every permutation of the pairs.
 
 A pair (victim, cause) says that the entry `cause` makes the entry `victim` obsolete. In place, a cause that has already
 been deleted has no effect, so the result depends on the order of the pairs.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

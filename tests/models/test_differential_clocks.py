@@ -6,13 +6,6 @@ explorer.
 BSS is the vector-clock broadcast of Birman, Schiper and Stephenson. V is the vector clock, and c counts events: sends
 and deliveries (SK-1a), or only sends (b). LS holds the value of c at the last send to each process, and LU at the last
 update of each entry. T holds each sender's full vector, rebuilt on arrival (SK-2a) or on delivery (b).
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
-goes to the sender itself. The reference explorer is a naive search of all reachable states. A result such as
-{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
-are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

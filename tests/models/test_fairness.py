@@ -2,9 +2,6 @@
 receiving. The tests look for starving cycles in the reference explorer's state graph.
 
 A state is starving if a fair run can cycle through it for ever without delivering some message.
-
-The readings are listed in checker/papers/registry/. The reference explorer is a naive search of all reachable states.
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -8,9 +8,6 @@ carries them as SP and SC. DELIV counts the deliveries from each sender.
 
 Of the steps of a send, E1 tests whether MCV must advance (CONC then moves to PREV), and E7 counts the message. Of those
 of a receipt, R1 waits until DELIV reaches SP, and R7 and R8 merge the matrices.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
-goes to the sender itself.
 """
 
 from __future__ import annotations

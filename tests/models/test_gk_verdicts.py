@@ -4,13 +4,6 @@ the reference explorer. One test maps its states to those of RST, the matrix alg
 GK orders only messages that semantically depend on each other. Its matrix PREV counts the messages that a new one must
 wait for, and travels as SP; CONC counts the other known messages. Step E1 of a send tests whether to move CONC into
 PREV. The keyword arguments of `GK` select readings.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

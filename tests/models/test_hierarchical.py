@@ -5,12 +5,6 @@ The smallest member of a cluster represents it. A zone is a set of processes tha
 themselves: KS (Kshemkalyani and Singhal's), or Null, which adds no control information. Within a cluster, messages go
 through the representative (KS-30a), directly with KS (b), or directly with Null (c). KS-30d is like a, but
 representatives forward on arrival instead of on delivery.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. The reference explorer is a naive search of all
-reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
-counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -7,12 +7,6 @@ number) pairs that a packet must wait for. DLV holds the last number delivered f
 In a send, S2 moves each destination from CI to DC, and S3 deletes empty tuples. In a receipt, R1 waits for DC, R4
 inserts the new message's tuple, R5 deletes obsolete tuples, R6 intersects two tuples of one message, and R8 removes a
 destination from the older of two tuples of one sender.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
-goes to the sender itself. A fact ((sender, number), d) says that d must still get that message; Minimality holds if
-exactly the facts that causal order requires are stored and sent. The reference explorer is a naive search of all
-reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
-counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

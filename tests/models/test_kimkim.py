@@ -4,9 +4,6 @@ keep the same DP in all states of a small bound.
 DP is the set of known messages that no other known message follows: the leaves of the causal graph. Step d1 is the
 delivery condition. Step d3 removes from DP a delivered message's direct predecessors (KK-1a), or also its indirect ones
 (KK-1b).
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
-goes to the sender itself. A fact ((sender, number), d) says that d must still get that message.
 """
 
 from __future__ import annotations

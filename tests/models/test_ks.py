@@ -4,9 +4,6 @@ LOG is a process's set of entries ((sender, clock), Dests), where Dests are the 
 message. O_M is the part of the log that travels with a message. SR holds the clock of the last message delivered from
 each sender. SND(n) and RCV(n) are the paper's steps of a send and a receipt: SND(2) builds O_M for each destination,
 RCV(1) waits, RCV(4) merges O_M into LOG, and RCV(5) purges empty entries.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. A fact
-((sender, number), d) says that d must still get that message.
 """
 
 from __future__ import annotations

@@ -5,12 +5,6 @@ The reference explorer shows that its state graph equals that of BSS, and that p
 KS is Kshemkalyani and Singhal's algorithm, and BSS the vector-clock broadcast of Birman, Schiper and Stephenson. LOG
 holds the latest known clock of each sender, O_M is its value on a packet, and SR holds the last clock delivered from
 each sender. Dests, the destinations of a logged message, excludes the sender, or under KS-24b includes it.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. A fact ((sender, number), d) says that d must
-still get that message; Minimality holds if exactly the facts that causal order requires are stored and sent. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
 """
 
 from __future__ import annotations

@@ -4,11 +4,6 @@ shows that the properties still hold.
 KS is Kshemkalyani and Singhal's algorithm. Its LOG identifies each message by (sender, clock), and SR holds the last
 clock delivered from each sender. The paper's clock ticks only at sends; it also ticks at deliveries under KS-15b, and
 at internal events too under KS-15c.
-
-The readings are listed in checker/papers/registry/. A fact ((sender, number), d) says that d must still get that
-message. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each
-violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with
-`-m sweep`.
 """
 
 from __future__ import annotations

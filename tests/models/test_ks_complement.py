@@ -5,11 +5,6 @@ The reference explorer shows that the encoding changes no run, unless the set of
 KS is Kshemkalyani and Singhal's algorithm. A packet carries O_M, a set of entries ((sender, clock), Dests), where Dests
 are the destinations that may still lack that message. nd measures the transmitted sets of one sender: by their union
 (KS-4a), the sum of their sizes (b), or the largest (c).
-
-The readings are listed in checker/papers/registry/. A fact ((sender, number), d) says that d must still get that
-message. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each
-violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with
-`-m sweep`.
 """
 
 from __future__ import annotations

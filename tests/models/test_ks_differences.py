@@ -6,12 +6,6 @@ message), and O_M is the part that travels on a packet. Under KS-8a a packet jus
 Under KS-8b, the default, it also lists removed entries, and the receiver rebuilds O_M. KS-8d is like KS-8a, but LOG
 also drops entries that were sent on every channel. A later message to d covers an earlier one, whose entry then no
 longer names d.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
-((sender, number), d) says that d must still get that message; Minimality holds if exactly the facts that causal order
-requires are stored and sent. The reference explorer is a naive search of all reachable states. A result such as
-{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
-are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -7,12 +7,6 @@ message), and SR the last clock delivered from each sender. A view is the member
 `identity` selects the id of the joining process: the leaver's id, while the others keep their data (a) or reset it (b);
 a new id (c); or the leaver's id with a clock that starts at `INCARNATION` (d). With `announced`, the others add an
 empty entry for the new process.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. The reference explorer is a naive search of all
-reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
-counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -4,11 +4,6 @@ equal those of plain KS; only the packets carry redundant facts.
 KS is Kshemkalyani and Singhal's algorithm. LOG holds entries ((sender, clock), destinations that may still lack the
 message). In plain KS, step SND(2) reduces the log for each destination. Here the receiver does that: on delivery
 (KS-9a), on arrival (b), or on delivery without deleting empty entries (c).
-
-The readings are listed in checker/papers/registry/. A fact ((sender, number), d) says that d must still get that
-message; Minimality holds if exactly the facts that causal order requires are stored and sent. The reference explorer is
-a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of
-steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -10,12 +10,6 @@ covers an earlier one, whose entry then no longer names d.
 `ahead` (KS-3) says what is merged early: O_M as it is (a); only its deletions (b); O_M and the message's own entry,
 without the receiver (c) or with it (d); or nothing (e). `wait` (KS-13) says what the packet waits for: all entries at
 once (a), one after another (b), or the entries as the lookahead has changed them (c).
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
-((sender, number), d) says that d must still get that message; Minimality holds if exactly the facts that causal order
-requires are stored and sent. The reference explorer is a naive search of all reachable states. A result such as
-{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
-are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

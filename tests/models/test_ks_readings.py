@@ -4,14 +4,6 @@ for 3 processes and 3 multicasts.
 KS is Kshemkalyani and Singhal's algorithm. LOG holds entries ((sender, clock), destinations that may still lack the
 message), and SR the last clock delivered from each sender. The keyword arguments of `KS` select readings; models/ks.py
 describes them.
-
-The ids are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. A fact ((sender,
-number), d) says that d must still get that message; Minimality holds if exactly the facts that causal order requires
-are stored and sent. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder":
-4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and
-run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

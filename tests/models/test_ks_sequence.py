@@ -2,10 +2,6 @@
 
 KS is Kshemkalyani and Singhal's algorithm. Under KS-31b a packet arrives in sequence and may then wait in a buffer.
 Under KS-31c it stays in the network until it is both in sequence and deliverable.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. The reference explorer is a naive search of all
-reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
-counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -5,12 +5,6 @@ A sender queues messages in OUT and transmits the next only when the previous on
 them in IN. The three letters of `readings` say: whether the application takes the head of IN (a) or any message (b);
 whether a multicast is refused (a), sent as successive unicasts (b), sent at once (c), or held at the receivers until
 the sender releases it (d); and whether a message is acknowledged on arrival (a) or on delivery (b).
-
-The readings are listed in checker/papers/registry/. The reference explorer is a naive search of all reachable states. A
-result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases
-marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -9,13 +9,6 @@ groups, `seen` those that each member has announced, and T those on a packet.
 `phase` (MR-1) gives a send in group k a phase: above all known ones (a); C[k] + 1 (b); or max(C[k], K[k]) + 1 (c).
 Variants d and e are like c, but the send waits until all members of k, or of all the sender's groups, have caught up.
 `updated` (MR-2) says whether C and K change on arrival or on delivery.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
-goes to the sender itself. The reference explorer is a naive search of all reachable states. A result such as
-{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
-are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

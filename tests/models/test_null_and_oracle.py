@@ -1,7 +1,5 @@
 """Tests of the two extreme baselines: `Null` carries no control information, and `Oracle` carries the whole causal
 past.
-
-A fact ((sender, number), d) says that d must still get that message.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ entries in the claims registry: starvation, retransmission and larger bounds.
 In these algorithms a message that is sent while earlier ones are unacknowledged is a secret: its receiver may not
 transmit until the sender follows it with a permit. SB is the send buffer of hybrid buffering, and c1 and c2 are the two
 steps of its retransmission timer.
-
-P1 is process 1. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -5,9 +5,6 @@ CB[d] is the set of (sender, number) pairs that the next message to d must wait 
 deliveries. Step s3 updates CB at a send. In a receipt, d1 waits, d3 learns of deliveries at the sender, d4 updates CB
 for the other destinations, and d6 prunes delivered pairs. A later message to d covers an earlier one, whose pair is
 then redundant.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
-((sender, number), d) says that d must still get that message.
 """
 
 from __future__ import annotations

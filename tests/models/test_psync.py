@@ -4,13 +4,6 @@ the variant that requests lost messages. Small bounds are checked with the refer
 The context graph, or view, holds the known messages, each with its direct predecessors; a leaf has no successor. Step
 d1 is the delivery condition. A named predecessor that is not addressed to the receiver is awaited under PS-1b and
 ignored under PS-1c; PS-1a allows only broadcasts.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
-goes to the sender itself. A fact ((sender, number), d) says that d must still get that message. The reference explorer
-is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number
-of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

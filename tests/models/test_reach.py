@@ -1,7 +1,5 @@
 """Regression test of the search of global states: a model, in its default reading, is explored completely with 3
 processes and 4 sends, and has the known counts. test_default_checks.py decides every model as `precede check` does.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -4,13 +4,6 @@ bounds with the reference explorer. The tests of message identities in place of 
 SENT[i][j] counts the known messages from i to j, and DELIV the deliveries from each sender. A packet carries SENT and
 waits until DELIV reaches the receiver's column. PRS is the algorithm of Prakash, Raynal and Singhal. The keyword
 arguments of `RST` select readings; models/rst.py describes them.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -6,13 +6,6 @@ M[a][b] = x means that b must first deliver x messages of a, so column b holds t
 deliveries from each sender. An extra message takes a column to its process, after which the sender needs only one entry
 there. K=0 selects the default, n + 1; K=9 is never exceeded by three processes. The keyword arguments of `SA` select
 readings; models/sa.py describes them.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

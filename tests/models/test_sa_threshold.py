@@ -4,11 +4,6 @@ sends extra messages: which values work, how large matrices get, and when extra 
 M[a][b] = x means that b must first deliver x messages of a; DELIV counts those deliveries. An extra message takes one
 column, the victim, to its process, after which the sender needs only one entry there. K defaults to n + 1. The keyword
 arguments of `SA` select readings; models/sa.py describes them.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
 """
 
 from __future__ import annotations

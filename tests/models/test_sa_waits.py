@@ -3,9 +3,6 @@ waits for the next. Such chains have no bound on their length (SA-18).
 
 A process whose matrix of delivery constraints has more than K non-zero entries sends one column away in an extra
 (control) message. DELIV counts the deliveries from each sender.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. The reference explorer is a naive search of all
-reachable states. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -4,11 +4,6 @@
 
 M[a][b] = x means that b must first deliver x messages of a. When M has more than K non-zero entries, the process sends
 one column away in an extra message. A ghost record is read only by the checker.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. A fact ((sender, number), d) says that d must
-still get that message. The reference explorer is a naive search of all reachable states. A result such as
-{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
-are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -5,13 +5,6 @@ A gateway is a process in several zones. `connected` (RV-1) selects an acyclic l
 of zones (b), direct messages between zones (c), two gateways between the same zones (d), or forwarding on arrival
 instead of on delivery (e). `inner` selects the algorithm within a zone: Kshemkalyani and Singhal's KS (a), or the
 matrix algorithm RST (b). A packet's `ahead` holds the destinations that it must still reach.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

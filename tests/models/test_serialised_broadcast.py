@@ -5,13 +5,6 @@ The token numbers the broadcasts, and SR holds the last number delivered from ea
 pair is attached: that of the sender's last sent or delivered broadcast (a), the latest of those in token order (b), or
 the last in the whole system, passed with the token (c). `own_copy` says when a sender counts its own broadcast as
 delivered: at the send (x), after the attached broadcast (y), or when its copy comes through the network (z).
-
-The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

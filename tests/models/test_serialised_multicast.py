@@ -5,13 +5,6 @@ The vector `last` names the latest message to each process, and SR holds the las
 `vector` (KS-26) says whose vector is attached: the sender's own (a); one passed with the token and changed only by
 sends (b); or that one, also changed by deliveries (c). `own_copy` says when a sender delivers its own copy: at the send
 (x), after the attached message (y), or like any other copy (z).
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
-goes to the sender itself. The reference explorer is a naive search of all reachable states. A result such as
-{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
-are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

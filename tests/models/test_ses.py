@@ -5,8 +5,6 @@ T is a process's vector clock, and tm the timestamp of a message. V is a set of 
 until d's clock has reached v. Step s3 updates V at a send, d1 is the delivery condition, and d4 records a multicast's
 other destinations. The clock also ticks at deliveries under SES-2b, and only after the timestamp is taken under SES-2c.
 SES-3b drops pairs known to be satisfied, and SES-3c sends the message's own pair.
-
-The readings are listed in checker/papers/registry/. P1 is process 1.
 """
 
 from __future__ import annotations

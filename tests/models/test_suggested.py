@@ -4,8 +4,6 @@ and variants of SA. Simulations of random workloads compare them with the origin
 KS is Kshemkalyani and Singhal's algorithm, whose packets carry a set of log entries, O_M. GK (Gambhire and
 Kshemkalyani) orders only semantically dependent messages. SA (Sanchez and Alvarez) sends extra control messages when
 its matrix has more non-zero entries than a threshold; with phases, one round of them empties all matrices.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -3,12 +3,6 @@ does, unless all destinations deliver in one step.
 
 Under KS-27a a send and its delivery are one step (a rendezvous). Under KS-27b the next send waits until the previous
 delivery is acknowledged.
-
-The readings are listed in checker/papers/registry/. The reference explorer is a naive search of all reachable states. A
-result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases
-marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

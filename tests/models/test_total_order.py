@@ -3,8 +3,6 @@ properties hold, and fail when an assumption is dropped.
 
 Total order means that all processes deliver their common messages in the same order. Exit code 11 reports a violation
 of liveness, and 12 one of safety.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 import pytest

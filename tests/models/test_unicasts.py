@@ -3,13 +3,6 @@ the unicasts causally does not order the multicasts.
 
 `Unicasts` sends all copies in the step of the send (X-7b). `InterleavedUnicasts` queues them, so other events can
 happen in between (X-7c). The inner models are causal-order algorithms, except `Null`, which orders nothing.
-
-The readings are listed in checker/papers/registry/. P1 is process 1. A fact ((sender, number), d) says that d must
-still get that message. The reference explorer is a naive search of all reachable states. A result such as
-{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
-are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -3,13 +3,6 @@ lengths under each reading (interpretation of an ambiguous step), and coverage o
 
 RST is the matrix algorithm of Raynal, Schiper and Toueg; KS (Kshemkalyani and Singhal) and Jang keep logs of
 undelivered messages. A label such as RCV(1) or R8 names a step of a paper's pseudo-code.
-
-An own copy goes to the sender itself. A fact ((sender, number), d) says that d must still get that message; Minimality
-holds if exactly the facts that causal order requires are stored and sent. The reference explorer is a naive search of
-all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a
-shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

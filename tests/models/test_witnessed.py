@@ -3,11 +3,6 @@ messages. The facts are compared with the required ones and with those of KS.
 
 RST (Raynal, Schiper and Toueg) keeps a matrix of counters, SES (Schiper, Eggli and Sandoz) keeps vector clocks, and KS
 (Kshemkalyani and Singhal) keeps exactly the required facts.
-
-The readings are listed in checker/papers/registry/. A fact ((sender, number), d) says that d must still get that
-message; Minimality holds if exactly the facts that causal order requires are stored and sent. The reference explorer is
-a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of
-steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -3,10 +3,6 @@
 A wrapper changes how a model meets the network: it buffers arrivals (X-3), blocks while a packet waits (X-6), or splits
 multicasts into unicasts (X-7). Only a direct model, one without buffers, relays or control messages, can be wrapped. A
 model's load is the kind of destination sets that it supports.
-
-The readings are listed in checker/papers/registry/. Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

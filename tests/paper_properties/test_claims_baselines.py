@@ -3,8 +3,6 @@ hand-made states refute them.
 
 The first test says what each claim means. A keyword argument of the model selects a reading. A result such as
 {"C-BJ-1": 3} says that a shortest run refuting that claim has three steps.
-
-P1 is process 1, and message 1.2 is its second message. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

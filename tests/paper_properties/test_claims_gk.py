@@ -9,8 +9,6 @@ which is why the lemmas fail.
 
 A keyword argument of the model selects a reading. A result such as {"L3": 2} says that a shortest run refuting claim
 C-GK-L3 has two steps. The suffix -msg states a claim for packets.
-
-P1 is process 1, and message 1.2 is its second message. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

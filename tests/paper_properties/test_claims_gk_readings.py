@@ -9,10 +9,6 @@ orders all causally related ones. EC is the causal past of an event and MC a pre
 dependencies; ECV and MCV are their vector times. The matrix PREV counts the messages sent within MC, and CONC the later
 ones. Step E1 tests whether MCV must advance. Claim ids omit the prefix C-GK-; L stands for lemma, D for definition, PR
 for property and FC for false causality (order without dependency).
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. The
-reference explorer is a naive search of all reachable states. Cases marked `sweep` are slow and run only with `-m
-sweep`.
 """
 
 from __future__ import annotations

@@ -6,8 +6,7 @@ once its delivery, or a later send to the same destination, is known. A packet c
 that it must wait for. DLV holds the last number delivered from each sender. S1 to S5 are the steps of a send, and R1
 to R9 those of a receipt.
 
-A keyword argument of the model selects a reading. P1 is process 1, and message 1.2 is its second message. Cases marked
-`sweep` are slow and run only with `-m sweep`.
+A keyword argument of the model selects a reading.
 """
 
 from __future__ import annotations

@@ -5,12 +5,6 @@ CI is the log of tuples (sender, number, destinations that may still lack the me
 that a packet waits for, and DLV the last number delivered from each sender. S2 is a step of a send; R4 to R8 are steps
 of a receipt. A redundant fact has a type: 2, delivered here; 3, delivered elsewhere; 4, replaced by a later send of
 this process; 5, replaced by a send of another. Claim ids omit the prefix C-J-.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
-((sender, number), d) says that d must still get that message. The reference explorer is a naive search of all reachable
-states. Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

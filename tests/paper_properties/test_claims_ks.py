@@ -7,8 +7,6 @@ known. A packet carries entries too, in the set O_M.
 
 A keyword argument of the model selects a reading. A result such as {"C-KS-L1": 5} says that a shortest run refuting
 that claim has five steps.
-
-P1 is process 1, and message 1.2 is its second message. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -8,10 +8,6 @@ LOG is a process's set of entries ((sender, clock), destinations that may still 
 the steps of a send and a receipt. A later message to d covers an earlier one, whose fact is then no longer needed.
 Claim ids omit the prefix C-KS-; L stands for lemma, T for theorem, SUF for the sufficient condition, and -msg for the
 form about packets.
-
-The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
-((sender, number), d) says that d must still get that message. The reference explorer is a naive search of all reachable
-states. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -11,11 +11,6 @@ The claims have the prefix C-SA-. C-SA-P1: a larger matrix implies the constrain
 and deliveries only strengthen constraints. C-SA-P5: DELIV counts every delivery. ACC: a message waits only for messages
 sent before it. COL: a process's own column is zero. PIG: by the pigeonhole principle, some column of a full matrix has
 two entries. SZ: sizes are O(K).
-
-The ids are listed in checker/papers/registry/. An own copy goes to the sender itself. The reference explorer is a naive
-search of all reachable states. Cases marked `sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -4,9 +4,6 @@ a merge restores (SA-10).
 The encodings are triples (row, column, count); grouped, with one count for each row and exceptions to it; and a bitmap
 of the non-zero cells with their counts. K is the limit on non-zero entries, and K=0 selects the default, n + 1. An
 encoding is linear if it takes at most 8 K bytes.
-
-The readings are listed in checker/papers/registry/. The reference explorer is a naive search of all reachable states.
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@ scenario finds the violation again.
 
 A row of the registry (checker/papers/registry) is a claim of a paper, or a reading: one interpretation of an ambiguous
 step, such as KS-2a. Its evidence is a list of commands with their expected results. A scenario is a script of the sends
-and arrivals of a run. The mark `sweep` keeps a slow test out of the default run.
+and arrivals of a run.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ The encodings must have exactly the runs of the Python models, and find the same
 An encoding is the Z3 formula for an algorithm's runs up to a number of steps. A computation is a run up to the order of
 independent steps. A reading, such as KS-6c, is one interpretation of an ambiguous step of a paper;
 checker/papers/registry/ lists them.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ share. A refutation is a list of conditions that must all be false. A claim that
 An id names the paper and the place: C-KS-L1 is the claim "Lemma 1 of Kshemkalyani and Singhal", and KS-2a is reading a
 of their ambiguous step 2. The id lists below only pin which claims are refuted and which are slow; proofs/catalog.py
 leads to the statements.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -4,13 +4,6 @@ Guards, vector clocks, packets and causal pasts must agree on every step of rand
 a pseudo-code step from the Z3 system must be detected.
 
 BSS is the vector-clock broadcast of Birman, Schiper and Stephenson: V is a process's clock, and T a packet's.
-
-`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
-the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
-(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
-pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

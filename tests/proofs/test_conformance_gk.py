@@ -7,13 +7,6 @@ pseudo-code step from the Z3 system must be detected.
 GK (Gambhire and Kshemkalyani) orders only messages that semantically depend on each other. The matrix PREV counts the
 messages that a new one must wait for, and CONC the other known ones; a packet carries them as SP and SC. The vector MCV
 marks the boundary between the two, and DELIV counts deliveries.
-
-`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
-the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
-(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
-pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

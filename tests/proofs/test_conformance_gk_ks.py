@@ -6,13 +6,6 @@ system must be detected.
 The model orders only semantically dependent messages (Gambhire and Kshemkalyani), using the logs of Kshemkalyani and
 Singhal (KS). LOG lists the known messages that may be undelivered, and PREV those that a new message must wait for; a
 packet carries them as SL and SP. MCV marks the latest event that PREV covers.
-
-`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
-the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
-(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
-pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

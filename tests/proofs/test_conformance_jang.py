@@ -5,13 +5,6 @@ a pseudo-code step from the Z3 system must be detected.
 
 CI is the log of tuples (sender, number, D), where D holds the destinations that may still lack the message; CI_m is the
 log on a packet. DC lists the messages that a packet waits for, and DLV the last one delivered from each sender.
-
-`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
-the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
-(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
-pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

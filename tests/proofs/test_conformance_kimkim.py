@@ -5,11 +5,6 @@ runs. Omitting a pseudo-code step from the Z3 system must be detected.
 
 V counts the messages of each sender. DP holds the direct predecessors of the next message, the maximal messages
 (leaves) of the causal past; DPM is its value on a packet. `hb` is happens-before.
-
-`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
-the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
-(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
-pseudo-code.
 """
 
 from __future__ import annotations

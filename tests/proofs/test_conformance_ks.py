@@ -5,13 +5,6 @@ pseudo-code step from the Z3 system must be detected.
 
 KS is Kshemkalyani and Singhal's algorithm. Its LOG has entries for messages, each with the set D of destinations that
 may still lack it. O and OD are the entries and sets on a packet.
-
-`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
-the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
-(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
-pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -5,11 +5,6 @@ from it must be detected.
 
 KS is Kshemkalyani and Singhal's algorithm. For broadcasts its LOG is a vector of the latest known clock of each sender,
 O_M is that vector on a packet, and SR holds the last clock delivered from each sender.
-
-A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
-system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
-mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
 """
 
 from __future__ import annotations

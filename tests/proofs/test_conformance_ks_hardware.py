@@ -5,13 +5,6 @@ pseudo-code step from the Z3 system must be detected.
 
 KS is Kshemkalyani and Singhal's algorithm. With hardware multicast all destinations get the same packet, and each
 receiver does the work of the sender's step SND(2).
-
-`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
-the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
-(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
-pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

@@ -6,13 +6,6 @@ its actions. Omitting a pseudo-code step from it must be detected.
 These algorithms delay messages at the sender. A receiver acknowledges each message, and a later permit from the sender
 allows it to transmit its own. The vectors ls, ld and lp hold, for each peer, the last number sent, delivered and
 permitted.
-
-A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
-system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
-mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -5,13 +5,6 @@ runs. Omitting a pseudo-code step from the Z3 system must be detected.
 
 PRS is the algorithm of Prakash, Raynal and Singhal. The causal barrier CB[d] lists the (sender, number) pairs that the
 next message to d must wait for; CBM is its value on a packet. DELIV is the matrix of known deliveries.
-
-`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
-the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
-(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
-pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

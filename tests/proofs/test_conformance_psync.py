@@ -5,13 +5,6 @@ from it must be detected.
 
 A process's view, G, is its graph of known messages. A packet names the leaves of that graph, the messages without a
 successor.
-
-A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
-system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
-mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

@@ -5,13 +5,6 @@ step from it must be detected.
 
 In the centralised model, the coordinator P1 serves (forwards) every message. In the hierarchical model, a message goes
 up to the representative of its sender's cluster, across to other representatives, and down to its destinations.
-
-A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
-system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
-mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
-
-P1 is process 1. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

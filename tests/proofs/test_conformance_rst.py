@@ -5,13 +5,6 @@ pseudo-code step from the Z3 system must be detected.
 
 RST is the algorithm of Raynal, Schiper and Toueg. The matrix SENT counts the known messages on each channel, ST is its
 value on a packet, and DELIV counts the deliveries from each sender.
-
-`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
-the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
-(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
-pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

@@ -10,8 +10,6 @@ SA-12a, delivering one adds nothing to the causal past. A ghost is a field that 
 
 For each step of the model (`taken`), `difference_in` applies the matching Z3 actions and compares the results. A send
 that triggers one extra message, for example, is the action "user send" followed by "extra send".
-
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

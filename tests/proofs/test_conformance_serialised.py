@@ -6,13 +6,6 @@ pseudo-code step from it must be detected.
 Only the holder of the token may send. `last` names the latest broadcast, or the latest message to each process, and SR
 holds the last number delivered from each sender. A sender's own broadcast waits in `own` until its predecessor is
 delivered.
-
-A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
-system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
-mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
-
-An own copy goes to the sender itself. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

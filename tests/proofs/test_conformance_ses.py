@@ -5,13 +5,6 @@ small runs. Omitting a pseudo-code step from the Z3 system must be detected.
 
 SES is the algorithm of Schiper, Eggli and Sandoz. T is a process's vector clock, and V holds, for some destinations,
 the vector that a message to them must wait for. tm and VM are their values on a packet.
-
-`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
-the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
-(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
-pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

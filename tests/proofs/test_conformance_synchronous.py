@@ -6,11 +6,6 @@ step from it must be detected.
 Under KS-27a a send and its delivery are one step (a rendezvous). Under KS-27b the next send waits for an
 acknowledgement (stop and wait). In Mattern and Fuenfrocken's protocol, messages queue in OUT at the sender until
 acknowledged, and in IN at the receiver until delivered. A signal is an acknowledgement.
-
-A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
-system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
-mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
 """
 
 from __future__ import annotations

@@ -12,8 +12,6 @@ earlier message. Theorem 8 and Corollary 2 say that ordering chains of three or 
 n^2; Lemma 8, that 2n identifiers suffice for chains of two. A fact says that destination d must still get a message; a
 packet carries its facts in O_M. `firsts` maps each process to the destinations of its first message. A ghost is a field
 that exists only in the proof.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ A proof is a list of verification conditions for Z3. A label, such as SND(4), na
 pseudo-code, and an omission leaves that step out of the proof's transition system. A mutant is a proof module with one
 edit; it survives if the proof still succeeds. `BROKEN` lists edits that must be caught, `EQUIVALENT` harmless ones, and
 `SURVIVORS` the harmless ones among generated mutants. Claim ids are listed in proofs/catalog.py.
-
-Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

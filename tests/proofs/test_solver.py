@@ -4,8 +4,6 @@ Every caller must raise an error or report "incomplete" or "open". A pigeonhole 
 
 The minimality check asks Z3, for each causal past, for the smallest set of facts (pairs of a message and a destination
 that may lack it) that causal order requires.
-
-P1 is process 1.
 """
 
 import json

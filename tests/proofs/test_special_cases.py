@@ -6,8 +6,6 @@ proofs themselves run in test_claims.py.
 KS is Kshemkalyani and Singhal's algorithm. Its special cases need less control information: broadcast, sends serialised
 by a token, synchronous sends, and relaying. C-KS-V4 says that on FIFO channels nothing need be sent twice. A label,
 such as s1, names a step of the pseudo-code.
-
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 Z3 looks for a contradiction under a resource limit, so the result does not depend on the machine. Finding none does not
 prove consistency; the theorems' non-vacuity checks do that. By default only each claim's own conditions are tested;
 `pytest -m sweep` adds those of the inductions.
-
-Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

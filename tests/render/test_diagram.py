@@ -1,8 +1,7 @@
 """Tests of space-time diagrams in SVG: every step is drawn, labels do not overlap, and input strings are escaped.
 
-Message 1.2 is the second message of process P1. A wait bar marks the time during which the receiver's delivery
-condition refuses a packet. In the schedule `TRIANGLE`, P1 sends to P3 and then to P2, which delivers that message and
-sends to P3.
+A wait bar marks the time during which the receiver's delivery condition refuses a packet. In the schedule `TRIANGLE`,
+P1 sends to P3 and then to P2, which delivers that message and sends to P3.
 """
 
 from __future__ import annotations

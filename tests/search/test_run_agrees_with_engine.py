@@ -3,9 +3,6 @@ Python.
 
 Both must count the same states and transitions, and the engine's counterexamples must replay ("there" means that the
 violation is reproduced). A scenario is a script that fixes which messages are sent.
-
-`Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
-if any, are the ids of these cases.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ it is about.
 Also tests of the event counts (`result.judged`) and the depth that a result reports. The "states" engine enumerates
 global states; the "histories" engine only process states and packets. A scenario, or script, fixes which messages are
 sent.
-
-`Bounds(n, s)` allows n processes and s sends.
 """
 
 from pathlib import Path

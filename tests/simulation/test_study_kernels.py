@@ -3,8 +3,7 @@ same deliveries, waits and control information.
 
 `slow` is the outcome of the model, and `fast` that of the kernel. `truth` is the order, causal or semantic, against
 which a wait counts as needless. The algorithm SA sends extra messages (signals) when its control information exceeds
-the threshold K. A form of PRS is a combination of interpretations of its ambiguous steps. The mark `sweep` keeps a slow
-test out of the default run; with arguments, it marks only the cases with those ids.
+the threshold K. A form of PRS is a combination of interpretations of its ambiguous steps.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """Tests that TLC's counterexamples to faulty readings are as short as the engine's and replay on the Python model.
 
 One case runs by default, a sample of the rest with `pytest -m sweep`.
-
-`sweep_except` marks all cases as slow except those that its second argument selects.
 """
 
 from __future__ import annotations

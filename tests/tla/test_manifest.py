@@ -5,8 +5,6 @@ A run is "small", "large", or "fails" (a violation is expected). By default prec
 except for slow ones, and in the sweep all others. In the sweep TLC does the small run of every specification, in which
 the sets of states are compared too, and a sample of the other runs. It takes minutes for the three sends of the four
 papers, so it gets two here. `precede tlc --all` does all runs as they are.
-
-`sweep_except` marks all cases as slow except those that its second argument selects.
 """
 
 from __future__ import annotations

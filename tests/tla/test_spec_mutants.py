@@ -1,8 +1,6 @@
 """Mutation tests of the TLA+ specifications: the comparison with the Python model detects a wrong edit.
 
 test_manifest.py shows that the unedited specifications agree with the models at the same bound.
-
-`sweep_except` marks all cases as slow except those that its second argument selects.
 """
 
 from __future__ import annotations

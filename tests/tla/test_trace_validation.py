@@ -2,8 +2,6 @@
 
 That step's number is the result's `refused`. 3.1 is the first message of process 3. Ids such as RST-1b select faulty
 readings: interpretations of a paper's ambiguous steps.
-
-`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """Tests that TLC's labelled state graph has exactly the transitions of the Python model.
 
 "Ours" is the Python side.
-
-`sweep_except` marks all cases as slow except those that its second argument selects.
 """
 
 from __future__ import annotations

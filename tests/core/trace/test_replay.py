@@ -1,9 +1,9 @@
 """Tests of trace replay: it finds the first step at which the model differs from the trace, checks the recorded
 violation again, and never runs code that only the trace file names.
 
-A replay reports the violation as "there" (it occurs again), "gone" or "not judged" (not checked). Message 1.2 is the
-second message of process P1. In the schedule `TRIANGLE`, P1 sends to P3 and then to P2, which delivers that message and
-sends to P3. `NO_ORDER` is the source of a model that delivers every message on arrival.
+A replay reports the violation as "there" (it occurs again), "gone" or "not judged" (not checked). In the schedule
+`TRIANGLE`, P1 sends to P3 and then to P2, which delivers that message and sends to P3. `NO_ORDER` is the source of a
+model that delivers every message on arrival.
 """
 
 from __future__ import annotations

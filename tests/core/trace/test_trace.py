@@ -1,7 +1,7 @@
 """Tests of trace files: they are complete and deterministic, written atomically, and validated as untrusted input.
 
-Message 1.2 is the second message of process P1. In the schedule `TRIANGLE`, P1 sends to P3 and then to P2, which
-delivers that message and sends to P3. In `triangle_trace`, P3 then delivers P2's message too early.
+In the schedule `TRIANGLE`, P1 sends to P3 and then to P2, which delivers that message and sends to P3. In
+`triangle_trace`, P3 then delivers P2's message too early.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ This file implements their Section 4.2 step by step, independently of precede. S
 CI is the log of messages with the destinations D that may still lack them, tau a message's number, DC the messages that
 a packet waits for, and DLV the last number delivered from each sender. S1 to S5 are the steps of a send, and R1 to R9
 those of a receipt. Test names start with the id of the claim in checker/papers/registry/.
-
-P1 is process 1.
 """
 
 from __future__ import annotations

@@ -2,9 +2,6 @@
 same seed gives the same runs.
 
 A walk is one random run. A replay reports "there" if the violation is reproduced.
-
-`Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
-if any, are the ids of these cases.
 """
 
 from __future__ import annotations

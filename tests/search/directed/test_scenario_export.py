@@ -3,9 +3,6 @@
 A scenario fixes which messages are sent, after which deliveries, and in which order they arrive. The recorded run must
 follow it, and exploring it must find the trace's violation again. The refutation files are stored counterexamples,
 named by claim id. Exit codes 11 to 13 report violations, and 2 a usage error.
-
-`Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
-if any, are the ids of these cases.
 """
 
 from __future__ import annotations

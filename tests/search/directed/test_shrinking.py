@@ -2,9 +2,6 @@
 
 A size is a tuple (processes, sends, steps, destinations). 2.1 is the first message of process 2. Ids such as C-J-B1
 name the stored counterexamples in proofs/refutations. A replay reports "there" if the violation is reproduced.
-
-`Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
-if any, are the ids of these cases.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """Tests that the compiled engine finds the same states, counts and counterexample lengths as the reference explorer.
 
-The reference explorer is a naive search in plain Python. `BROKEN` lists faulty ones.
-
-The mark `slow` excludes cases from the default run; its arguments, if any, are the ids of these cases.
+`BROKEN` lists faulty models.
 """
 
 from __future__ import annotations

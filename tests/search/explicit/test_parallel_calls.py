@@ -1,7 +1,4 @@
-"""Tests of the workers that share the model calls: whatever a model does, the outcome equals that of one process.
-
-The mark `sweep` excludes slow cases from the default run; its arguments, if any, are the ids of these cases.
-"""
+"""Tests of the workers that share the model calls: whatever a model does, the outcome equals that of one process."""
 
 from __future__ import annotations
 

@@ -4,8 +4,6 @@ An orbit is a set of states that differ only by a renaming of processes. The sea
 report the same counts and verdicts, and must refuse asymmetric models. To detect those, it first explores about `tried`
 states without reduction, and also makes random walks. A reading such as KS-2a is one interpretation (variant a) of an
 ambiguous step (KS-2) of a paper; each model lists its own.
-
-The mark `sweep` excludes slow cases from the default run; its arguments, if any, are the ids of these cases.
 """
 
 from __future__ import annotations

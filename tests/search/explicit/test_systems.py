@@ -1,9 +1,7 @@
 """Tests the engine against the reference explorer on signals, buffers, relays, joint steps, semantic order and faults.
 
-The reference explorer is a naive search in plain Python. A joint step changes all processes at once. Under semantic
-order each event declares the earlier event on which it depends.
-
-The mark `sweep` excludes slow cases from the default run; its arguments, if any, are the ids of these cases.
+A joint step changes all processes at once. Under semantic order each event declares the earlier event on which it
+depends.
 """
 
 from __future__ import annotations

@@ -3,10 +3,6 @@
 The histories engine computes the reachable process states and packets without building global states, and pairs them by
 their causal pasts. Full pasts keep all detail; light pasts are a coarser abstraction, and `weight` selects between
 them.
-
-`Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
-if any, are the ids of these cases. `sweep_except` marks all cases as slow except those that its second argument
-selects.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 The histories engine computes the reachable process states and packets without building global states, and pairs them by
 their causal pasts. The "states" engine enumerates global states. RST-1b and RST-5b select faulty variants of the model
 `rst`: the first violates causal order, and under the second a message waits for ever.
-
-`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 The histories engine computes the reachable process states and packets without building global states, and pairs them by
 their causal pasts. It may over-approximate, and then says so in a note.
-
-`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations

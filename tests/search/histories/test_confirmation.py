@@ -5,8 +5,6 @@ their causal pasts. Its fixed point (the closure) can contain states that no run
 coarser abstraction than full ones. So it must confirm each violation, model error and labelled step with a real run,
 and may call a counterexample shortest only if that is known. A labelled step is a line of a model with a comment such
 as `# W1`, whose executions are counted.
-
-`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations

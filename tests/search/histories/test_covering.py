@@ -3,9 +3,6 @@
 That engine computes the reachable process states and packets without building global states. Its fixed point (the
 closure) must pair a process state with a packet exactly if a reachable global state has both. `weight` selects full
 causal pasts or light ones, a coarser abstraction. KS-6c is a faulty variant of the model `ks`.
-
-`Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
-if any, are the ids of these cases.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 That engine computes a fixed point (the closure) of process states and packets, without global states. `weight` selects
 light or full pasts. The oracle is the set of local states under full pasts, projected to the light abstraction.
-
-`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations

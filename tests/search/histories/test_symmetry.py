@@ -2,8 +2,6 @@
 
 That engine computes the reachable process states and packets without building global states. The reduction exploits
 that processes can be renamed.
-
-`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations

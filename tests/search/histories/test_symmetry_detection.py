@@ -2,8 +2,6 @@
 
 That engine computes the reachable pairs of a process state and a packet without building global states. It checks
 symmetry on all pairs or, beyond `MAX_FULL_CHECK_PAIRS`, on a sample.
-
-`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations

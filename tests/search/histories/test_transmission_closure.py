@@ -4,10 +4,6 @@
 That engine builds no global states. Its fixed point (the closure) must contain exactly the reachable process states and
 packets, or stay undecided. A name such as `rst@any` selects a version of the model with a receive buffer. A joint step
 changes all processes at once.
-
-`Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
-if any, are the ids of these cases. `sweep_except` marks all cases as slow except those that its second argument
-selects.
 """
 
 from __future__ import annotations
