@@ -3,6 +3,7 @@
 import json
 import shutil
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pyarrow as pa
@@ -10,6 +11,8 @@ import pytest
 
 import precede
 from precede.checker import programs
+from precede.checker.core.result import RestrictionKind
+from precede.checker.render.report import format_verdict
 from precede.checker.spark.explore.queries import QueryResult
 from precede.checker.support.errors import ImpureModel
 from precede.models.rst import RST
@@ -45,6 +48,18 @@ def write(name, *lines):
 def test_a_check_of_a_model_has_a_restriction_only_if_one_applies():
     assert stated(precede.check("rst", sends=2), 1) == []
     assert stated(precede.check("rst", sends=2, property="Delivery"), 1) == ["CausalOrder was not checked"]
+
+
+@pytest.mark.parametrize(("model", "ending"), [("rst", ", slow timers; one seed"), ("null", ", slow timers")])
+def test_a_violation_states_the_scope_but_not_the_coverage_and_released_attributes_stay(model, ending):
+    plain = replace(precede.check(model, sends=2).result, scenario="one seed")  # a clause may occur in a user's name
+    result = replace(plain, recorded_warnings=("a real clock",))
+    result = result.with_restrictions(RestrictionKind.COVERAGE, ["one seed"])
+    result = result.with_restrictions(RestrictionKind.SCOPE, ["slow timers"])
+    assert format_verdict(result) == format_verdict(plain) + ending
+    assert result.restrictions == ending.removeprefix(", ").split("; ")
+    assert (plain.restriction, plain.omissions, plain.caveats) == (None, (), ())
+    assert (result.restriction, result.omissions, result.caveats) == ("slow timers", ("one seed",), ("a real clock",))
 
 
 @needs_posix

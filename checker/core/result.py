@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from typing import Any, NamedTuple
+from enum import Enum, auto
+from typing import Any, NamedTuple, Self
 
 from precede.checker.support.errors import ModelError
 from precede.checker.support.formats import RESULT
@@ -95,6 +97,22 @@ def warn_of_repeated_delivery(explanation: str | None) -> list[str]:
 
 class Detail(str):
     """A note on how the engine worked. It does not limit the verdict, so it is printed only with --verbose."""
+
+
+class RestrictionKind(Enum):
+    """How a restriction limits a verdict."""
+
+    SCOPE = auto()
+    """Like a bound, it says which runs were searched: "timers that fire only when no packet is in transit"."""
+    COVERAGE = auto()
+    """Something was not tried or compared: "only one seed of random numbers was tried". A violation stands anyway."""
+
+
+class Restriction(NamedTuple):
+    """A clause of a verdict, which says what the search has left out or assumed."""
+
+    kind: RestrictionKind
+    clause: str
 
 
 class EventCounts(NamedTuple):
@@ -276,10 +294,10 @@ class Result:
     """Blocked senders and unreached sends (`add_sending_report`); None if they were not checked."""
     symmetry: str | None = None
     """With symmetry reduction: `established` from the source, `verified` on every call, or `assumed` after some."""
-    restriction: str | None = None
-    """What else restricts the runs that were searched, such as "timers that fire only when no packet is in transit"."""
-    caveats: tuple[str, ...] = ()
-    """For a program: what precede could not control. In JSON they are among the warnings."""
+    recorded_restrictions: tuple[Restriction, ...] = ()
+    """The restrictions that the search has reported. `restrictions` adds those that follow from other fields."""
+    recorded_warnings: tuple[str, ...] = ()
+    """The warnings that the search has reported, such as an uncontrolled clock. `warnings` adds the others."""
     completed: Result | None = None
     """After a limit or Ctrl-C: the result for the largest smaller number of sends that was explored in full."""
     auto_stopped: str | None = None
@@ -291,9 +309,8 @@ class Result:
     repeated_delivery: str | None = None
     """What violates Integrity in a run that the search met while it checked other properties. In JSON, a warning."""
     beside: Result | None = None
-    """A partial search that ran beside this one. JSON has its counts where this has none, and releases gave numbers."""
-    omissions: tuple[str, ...] = ()
-    """For a program or replica: a clause for each thing that was not tried or compared. See `restrictions`."""
+    """A partial search that ran beside this one. Its counts fill the JSON fields that would otherwise be null, because
+    earlier releases had numbers there."""
 
     def __post_init__(self) -> None:
         if any(p.is_lasso for p in self.properties):
@@ -301,21 +318,39 @@ class Result:
 
     @property
     def warnings(self) -> list[str]:
-        """The reasons why the verdict may mean less than it seems to."""
+        """The lines below the verdict, each about a possible problem, such as a sender that can be blocked."""
         is_checked = any(p.name == INTEGRITY.name for p in self.properties)
         repeated = [] if is_checked else warn_of_repeated_delivery(self.repeated_delivery)
-        return [*repeated, *self.caveats, *(self.sending.warnings if self.sending else ())]
+        return [*repeated, *self.recorded_warnings, *(self.sending.warnings if self.sending else ())]
 
     @property
     def restrictions(self) -> list[str]:
         """The clauses of the verdict on what the search has left out or assumed, apart from its bounds."""
-        clauses = [self.restriction] if self.restriction else []
+        return [*self.describe_scope(), *self.describe_coverage()]
+
+    def with_restrictions(self, kind: RestrictionKind, clauses: Iterable[str]) -> Self:
+        """Return a copy whose recorded restrictions of this kind are `clauses`."""
+        others = [restriction for restriction in self.recorded_restrictions if restriction.kind != kind]
+        return replace(self, recorded_restrictions=(*others, *(Restriction(kind, clause) for clause in clauses)))
+
+    def list_recorded(self, kind: RestrictionKind) -> list[str]:
+        """Return the clauses of the recorded restrictions of one kind."""
+        return [restriction.clause for restriction in self.recorded_restrictions if restriction.kind == kind]
+
+    def describe_scope(self) -> list[str]:
+        """Return the restrictions that say which runs were searched. Every verdict states them with its bounds."""
+        clauses = self.list_recorded(RestrictionKind.SCOPE)
         if self.symmetry == "assumed":
             clauses.append(ASSUMED_SYMMETRY)
         if self.read_states is not None:
             clauses.append(ASSUMED_VARIABLES)
-        if self.verdict != Verdict.VIOLATED:  # a counterexample stands, whatever else was left out
-            clauses += self.omissions
+        return clauses
+
+    def describe_coverage(self) -> list[str]:
+        """Return the restrictions that say what was not tried or checked. They end the sentence of the verdict."""
+        if self.verdict == Verdict.VIOLATED:  # a counterexample stands, whatever else was left out
+            return []
+        clauses = self.list_recorded(RestrictionKind.COVERAGE)
         if self.verdict == Verdict.HOLDS:
             clauses += self.describe_unexecuted()
             main = "Convergence" if isinstance(self.bounds, ReplicaBounds) else CAUSAL_ORDER.name
@@ -368,7 +403,10 @@ class Result:
         return verdict_exit_code(self.verdict, codes)
 
     def with_counts_of(self, beside: Result, description: str) -> Result:
-        """Return the result with the search `beside` it, and a note on that, unless it has global counts already."""
+        """Return a copy whose JSON takes the counts of global states from the partial search `beside`.
+
+        A note says that they count only `description`. A result that already has such counts is returned unchanged.
+        """
         if self.transitions is not None or self.beside is not None:
             return self
         note = Detail(f"in JSON, distinct_states, transitions and depth count only {description}")
@@ -417,3 +455,20 @@ class Result:
             unexecuted_steps=None if self.labels is None else self.unexecuted_steps,
             sending=self.sending and self.sending._asdict(),
         )
+
+    # Attributes of earlier releases. precede itself does not use them.
+
+    @property
+    def restriction(self) -> str | None:
+        """The recorded restrictions of the scope, as one string; None if there are none."""
+        return ", ".join(self.list_recorded(RestrictionKind.SCOPE)) or None
+
+    @property
+    def omissions(self) -> tuple[str, ...]:
+        """The recorded restrictions of the coverage."""
+        return tuple(self.list_recorded(RestrictionKind.COVERAGE))
+
+    @property
+    def caveats(self) -> tuple[str, ...]:
+        """The `recorded_warnings`."""
+        return self.recorded_warnings

@@ -21,7 +21,7 @@ from rich.text import Text
 
 from precede.checker.core.bounds import Bounds, ReplicaBounds, describe_send_atomicity
 from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, NO_NEEDLESS_DELAY
-from precede.checker.core.result import ASSUMED_SYMMETRY, ASSUMED_VARIABLES, PropertyResult, Result
+from precede.checker.core.result import PropertyResult, RestrictionKind, Result
 from precede.checker.support.notebook_cells import name_source
 from precede.checker.support.progress import join_with_and
 from precede.checker.support.shell import PASTED_TEXT
@@ -215,14 +215,9 @@ def _describe_runs(result: Result) -> str:
     runs = describe_bounds(result.bounds, result.scenario)
     if result.order == "semantic":
         runs += ", ordering only messages that depend on each other"
-    if result.restriction:
-        runs += f", {result.restriction}"
-    if result.symmetry == "assumed":
-        runs += f", {ASSUMED_SYMMETRY}"
+    runs = ", ".join([runs, *result.describe_scope()])
     if result.symmetry == "established":
         runs += ", using process symmetry established from the source"
-    if result.read_states is not None:
-        runs += f", {ASSUMED_VARIABLES}"
     if result.check_defaults:
         runs += f", with {' '.join(result.check_defaults)}"
     return runs
@@ -235,7 +230,7 @@ def format_violated(names: Iterable[str], shown: str | None) -> str:
 
 def format_verdict(result: Result, shown: str | None = None) -> str:
     """Format the verdict as one sentence, with its bound and its assumptions. `shown` is as in `format_violated`."""
-    return append_restrictions(_state_verdict(result, shown), result.restrictions)
+    return append_restrictions(_state_verdict(result, shown), result.describe_coverage())
 
 
 def _state_verdict(result: Result, shown: str | None) -> str:
@@ -255,7 +250,8 @@ def format_completed(completed: Result) -> str:
     """Format the largest bound that a stopped search has completed, with the verdict on each property there."""
     verdicts = "; ".join(describe_verdicts(completed.properties))
     sentence = f"largest completed bound: {_describe_runs(completed)}; there {verdicts}"
-    return append_restrictions(sentence, [*completed.omissions, *completed.describe_unexecuted()])
+    recorded = completed.list_recorded(RestrictionKind.COVERAGE)
+    return append_restrictions(sentence, [*recorded, *completed.describe_unexecuted()])
 
 
 def describe_verdicts(properties: Iterable[PropertyResult]) -> list[str]:

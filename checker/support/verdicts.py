@@ -60,12 +60,12 @@ def require_evidence(verdict: str, evaluated: int, *, reason: str, remedy: str) 
 
 
 def append_restrictions(sentence: str, restrictions: Iterable[str]) -> str:
-    """Return the sentence of a verdict with the restrictions that it does not state yet.
+    """Return the sentence of a verdict followed by these restrictions.
 
     A *restriction* is a short clause on what this very run has left out or assumed, such as "3 lines were not read".
     It changes no exit code. A job's JSON has the same clauses in `restrictions`.
     """
-    return "; ".join([sentence, *(clause for clause in restrictions if clause not in sentence)])
+    return "; ".join([sentence, *restrictions])
 
 
 def combine_verdicts(verdicts: Iterable[str], is_complete: bool = True) -> Verdict:

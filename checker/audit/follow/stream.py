@@ -384,15 +384,20 @@ class _Follower:
 
     def list_restrictions(self) -> list[str]:
         """Return the clauses of a "holds" on what was left out or assumed."""
+        clauses = self._list_further_restrictions()
+        if self.window and not self.window.has_dropped:
+            return list_coverage_limits(self.window.evidence, self.window.totals, self.rules) + clauses
+        return clauses
+
+    def _list_further_restrictions(self) -> list[str]:
+        """Return the restrictions that `_describe_coverage` does not state."""
         clauses = []
         if not self.window:
             if self.stats.keys and self.monitors.collect_evidence(self.options.words).pairs:
                 clauses.append("not compared: one key at different replicas or senders (--key)")
             if line := self.monitors.times.backward_line:
                 clauses.append(f"not checked: the times, which go backwards in line {line:,}")
-        elif not self.window.has_dropped:
-            clauses += list_coverage_limits(self.window.evidence, self.window.totals, self.rules)
-        elif self.window.totals["unordered"]:
+        elif self.window.has_dropped and self.window.totals["unordered"]:
             _, label = NOT_COMPARED_LABELS["unordered"]
             clauses.append(f"not compared: {label.format('pairs')}")
         if self.form.format == SPANS:
@@ -426,7 +431,7 @@ class _Follower:
                 clauses = self._describe_coverage(evidence)
                 if not evidence.excuse:  # else the first clause says that there was nothing to compare
                     clauses.insert(0, f"no violation in {deliveries}")
-                self.emit(append_restrictions(f"holds: {'; '.join(clauses)}", self.list_restrictions()))
+                self.emit(append_restrictions(f"holds: {'; '.join(clauses)}", self._list_further_restrictions()))
                 return HOLDS
             reasons = [checked.note]
         self.emit("; ".join([f"incomplete: no violation in {deliveries}", *reasons, *assumed]))

@@ -170,24 +170,34 @@ def describe_missing_resources(logs: Iterable[Json]) -> list[str]:
 
 def list_restrictions(result: AuditOutcome) -> list[str]:
     """Return the clauses of the headline on what the audit has left out or assumed."""
+    clauses = _list_log_restrictions(result)
+    if result.exit_code != HOLDS:
+        return clauses
+    if _has_only_clocks(result):
+        return [CLOCKS_CAVEAT, *clauses]
+    return list_coverage_limits(result.evidence, result.totals, result.rules) + clauses
+
+
+def _list_log_restrictions(result: AuditOutcome) -> list[str]:
+    """Return the restrictions that end the headline. Those on the compared pairs stand beside the count of pairs."""
     assumed = describe_missing_resources(result.logs)
     if result.exit_code != HOLDS:
         is_overtaking = result.exit_code == VIOLATED and not result.deviation
         return [SEMANTIC_CAVEAT] if is_overtaking and result.has_semantic_order else assumed
-    if any(document["messages_from"] == FROM_CLOCKS for document in result.documents):
-        clauses = [CLOCKS_CAVEAT]
-    else:
-        clauses = list_coverage_limits(result.evidence, result.totals, result.rules)
-        if has_spans(result):
-            clauses.append(SPANS_CAVEAT)
+    clauses = [SPANS_CAVEAT] if has_spans(result) and not _has_only_clocks(result) else []
     if result.separate_logs > 1:  # the files or folders of one table can have any names
         clauses.append(SEPARATE_LOGS_CAVEAT.format(result.separate_logs))
     return clauses + assumed + describe_unread_lines(result.logs)
 
 
+def _has_only_clocks(result: AuditOutcome) -> bool:
+    """Return whether some execution has no message ids, so that its messages were inferred from vector clocks."""
+    return any(document["messages_from"] == FROM_CLOCKS for document in result.documents)
+
+
 def format_headline(result: AuditOutcome) -> str:
     """Return the result of the audit in one sentence."""
-    return append_restrictions(_state_verdict(result), list_restrictions(result))
+    return append_restrictions(_state_verdict(result), _list_log_restrictions(result))
 
 
 def _state_verdict(result: AuditOutcome) -> str:
@@ -204,7 +214,7 @@ def _state_verdict(result: AuditOutcome) -> str:
     if result.exit_code == INCOMPLETE:
         return printable(f"incomplete: {result.doubts[0]}")
     deliveries = counted(result.deliveries, "delivery", "deliveries")
-    if any(document["messages_from"] == FROM_CLOCKS for document in result.documents):
+    if _has_only_clocks(result):
         caveat = CLOCKS_CAVEAT
         if result.evidence.excuse:
             caveat += f"; {format_pair_count(result.evidence)}"
@@ -225,7 +235,7 @@ def format_pair_count(evidence: Evidence) -> str:
 def format_coverage(evidence: Evidence, totals: Mapping[str, int], rules: OrderRules) -> str:
     """Return the end of a "holds": how many ordered pairs were compared, on what assumption, and what was not."""
     text = ", ".join([format_pair_count(evidence), *_describe_skew(totals, rules)])
-    return append_restrictions(text, list_coverage_limits(evidence, totals, rules))
+    return append_restrictions(text, _describe_uncompared(evidence, totals))
 
 
 def _describe_skew(totals: Mapping[str, int], rules: OrderRules) -> list[str]:
@@ -235,11 +245,15 @@ def _describe_skew(totals: Mapping[str, int], rules: OrderRules) -> list[str]:
 
 def list_coverage_limits(evidence: Evidence, totals: Mapping[str, int], rules: OrderRules) -> list[str]:
     """Return the clauses on what the comparison of pairs has assumed, and on what it has left out."""
+    return _describe_skew(totals, rules) + _describe_uncompared(evidence, totals)
+
+
+def _describe_uncompared(evidence: Evidence, totals: Mapping[str, int]) -> list[str]:
     labels = NOT_COMPARED_LABELS.items()
     left_out = [label.format(counted(totals[cause], noun)) for cause, (noun, label) in labels if totals.get(cause)]
     if evidence.pairs and evidence.executions_without_pairs:
         left_out.append(f"{counted(evidence.executions_without_pairs, 'execution')} without an ordered pair")
-    return _describe_skew(totals, rules) + ([f"not compared: {', '.join(left_out)}"] if left_out else [])
+    return [f"not compared: {', '.join(left_out)}"] if left_out else []
 
 
 def format_key_command(result: AuditOutcome) -> str:

@@ -13,7 +13,7 @@ from precede.checker.core.external import ProgramError
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import LIVENESS, depends_on_delivery_order, property_name
 from precede.checker.core.property_records import AGREEMENT, INTEGRITY
-from precede.checker.core.result import Detail, PropertyResult, Result
+from precede.checker.core.result import Detail, PropertyResult, RestrictionKind, Result
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.semantics.monitor import Monitor
@@ -57,7 +57,7 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
     if [found.verdict for found in properties] != [found.verdict for found in result.properties]:
         result = replace(result, complete=False, stopped=None)
     result = replace(result, properties=properties, notes=(*result.notes, *_list_assumptions(problem, program)))
-    result = replace(result, omissions=tuple(program.list_omissions(problem.bounds)))
+    result = result.with_restrictions(RestrictionKind.COVERAGE, program.list_omissions(problem.bounds))
     return _qualify_by_control(result, program)
 
 
@@ -98,12 +98,12 @@ def _list_assumptions(problem: Problem, program: Program) -> Iterator[str]:
 def _qualify_by_control(result: Result, program: Program) -> Result:
     """Add a warning for all that was not controlled. With real timers nothing holds, and no run is surely stuck."""
     remarks = program.answers.remarks
-    caveats = [*result.caveats, *control.select_remarks(remarks, control.WARNING)]
-    caveats += control.select_remarks(remarks, control.PAUSED)
+    warnings = [*result.recorded_warnings, *control.select_remarks(remarks, control.WARNING)]
+    warnings += control.select_remarks(remarks, control.PAUSED)
     if control.CONTROLLED not in remarks:
-        caveats.append(OWN_CLOCK_WARNING if control.CLOCK in remarks else UNCONTROLLED_WARNING)
+        warnings.append(OWN_CLOCK_WARNING if control.CLOCK in remarks else UNCONTROLLED_WARNING)
     if result.bounds.restarts and remarks & {control.CLOCK, control.RANDOM}:
-        caveats.append(RESTART_WARNING)
+        warnings.append(RESTART_WARNING)
     uncontrolled = "; ".join(control.select_remarks(remarks, control.INCOMPLETE))
 
     def qualify(found: PropertyResult) -> PropertyResult:
@@ -115,7 +115,7 @@ def _qualify_by_control(result: Result, program: Program) -> Result:
             return replace(found, verdict=Verdict.NOT_APPLICABLE, note=control.DROPPED_REPEATS)
         return found
 
-    return replace(result, properties=tuple(map(qualify, result.properties)), caveats=tuple(caveats))
+    return replace(result, properties=tuple(map(qualify, result.properties)), recorded_warnings=tuple(warnings))
 
 
 def _confirm_property(outcome: PropertyResult, problem: Problem, program: Program, ends: list[Node]) -> PropertyResult:

@@ -21,7 +21,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, Problem
 from precede.checker.core.properties import NO_FAILURE_PROPERTY, property_name
 from precede.checker.core.property_records import AGREEMENT, CAUSAL_ORDER, DELIVERY, FIFO_ORDER, INTEGRITY, TOTAL_ORDER
-from precede.checker.core.result import JointEvent, PropertyResult, Result
+from precede.checker.core.result import JointEvent, PropertyResult, RestrictionKind, Result
 from precede.checker.search.dispatch import Engines
 from precede.checker.search.explicit.explore import explore
 from precede.checker.search.outcome import CheckOutcome
@@ -113,7 +113,7 @@ def _search_and_confirm(problem: Problem, program: Program, search: Search, on_p
             result = replace(result, properties=properties, complete=False, exhaustive=False)
             result = replace(result, notes=(*result.notes, UNCONFIRMED_FAILURE.format(error)))
             return confirm_program_result(result, problem, program)
-        if result.verdict != Verdict.HOLDS or result.restriction:  # a `restriction` says that runs were left out
+        if result.verdict != Verdict.HOLDS or result.list_recorded(RestrictionKind.SCOPE):  # runs were left out
             raise
     # No run leads to the failure: an engine may try inputs that the channels rule out. So check again, and ignore it.
     return confirm_program_result(_search_slow_timers_first(problem, program, search), problem, program)
@@ -161,7 +161,7 @@ def _search_slow_timers_first(problem: Problem, program: Program, search: Search
     slow = replace(slow, properties=tuple(map(_remove_joint_steps, slow.properties)), refuses_sends=False)
     if not program.answers.sets_timers:
         return slow
-    slow = replace(slow, restriction=SLOW_TIMERS, shortest=False)
+    slow = replace(slow, shortest=False).with_restrictions(RestrictionKind.SCOPE, [SLOW_TIMERS])
     if slow.stopped and slow.verdict != Verdict.VIOLATED:
         return slow
     # The short second search, with any timing. Its result is taken if it is complete or violates a safety property.
@@ -173,8 +173,8 @@ def _search_slow_timers_first(problem: Problem, program: Program, search: Search
         confirmed = confirm_program_result(full, problem, program)
         if confirmed.verdict == Verdict.VIOLATED:
             return full
-    caveats = () if slow.verdict == Verdict.VIOLATED else (SLOW_TIMERS_WARNING,)
-    return replace(slow, seconds=slow.seconds + full.seconds, caveats=caveats)
+    warnings = () if slow.verdict == Verdict.VIOLATED else (SLOW_TIMERS_WARNING,)
+    return replace(slow, seconds=slow.seconds + full.seconds, recorded_warnings=warnings)
 
 
 def _remove_joint_steps(found: PropertyResult) -> PropertyResult:

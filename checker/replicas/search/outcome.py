@@ -11,7 +11,7 @@ from rich.text import Text
 from precede.checker.core.bounds import ReplicaBounds
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
-from precede.checker.core.result import Result
+from precede.checker.core.result import RestrictionKind, Result
 from precede.checker.core.trace import Trace
 from precede.checker.programs import ProgramError
 from precede.checker.programs.control import INCOMPLETE
@@ -156,9 +156,11 @@ def build_outcome(exploration: Exploration) -> ReplicaOutcome:
         distinct_states=exploration.states if problem.interface.sync else None, transitions=None, depth=None,
         local_states=exploration.answered, packets=None, pairs=exploration.receipts, seconds=exploration.seconds,
         peak_memory_bytes=peak_memory(), shortest=exploration.stopped is None, program=replicas.source.name,
-        notes=tuple(list_notes(problem, findings, stopped is None)), omissions=tuple(list_omissions(replicas)),
-        restriction="apart from declared refusals" if replicas.refusals else None,
+        notes=tuple(list_notes(problem, findings, stopped is None)),
     )  # fmt: skip
+    if replicas.refusals:
+        result = result.with_restrictions(RestrictionKind.SCOPE, ["apart from declared refusals"])
+    result = result.with_restrictions(RestrictionKind.COVERAGE, list_omissions(replicas))
     return ReplicaOutcome(result, next(iter(runs.values()), None))
 
 

@@ -142,7 +142,7 @@ def _report_growth(problem: ReplicaProblem, growth: Growth) -> ReplicaOutcome:
             return outcome
         count, names = small.problem.bounds.processes, ", ".join(small.findings.best)
         warning = f"with only {count} replicas there is a violation of {names}; --processes {count} shows it"
-        return _with_result(outcome, caveats=(warning,))
+        return _with_result(outcome, recorded_warnings=(warning,))
     # A limit has stopped the search: the result is incomplete, and names what was completed.
     assert growth.stopped is not None
     outcome = build_outcome(growth.stopped)
