@@ -128,6 +128,7 @@ def run_demo(
     rows += [[each.model, each.verdict, f"{each.distinct_states:,}", f"{each.seconds:.1f}"] for each in results]
     for line in format_table(rows, right=[2, 3]):
         print_line(line)
+    tell("\nThe counts are equal because all three allow exactly the same runs; they differ in what a message carries.")
 
     tell(
         f"\n2. Now {BROKEN_MODEL} gets a bug: the receiver of a multicast records only its own copy, and forgets those "

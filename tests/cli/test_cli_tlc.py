@@ -107,6 +107,7 @@ def test_without_java_the_demo_does_the_rest_and_says_so(capsys, tmp_path, witho
     assert run(["demo", "--into", str(tmp_path)]) == 0
     out = capsys.readouterr().out
     assert out.count(" holds ") == 3 and "Skipped the comparison with TLC: no Java was found" in out
+    assert out.count(" 156,000 ") == 3 and "The counts are equal because" in out
     assert {path.name for path in tmp_path.iterdir()} == {"precede-demo.json", "precede-demo.svg", "precede-demo.html"}
 
 
