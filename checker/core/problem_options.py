@@ -208,7 +208,7 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
 
 
 def with_default_integrity(problem: Problem) -> Problem:
-    """Return a problem whose properties the user has not named, with those of `add_integrity`."""
+    """Add Integrity to the default properties, as `add_integrity` does. Call it only if the user has named none."""
     from .properties import add_integrity
 
     return replace(problem, properties=add_integrity(problem.properties, problem.calls.model))

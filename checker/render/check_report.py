@@ -125,6 +125,7 @@ def _brief_property_lines(result: Result) -> list[Text]:
 
 
 def _describe_coverage(result: Result) -> str:
+    """Describe the size of the search, as in "explored 25 distinct global states and 30 transitions in 0.01 s"."""
     counts = [(result.distinct_states, "distinct global state"), (result.transitions, "transition")]
     # A search of single processes counts `pairs` in place of global states. One with neither has just taken steps.
     if result.distinct_states is None and result.pairs is None:

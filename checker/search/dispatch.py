@@ -115,6 +115,7 @@ def check_problem(problem: Problem, on_progress: OnProgress = None, series: Seri
 
 
 def _check_properties(problem: Problem, on_progress: OnProgress, series: Series) -> CheckOutcome:
+    """Run `model_check` alone, without the search for blocked senders that `check_problem` adds."""
     return CheckOutcome(problem, model_check(problem, on_progress, series))
 
 
@@ -275,6 +276,7 @@ class _EngineRunner:
         return replace(result, notes=(*result.notes, Detail(note)))
 
     def _explore_histories(self, problem: Problem, shorter_within: int, is_symmetric: bool) -> Result:
+        """Run the histories engine once. If the model or a property fails, search global states for the failing run."""
         started = time.monotonic()
         try:
             result = explore_histories(
@@ -327,7 +329,10 @@ class _EngineRunner:
 
 
 def _drop_undecided_incidentals(result: Result) -> Result:
-    """Replace by a note an `Incidental` property that a finished closure could neither establish nor refute."""
+    """Make a result complete if its search finished and left only `Incidental` properties undecided.
+
+    The user has not asked for these properties, so each becomes a note, such as "Integrity was not decided".
+    """
     undecided = [p for p in result.properties if p.verdict == Verdict.INCOMPLETE and not p.empty]
     if not result.exhaustive or not undecided or not all(isinstance(p.name, Incidental) for p in undecided):
         return result
@@ -381,7 +386,10 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
 
 
 def _needs_no_first_search(problem: Problem, series: Series) -> bool:
-    """Return whether a large problem stays with global states anyway, and no short counterexample is known."""
+    """Return whether to skip the short search of global states that precedes the choice of an engine.
+
+    It is skipped for a model that is not direct, if histories would not be faster and no smaller bound has a violation.
+    """
     if problem.calls.model.direct or is_faster_than_states(problem.calls, problem.bounds, problem.properties, None):
         return False
     return all(small.result.verdict != Verdict.VIOLATED for small in series.searches)

@@ -74,7 +74,10 @@ class WorkShare:
 
     @property
     def budget(self) -> float:
-        """The work that directed runs may have had by now, if the search is long."""
+        """The total work that a long check may have spent on directed runs by now, in the unit of `measure_work`.
+
+        It is a share of the work of the exhaustive search. A part of that share is granted in advance.
+        """
         return max(ADVANCE_WORK, min(MAX_ADVANCE_WORK, SAMPLED_SHARE * self._outlook.work), self._earned_work)
 
     def count(self, progress: Progress) -> None:
@@ -107,7 +110,10 @@ class WorkShare:
             log(f"{self._outlook.obstacle}, so directed runs get nine tenths of the work; --search bfs gives them none")
 
     def _has_become_long(self, engine: str) -> bool:
-        """Return whether the check has had its head start, and has done or is expected to do `LONG_WORK`."""
+        """Return whether the search has done `LONG_WORK`, or is predicted to.
+
+        Nothing is predicted before it has done the work `HEAD_START`. A prediction may run searches with 1 and 2 sends.
+        """
         if not HEAD_START <= self._work < LONG_WORK:
             return self._work >= LONG_WORK
         if count_choices(self._problem.bounds) >= LONG_CHOICES:
@@ -156,9 +162,9 @@ def estimate_outlook(problem: Problem, series: Series, engine: str, sends: int, 
 
 
 def _measure_small_searches(problem: Problem, series: Series, engine: str, allowance: float) -> list[SearchSize]:
-    """Return the sizes for 1, 2, ... sends, as far as each is expected to take at most the work `allowance`.
+    """Search with 1, 2, ... sends, and return the sizes. Stop before a search whose work should exceed `allowance`.
 
-    The series may have more, which were chosen by a clock.
+    Larger searches that the series already has are ignored, because elapsed time decided whether they ran.
     """
     sizes: list[SearchSize] = []
     trial = series.find(2, "states", SHORT_SEARCH_STATES) if engine != "histories" else None

@@ -84,7 +84,10 @@ def complete_reduced_result(problem: Problem, run: RunStates, reduced: Result) -
 
 
 def _take_shorter(reduced: PropertyResult, full: PropertyResult) -> PropertyResult:
-    """Return the full search's result. The counts of Minimality, and any further parts, are those of the other."""
+    """Merge two results for a property: the verdict and the counterexample of `full`, with the counts of `reduced`.
+
+    For Minimality, the note comes from the search that found more kinds of violation.
+    """
     with_more_parts = reduced if len(reduced.violated_parts) > len(full.violated_parts) else full
     return replace(
         full, counts=reduced.counts, note=with_more_parts.note, violated_parts=with_more_parts.violated_parts

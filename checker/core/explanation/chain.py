@@ -46,7 +46,11 @@ class Slice:
 
 
 def find_chain(run: RunLog, tested: Slice, packet: object) -> tuple[ChainLine, ...]:
-    """Return the chain for the slice of the deciding tests, and for the `packet` that brought the message."""
+    """Return the source lines that gave the deciding tests their values. `tested` has the reads of these tests.
+
+    First come the last writers of the state that was read. Then come the lines that computed the header of `packet`,
+    which brought the message, and any other header that was read.
+    """
     lines = _describe_writers(tested.reads, "test")
     calls = {call.log: call for call in run.calls}
     headers = list(dict.fromkeys([*find_header(run, packet), *tested.headers]))
@@ -141,7 +145,7 @@ def _describe_writers(reads: Sequence[_Read], read_by: str) -> list[ChainLine]:
 
 
 def _drop_inner_parts(reads: Sequence[_Read]) -> Iterator[_Read]:
-    """Yield the reads, the latest writer first, but no part that lies in one whose writer is the same or later."""
+    """Yield the reads, the most recently written first. Omit `clock[2]` if all of `clock` was written then or later."""
     inner_prefixes: tuple[str, ...] = ()
     # For one writer the shorter name comes first, so that `clock` is met before `clock[2]`.
     for read in sorted(set(reads), key=lambda read: (-read.writer.time, len(read.text.partition(" = ")[0]))):
@@ -179,7 +183,10 @@ def describe_link(link: Link) -> ChainLine:
 
 
 def find_header(run: RunLog, packet: object) -> list[Link]:
-    """Return the link of the line that made a packet or a signal, if it is one and that line is known."""
+    """Return the link for the expression that built a packet or signal, as a list of one item.
+
+    The list is empty if that expression is unknown, or if `packet` is any other value.
+    """
     link = run.flow.assignments.last_of(packet, "control") if isinstance(packet, Packet | Signal) else None
     return [link] if link and link.is_header else []
 

@@ -121,6 +121,10 @@ def _find_reordering(real: FaultyRun, path: Sequence[Point]) -> Finding | None:
 
 
 def _passes_held_message(real: FaultyRun, point: Point) -> bool:
+    """Return whether the process still holds the overtaken message at `point`, and has not forwarded it.
+
+    That message must have arrived there before the early message, and with an equal header.
+    """
     step, process, _ = point
     arrived = [t for t in real.receipts.values() if t.copy in ((real.overtaken, process), (real.early, process))]
     if [transit.message for transit in arrived] != [real.overtaken, real.early]:
@@ -135,10 +139,11 @@ def _passes_held_message(real: FaultyRun, point: Point) -> bool:
 
 
 def _follow_signal(real: FaultyRun, path: Sequence[Point]) -> Finding | None:
-    """Examine the last signal from the overtaken message's sender without which the early one is not delivered.
+    """Look for the lost dependency in a signal, if the early message's packet does not carry it.
 
-    If it shows the dependency, as a token may, the dependency path goes on from its receipt. If not, it has left too
-    early.
+    Take the last signal from the overtaken message's sender that the early delivery needs. If it differs in the twin
+    run, it carries the dependency, as a token may, and the search goes on from its receipt. Otherwise blame the step
+    that transmitted the signal too early.
     """
     signals = [(n, real.point_of(transit)) for n, transit in real.receipts.items() if transit.message is None]
     if not signals:
@@ -162,9 +167,10 @@ def _follow_signal(real: FaultyRun, path: Sequence[Point]) -> Finding | None:
 
 
 def _confirm_forgetting(real: FaultyRun, point: Point) -> Finding | None:
-    """Blame a path point, with the fields of its state that bring the protection back if one gets its previous value.
+    """Blame the step of `point`, after which its process no longer protects the overtaken message.
 
-    A process that cannot send now may have handed the dependency on, as with a token, and is not blamed.
+    The finding names each field of the state whose old value would restore the protection. Returns None if the state
+    did not change, or if the process cannot send now: it may have handed the dependency on, as with a token.
     """
     if (send := choose_send(real, point)) is None or not real.runs[point.step].ways_to_send(send.process, send.dests):
         return None
@@ -182,9 +188,10 @@ def _confirm_forgetting(real: FaultyRun, point: Point) -> Finding | None:
 
 
 def _compare_with_twins(real: FaultyRun, path: Sequence[Point], without_record: Twin | None) -> Finding | None:
-    """Among the twins in which the early message's packet is unchanged, blame the first point that is unchanged too.
+    """Blame the first state or packet of `path` that is the same in a twin run, and so cannot hold the dependency.
 
-    The `without_record` twin is given if `path` is only the end of the whole path.
+    Only twins in which the early message's packet is also the same count. If `path` is just the end of the whole path,
+    the caller adds the twin `without_record`, in which the send of the overtaken message leaves no record.
     """
     twins = [twin for twin in (without_record, *real.build_twins(path)) if twin and find_packet(twin, path[-1])]
     if path[-1].packet and show(path[-1].packet.packet.control) in (show(None), show(())):  # it has no header
@@ -205,7 +212,11 @@ def _compare_with_twins(real: FaultyRun, path: Sequence[Point], without_record: 
 
 
 def _blame_point(real: FaultyRun, path: Sequence[Point], index: int, twin: Twin, lacks_record: bool) -> Finding | None:
-    """Classify `path[index]`, the first point that is the same in `twin`. `lacks_record` describes that twin run."""
+    """Return the finding for `path[index]`, the first point that is the same in `twin`; None if it may be innocent.
+
+    Its kind is "unrecorded" or "forgotten" for a state, and "unsent" for a packet. `lacks_record` says that in `twin`
+    the send of the overtaken message leaves no record.
+    """
     point = path[index]
     follows_state = index > 0 and path[index - 1].packet is None
     copies = [transit.copy for transit in real.steps[point.step - 1].transmitted]
@@ -234,9 +245,10 @@ def _blame_point(real: FaultyRun, path: Sequence[Point], index: int, twin: Twin,
 
 
 def _may_await_signal(real: FaultyRun, path: Sequence[Point], index: int) -> bool:
-    """Return whether a state may be the same in a twin only because it waits for a signal, whoever the receiver is.
+    """Return whether the state `path[index]` may keep the dependency by awaiting a signal, so that a twin misleads.
 
-    That is ruled out if it is also the first point that is the same when the overtaken message leaves no record.
+    Such a state can look the same for any receiver. That is ruled out if the run has no signals, or if this state is
+    also the first unchanged point of the twin in which the overtaken message leaves no record.
     """
     if all(transit.message for step in real.steps for transit in step.transmitted):
         return False

@@ -131,6 +131,7 @@ class ModelCalls(RepeatedCalls):
             raise self._error("peer_crashed is for a model with packets of its own: set direct = False")
 
     def _adapt_model_to_losses(self) -> Model:
+        """Return the variant of the model that its method `for_losses` gives for the bound on lost packets."""
         model = self._evaluate("for_losses", (self.bounds.losses,))
         if not isinstance(model, type(self.model)):
             raise ModelError(f"{self._name}.for_losses must return an instance of {self._name}")
@@ -284,7 +285,10 @@ class ModelCalls(RepeatedCalls):
 
     @property
     def repeats_all_calls(self) -> bool:
-        """Whether every call is checked in full: so far, on request, or because the code cannot be analysed."""
+        """Whether every call currently gets a full check.
+
+        That is so for a user's model until the analysis of its code allows single calls, and for any model on request.
+        """
         return self._checked_until == math.inf
 
     @property
@@ -297,7 +301,10 @@ class ModelCalls(RepeatedCalls):
         self._pure.is_mutable = value
 
     def expect_argument(self, state: State) -> None:
-        """Note that a state which the last call has returned is kept, to be the argument of later calls."""
+        """Announce that `state`, which the last call returned, will be passed to later calls.
+
+        This only saves time: the way to copy the state is cached, so that it need not be inspected again.
+        """
         if self._single:
             self._single.expect_argument(state)
 
@@ -380,7 +387,10 @@ class ModelCalls(RepeatedCalls):
     def _test_observed_orders(
         self, single: SingleCaller, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...], result: Any
     ) -> Any:
-        """Repeat a single call if its order probes have seen an order or an address. Return the result to use."""
+        """Repeat a single call that may depend on the order of a set or dict, or on the address of an object.
+
+        The order probes tell which of these tests are needed. Returns the result to use in place of `result`.
+        """
         uses_set_order, uses_addresses = single.may_depend_on_sets(), single.may_depend_on_addresses()
         must_test_dicts = bool(self._fills_dict_from_set) and single.may_depend_on_dicts()
         if uses_set_order and any(self._find_traits(value).has_sets for value in arguments):
@@ -454,6 +464,7 @@ class ModelCalls(RepeatedCalls):
             self._calls_with_sets = 0  # the first calls that use an order get all orders, however late they come
 
     def _find_traits(self, value: Any) -> _Traits:
+        """Return whether an argument has mutable parts or sets. The answer is cached by the argument's address."""
         if entry := self._traits.get(id(value)):
             return entry[0]
         if len(self._traits) >= MAX_CACHED:
@@ -486,7 +497,10 @@ class ModelCalls(RepeatedCalls):
             raise self.last_error from error
 
     def _record_stop(self, method: str, arguments: tuple[Any, ...], stopped: CallStopped) -> bool:
-        """Note that a call was stopped, and return whether it has had the whole answer limit."""
+        """Record that a call was stopped for taking too long, and give all later calls a full check.
+
+        Returns whether the call has used up the whole --answer-limit, and so counts as endless.
+        """
         self._checked_until, self._awaits_analysis = math.inf, False  # only a full check applies the short limit
         return self.endless_calls.record(method, arguments, stopped)
 

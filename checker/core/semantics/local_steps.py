@@ -216,9 +216,10 @@ def _apply_step(
 
 
 def _is_stray(sent: Sent, local: LocalState, process: int) -> bool:
-    """Return whether a restarted process has mistaken a message from its earlier life for one to itself.
+    """Return whether `process` delivers a message that is not addressed to it.
 
-    Raises ModelError if it delivers such a message of its present life.
+    That can happen to a message that it sent before a restart, whose number is in use again. For a message that it has
+    sent since, this raises ModelError.
     """
     is_addressed = process in sent.message.dests
     if not is_addressed and sent.message.number > local.earlier:

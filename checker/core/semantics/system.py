@@ -181,7 +181,10 @@ class System:
         return *steps, *self.enabled_faults()
 
     def list_attempts(self) -> Iterator[Event]:
-        """Yield an event for each call of the model that the next step may make. `enabled` would make the calls."""
+        """Yield the events that may call the model in the next step, whether or not they are enabled.
+
+        Unlike `enabled`, this does not call the model, so it also works in a state in which the model raises.
+        """
         for transit in self.in_transit.values():
             yield ReceiveEvent(transit.packet.to, transit.message, 0, transit.packet.sender, self.place_of(transit))
         for process in self.processes:
@@ -395,7 +398,7 @@ class System:
         return self._why_not_arrive(transit)
 
     def _why_not_arrive(self, transit: Transit) -> str | None:
-        """Return which message the scenario wants to arrive before this packet; None if there is none."""
+        """Return the reason if the scenario wants another message to arrive before this packet; else None."""
         at = transit.packet.to
         if self.scenario is not None and transit.sent is not None:
             for other in required_arrivals(self.scenario, at, transit.sent.id, self.bounds.channel):

@@ -40,7 +40,11 @@ READERS: dict[str, Callable[[Run, int | None, StepTaken | None], Any]] = {
 def find_violation(
     run: Run, record: PropertyRecord, acting: int | None = None, last: StepTaken | None = None
 ) -> Finding | None:
-    """Apply the meaning of a property to the current state, whether or not that is quiescent."""
+    """Return how the current state violates the property of `record`, or None.
+
+    `last` is the last step, and `acting` its process. For a property that applies only at quiescence, the caller must
+    test that the state is quiescent.
+    """
     finding: Finding | None = call_by_name(record.find, READERS, run, acting, last)
     return finding
 

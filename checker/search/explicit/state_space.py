@@ -220,7 +220,10 @@ class StateSpace(Storage):
         return self.max_packets + recoveries + (successors if self.system.channel == RENDEZVOUS else 0)
 
     def compute_missing(self, missing: MissingSteps, interrupted: Interrupted) -> bool:
-        """Compute all that is `missing`, and remove its duplicates and model queries; return False if interrupted."""
+        """Call the model for the local steps that a kernel lacked, and store them; return False if interrupted.
+
+        This changes `missing`: repeated entries are removed, and so are the model queries, once they are answered.
+        """
         self.known_steps = reserve_map(self.known_steps, int(missing.pair_count[0]))
         deduplicate_missing(missing, self.known_steps, self.locals)
         if self.system.checks_queued or self.system.reports_recoveries:
@@ -252,6 +255,7 @@ class StateSpace(Storage):
         return self.caller.begin(RECEIVE, self._list_new_receives(pairs))
 
     def _list_new_receives(self, pairs: Array) -> Array:
+        """Return the calls that these pairs need and the cache lacks, each as (model state, model's packet)."""
         wanted = np.zeros((len(pairs), RECEIVE_COLUMNS), np.int32)
         self.receive_cache = reserve_map(self.receive_cache, len(pairs))
         return wanted[: list_new_receives(self.locals, self.packets, self.receive_cache, pairs, wanted)]

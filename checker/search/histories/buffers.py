@@ -61,12 +61,15 @@ class BufferClosure(Closure):
 
     @cached_property
     def is_exact(self) -> bool:
-        """One past has a state for each content of the buffer, so it suffices that these all send the same copies."""
+        """Whether every local state and packet of the closure is known to occur in a real run.
+
+        Here a past may have several states, whose buffers differ. It suffices that they all send the same packets.
+        """
         return self._only_buffers and has_single_copies(self.space)
 
     @property
     def has_exact_costs(self) -> bool:
-        """A cost misses the receipts that deliver nothing."""
+        """Always False: a violation's cost counts sends and deliveries, but its run may have receipts that buffer."""
         return False
 
     @property
@@ -85,6 +88,7 @@ class BufferClosure(Closure):
         self._note_steps(are_plain=are_plain_receipts(self.space.kernel_tables, pairs, results))
 
     def _note_steps(self, *, are_plain: bool) -> None:
+        """Record whether the model still only buffers (`are_plain`), and whether it had a needless delay."""
         self._only_buffers &= bool(are_plain)
         # Here a message also waits in the buffer, and not only in transit. NEEDLESS_DELAY covers both.
         self.has_unjustified_wait = bool(self.get_violated_bits(NEEDLESS_DELAY))

@@ -80,8 +80,8 @@ class Closure(BaseClosure):
     ) -> None:
         """Start on an empty `space`. `level` says whether pasts are full or light.
 
-        With a `basis` for symmetry, of the local states that know as many sends as the bound allows, only those of one
-        frontier in each orbit are retained.
+        A `basis` switches on symmetry reduction. That affects only the local states that know as many sends as the
+        bound allows. If their frontiers differ only by a renaming of processes, one frontier's states are retained.
         """
         super().__init__(space, monitor, watch)
         self.index = new_index(space.processes)
@@ -252,7 +252,10 @@ class Closure(BaseClosure):
         space.steps.size[0] = first_step  # no pair is met twice, so the next batch may overwrite these steps
 
     def _inspect_receipts(self, pairs: Array, results: Array) -> None:
-        """Note what the verdict on Delivery needs. `results` has the first step of each pair."""
+        """Set `has_unjustified_wait` if a packet waits although its causal predecessors are delivered.
+
+        The verdict on Delivery needs this. `results` has the first step of each pair, or is negative for a wait.
+        """
         self.has_unjustified_wait |= bool(any_unjustified_wait(self.space.kernel_tables, pairs, results))
 
     def _follows_channel_order(self) -> bool:
@@ -279,11 +282,16 @@ class Closure(BaseClosure):
         return not self._must_stop()
 
     def _count_unknown_ahead(self, pairs: Array) -> Array:
+        """Count for each pair the packets ahead in its channel that the model has not been offered in this state.
+
+        The count is BLOCKED if a packet ahead must be received first.
+        """
         space, counts = self.space, np.zeros(len(pairs), np.int64)
         count_unknown_ahead(self.index, space.kernel_tables, space.receive_cache, pairs, counts)
         return counts
 
     def _switch_to_sampling(self) -> None:
+        """From now on, test symmetry on a sample of the orbits only, and use batches of the usual size."""
         self.symmetry.switch_to_sampling(self.index)
         self.buffer = new_pair_buffer(BATCH_SIZE)
 
@@ -326,7 +334,10 @@ class Closure(BaseClosure):
 
     @cached_property
     def is_exact(self) -> bool:
-        """Whether all is in some run: with full pasts, one state for each, and one copy for each destination."""
+        """Whether every local state and packet of the closure is known to occur in a real run.
+
+        That requires full pasts, one local state for each past, and one packet for each send and destination.
+        """
         space = self.space
         is_full = space.sends.level[0] == FULL
         return bool(is_full and count_distinct_pasts(space) == space.locals.size[0] and has_single_copies(space))

@@ -128,7 +128,10 @@ def shorten_counterexamples(
 def _find_counterexample(
     calls: ModelCalls, scenario: Scenario | None, bit: int, item: Property, watch: LimitMonitor
 ) -> tuple[Counterexample | None, int]:
-    """Return the scenario's shortest violating run, or None, and the states seen. Without one, check only the start."""
+    """Return the shortest run of a scenario that violates a property bit, or None; and the number of states visited.
+
+    If `scenario` is None, only the initial state is checked.
+    """
     bounds = calls.bounds if scenario is None else scripted_bounds(scenario, calls.bounds)
     name = property_name(item)
     bit = _translate_bit(bit, item, (item,))

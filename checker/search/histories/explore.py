@@ -208,6 +208,7 @@ class HistoriesCheck:
             self.watch.reason = self.watch.reason or OUT_OF_MEMORY
 
     def _select_confirmation_watch(self) -> LimitMonitor:
+        """Return the monitor that limits the search for real runs. After a stop, a new one allows a few seconds."""
         # A monitor that has stopped would end the confirmation at once, and the violations found would be lost.
         return self.watch if self.watch.reason is None else LimitMonitor(Limits(seconds=CONFIRMATION_SECONDS), None)
 

@@ -202,6 +202,7 @@ class TransmissionClosure(BaseClosure):
         return self._compute_local_steps(self._to_local_pairs(pairs), none, none)
 
     def _count_unknown_ahead(self, pairs: Array) -> Array:
+        """Count for each pair the parcels ahead in its channel whose receipt is not computed yet, or give BLOCKED."""
         counts = np.zeros(len(pairs), np.int64)
         count_unknown_parcels(self.net, pairs, self.space.known_steps, counts)
         return counts

@@ -206,7 +206,7 @@ class BreadthFirstSearch(BlockSearch):
         return True
 
     def _fill_next_level(self, numbers: Array) -> bool:
-        """Call `_expand_level`. If that ends early, a next level that it has begun counts for the depth."""
+        """Call `_expand_level`. If it is stopped after it has stored new states, add their level to `depth`."""
         count_before = count_states(self.next_level)
         finished = False
         try:

@@ -144,7 +144,11 @@ def list_carried(
 
 @inlined
 def delivery_dependency(depends: int, kind: int, is_simultaneous: bool) -> int:
-    """Return what a timeline records of a delivery in a step that `depends` on an event; -1 if it records nothing."""
+    """Return the entry of `Timelines.depends` for a delivery; -1 if the delivery is not added to the timeline.
+
+    Under semantic order that is `depends`, the event on which the step depends. With IN_ORDER it only says whether the
+    delivery is simultaneous with the previous delivery.
+    """
     if depends == IN_ORDER:
         return SIMULTANEOUS if is_simultaneous else 0
     return -1 if kind == SENDING else depends  # the dependency of a sending step belongs to its send
@@ -265,9 +269,10 @@ def held_after_step(
     arrived: int,
     first_packet: int,
 ) -> int:
-    """Return the list of held messages after a step, with its tail.
+    """Return the linked list of the messages that have arrived but are undelivered after a step.
 
-    `arrived` is the message that reaches the process, or 0. The step's packets begin at `first_packet`.
+    The list's tail (see the top of this file) is updated too. `arrived` is the message that reaches the process, or 0.
+    The step's packets begin at `first_packet`.
     """
     protocol, items, per_process = model.protocol, space.locals.held[local], space.rules.per_process
     if items != 0 or (arrived > 0 and not is_delivered(space.pasts, space.sends, per_process, past, arrived)):

@@ -32,7 +32,12 @@ MAX_IDENTITIES = 2
 
 
 class Origins:
-    """The assignments in the steps of a `trace`, from the print marks that the next-state action `printed` in them."""
+    """Tells which conjunct of the specification assigned each variable in each step of a `trace`.
+
+    `printed` has the print marks that TLC passed when it repeated the steps. A `Finding` is one line of an explanation,
+    such as "`coins` is -1 (since step 2)". Most methods take the lines so far, and return further lines that cite
+    assignments, such as "`coins' = coins - 2` ran in step 2, `Next`".
+    """
 
     def __init__(self, marks: Marks, trace: TlaTrace, printed: Printed) -> None:
         self._marks, self._trace = marks, trace
@@ -58,9 +63,10 @@ class Origins:
     def explain(
         self, variables: Sequence[str], findings: Sequence[Finding], limit: int
     ) -> tuple[list[Finding], list[Finding]]:
-        """Return the assignments that never changed one of these variables, and what assigns the first `limit`.
+        """Return two lists of lines about these variables: suspect assignments, and a section for each variable.
 
-        The assignments that ran in the steps which the `findings` cite come first.
+        An assignment is suspect if it ran but never changed its variable. There are at most `limit` sections, each
+        headed "what assigns `x`:". A section begins with the assignments in the steps that the `findings` cite.
         """
         cited = {one.step for one in findings}
         sections = []
@@ -72,7 +78,10 @@ class Origins:
         return idle, [line for section in sections[:limit] for line in section]
 
     def find_setter(self, value: Finding) -> tuple[str, int] | None:
-        """Return the variable of a line that has a value, and the step whose known assignment has set that; or None."""
+        """Return the variable whose value a finding shows, and the step that set it; None if no assignment is known.
+
+        For "`x[1]` is 0 (since step 2)", that is ("x", 2).
+        """
         variable = next(iter(list_shown_variables(self._marks, [value])), "")
         return (variable, value.step) if value.step in self._find_executed(variable) else None
 
@@ -92,7 +101,10 @@ class Origins:
         return max((step for _, step in filter(None, map(self.find_setter, findings))), default=0)
 
     def cite_last_assignments(self, value: Finding, reader: int) -> list[Finding]:
-        """Return what last assigned a value that the step `reader` has read; of a part, what last changed it."""
+        """Cite the last assignment to the variable of `value` before step `reader` read it; no line if it is unknown.
+
+        For an element such as `x[i]`, cite the last assignment that changed that element.
+        """
         variable = next(iter(list_shown_variables(self._marks, [value])), "")
         before = reader + (value.step == reader or value.expression == f"{variable}'")
         assigned = [n for n, one in self._find_executed(variable).items() if n < before and not self._keeps(one)]
@@ -118,7 +130,10 @@ class Origins:
         return Finding(0, self._marks.locate(assignment.conjunct.node), outcome=outcome)
 
     def summarize(self, findings: Sequence[Finding]) -> list[Finding]:
-        """Return what has set the values among the findings, and what has not changed their first variable since."""
+        """Return a short form of `explain`, which begins with the latest assignments of the values in the findings.
+
+        For the first variable, it adds the assignments that never ran, and the later steps that left it UNCHANGED.
+        """
         lines = self.list_setters(findings)[:MAX_SUSPECTS]
         values = [one for one in findings if not one.location] or findings
         for variable in self.slice_variables(values)[:1]:
@@ -170,7 +185,10 @@ class Origins:
             yield self._marks.cite_assignment(assignment.conjunct.node, outcome)
 
     def _is_read_whole(self, variable: str, findings: Sequence[Finding]) -> bool:
-        """Return whether every assignment to a variable concerns the findings, and none is to another element."""
+        """Return whether a variable has no elements, or the findings show its whole value.
+
+        If they show only `x[1]`, an assignment to `x` may be irrelevant, since it may set `x[2]`.
+        """
         has_elements = isinstance(self._trace.states[-1].get(variable), tuple | Function)
         return not has_elements or any(one.expression == variable and one.step is not None for one in findings)
 
@@ -196,7 +214,10 @@ class Origins:
         return f"step {step}, {action if action.definition.name else f'`{self._trace.actions[step - 1].name}`'}"
 
     def _iter_assignments(self, variable: str, cited: Container[int | None]) -> Iterator[Finding]:
-        """Yield the conjuncts that ran, those that did not, and those that kept the value."""
+        """Yield the lines of a variable's section: the assignments that ran, those that did not, and UNCHANGED.
+
+        Assignments that ran in the `cited` steps come first. There are no lines unless the variable `_is_followed`.
+        """
         executed = self._find_executed(variable)
         if not self._is_followed(variable):
             return
@@ -254,6 +275,7 @@ class Origins:
         return list(steps.values())
 
     def _keeps(self, assignment: Assignment) -> bool:
+        """Return whether a conjunct is UNCHANGED, or a `v' = v` that the specification uses in place of UNCHANGED."""
         return assignment.is_kept or assignment.conjunct.node in self._like_unchanged
 
     def _changes(self, step: int, variable: str) -> bool:
@@ -278,7 +300,10 @@ class Origins:
 
 
 def read_steps(trace: TlaTrace, printed: Printed) -> dict[int, Successor]:
-    """Return a way to take each step, by its number. If several actions can take it, TLC's name decides."""
+    """Map each step's number to the action and the assignments with which TLC has repeated that step.
+
+    If several actions lead to the same state, choose the action whose name the trace has.
+    """
     steps = {}
     for index, marks in printed.items():
         ways, name = read_attempts(marks).successors, trace.actions[index].name
@@ -315,6 +340,7 @@ def _find_certain_lines(node: Node) -> set[int]:
 
 
 def _list_called_names(way: Successor) -> set[str]:
+    """Return the names of a step's action and of the operators through which it reached its assignments."""
     calls = (call for one in way.assignments.values() for call in one.conjunct.scope.calls)
     return {way.action.definition.name, *(call.operator.plain_name for call in calls if call.operator is not None)}
 
@@ -326,5 +352,8 @@ def list_shown_variables(marks: Marks, findings: Sequence[Finding]) -> list[str]
 
 
 def _identify(assignment: Assignment) -> tuple[Node, Node]:
-    """A conjunct of a shared definition, such as Send(m), counts once for each action."""
+    """Return the key of an assignment: its conjunct and its action.
+
+    So a conjunct of a shared definition, such as Send(m), counts once for each action that uses it.
+    """
     return assignment.conjunct.node, assignment.conjunct.label.definition

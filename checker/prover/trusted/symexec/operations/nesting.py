@@ -32,14 +32,20 @@ _MAX_WRITES = 8
 
 
 def note_held(translation: Translation, fields: Iterable[str], parts: Iterable[Value]) -> None:
-    """Record that these untracked fields hold the objects among the parts of a value."""
+    """Record that a value is stored in these untracked fields, as by `node.history.append(value)`.
+
+    `parts` are the value and all values inside it. A chain of references can start at each mutable part.
+    """
     objects = _identify(parts)
     for name in fields:
         translation.held_objects.setdefault(name, set()).update(objects)
 
 
 def note_nested(translation: Translation, target: Value, parts: Iterable[Value]) -> None:
-    """Record that the objects among the parts of a value are written into the tracked object `target`."""
+    """Record that a value is written into the tracked object `target`, as by `node.tail.append(value)`.
+
+    `parts` are the newly stored values, at any depth. A chain that reaches `target` can go on to each mutable part.
+    """
     if objects := _identify(parts):
         for owner in {*find_ancestors(target), _class_of_value(target)}:
             translation.written_objects.setdefault(owner, set()).update(objects)
@@ -51,7 +57,11 @@ def find_deep_fields(translation: Translation) -> frozenset[str]:
 
 
 def _may_deepen(translation: Translation, objects: set[Site | type]) -> bool:
-    """Return whether a long chain of writes may start at one of these objects."""
+    """Return whether the contents of these objects may nest without bound.
+
+    Each round goes from the objects to those that are written into them. The answer is yes if a chain has more than
+    `_MAX_WRITES` writes, as any cycle has, or if it reaches an object whose contents are unknown.
+    """
     opaque = {Untracked, *translation.bookkeeping.host_classes}  # the classes whose contents no value shows
     for _ in range(_MAX_WRITES + 1):
         sites = [one for one in objects if isinstance(one, Site)]
@@ -63,7 +73,11 @@ def _may_deepen(translation: Translation, objects: set[Site | type]) -> bool:
 
 
 def _identify(parts: Iterable[Value]) -> set[Site | type]:
-    """Return the sites that the mutable parts may have, and the class of each that is untracked or has no site."""
+    """Return the keys under which writes into these parts are recorded.
+
+    The keys of a mutable object are the allocation sites that it may come from, and its class if a site is unknown. An
+    untracked part has the key `Untracked`, unless it is a number.
+    """
     objects: set[Site | type] = set()
     for part in parts:
         origins = sym.origins_of(part)
@@ -76,6 +90,7 @@ def _identify(parts: Iterable[Value]) -> set[Site | type]:
 
 
 def _class_of_value(value: Value) -> type:
+    """Return the class of a value that is a struct, and `object` for any other value; see `_common_class`."""
     return _common_class(value.kind if isinstance(value, SymTuple) and field_names(value.kind) else None)
 
 

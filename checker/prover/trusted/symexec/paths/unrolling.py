@@ -36,7 +36,7 @@ NOT_IDLE = "the loop does something for another process than the packet's sender
 
 
 class Unrolling(Extension):
-    """Takes over the loops wherever tests are decided."""
+    """Unrolls the loops on a path that decides their conditions, so that each iteration is executed by itself."""
 
     def __init__(self, decisions: Decisions, sender: Term) -> None:
         self._decisions, self._sender = decisions, sender
